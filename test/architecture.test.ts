@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { filesBelow, importsOf, packageOf, read, worldlyUses } from './architecture/sources.ts'
+import { filesBelow, importsOf, packageOf, read, systemUses } from './architecture/sources.ts'
+import {
+  findDeepImports,
+  findImportCycle,
+  findLargeFolders,
+  findUpwardImports,
+} from './architecture/structure.ts'
+import { findOldWords } from './architecture/vocabulary.ts'
 
 const folderOf = (name: string): string => `packages/${name.replace('@quorumlite/', '')}`
 const sourcesOf = (name: string): string[] => filesBelow(`${folderOf(name)}/src`, '.ts')
@@ -17,7 +24,7 @@ function declaredBy(name: string): string[] {
 
 const isOurs = (name: string): boolean => name === 'quorumlite' || name.startsWith('@quorumlite/')
 
-/** The table in docs/architecture.md: a package, and the packages that it may import. */
+/** Reads the table in docs/architecture.md: the packages, and those that each may import. */
 function readTable(): Map<string, string[]> {
   const table = new Map<string, string[]>()
   for (const line of read('docs/architecture.md').split('\n')) {
@@ -48,7 +55,7 @@ describe('the table of packages in docs/architecture.md', () => {
     expect([...table.keys()].toSorted()).toEqual(names.toSorted())
   })
 
-  test('has arrows that point up only', () => {
+  test('allows imports only of packages above', () => {
     const above: string[] = []
     for (const [name, allowed] of table) {
       expect(above, name).toEqual(expect.arrayContaining(allowed))
@@ -56,7 +63,7 @@ describe('the table of packages in docs/architecture.md', () => {
     }
   })
 
-  test('keeps the driver and the management away from node, SQLite and storage', () => {
+  test('does not let client and cluster import node, sqlite or storage', () => {
     for (const name of ['@quorumlite/client', '@quorumlite/cluster']) {
       for (const far of ['@quorumlite/node', '@quorumlite/sqlite', '@quorumlite/storage']) {
         expect(table.get(name)).not.toContain(far)
@@ -66,12 +73,12 @@ describe('the table of packages in docs/architecture.md', () => {
 })
 
 describe.each([...table])('%s', (name, allowed) => {
-  test('declares only workspace packages that the table allows', () => {
+  test('depends only on packages that the table allows', () => {
     const declared = declaredBy(name).filter(isOurs)
     expect(allowed).toEqual(expect.arrayContaining(declared))
   })
 
-  test('imports only what it declares, and what Node brings', () => {
+  test('imports only its dependencies and modules of Node', () => {
     const declared = declaredBy(name)
     const strangers = sourcesOf(name).flatMap((path) =>
       importsOf(path)
@@ -84,7 +91,7 @@ describe.each([...table])('%s', (name, allowed) => {
     expect(strangers).toEqual([])
   })
 
-  test('imports its own files with their extension, and none outside its folder', () => {
+  test('imports its own files with their extension', () => {
     const wrong = sourcesOf(name).flatMap((path) =>
       importsOf(path)
         .filter(({ from }) => from.startsWith('.') && !/\.(ts|js)$/.test(from))
@@ -94,62 +101,106 @@ describe.each([...table])('%s', (name, allowed) => {
   })
 })
 
-test('@quorumlite/raft depends on nothing and imports nothing, not even from Node', () => {
+test('@quorumlite/raft has no dependencies and imports nothing, not even from Node', () => {
   expect(declaredBy('@quorumlite/raft')).toEqual([])
   const imports = sourcesOf('@quorumlite/raft').flatMap((path) => importsOf(path))
-  expect(imports.filter(({ from }) => !from.startsWith('./'))).toEqual([])
+  expect(imports.filter(({ from }) => !from.startsWith('.'))).toEqual([])
 })
 
-/** Where the world comes in. Everything else in these packages is given clock, randomness, storage, network and ports. */
-const SEAMS: Record<string, Record<string, string[]>> = {
+describe('folders and imports', () => {
+  const packages = [...table.keys()].map((name) => name.replace('@quorumlite/', ''))
+  const FOLDER_FILES_MAX = 12
+  /** Folders that may be larger, and why. */
+  const LARGE_FOLDERS: Readonly<Record<string, string>> = {
+    'bench/src/suites': 'one file for each suite',
+  }
+
+  test.each(packages)('%s has no circular imports, not even of types', (name) => {
+    expect(findImportCycle(name)).toBeUndefined()
+  })
+
+  test.each(packages)('a folder of %s imports only folders below it', (name) => {
+    expect(findUpwardImports(name)).toEqual([])
+  })
+
+  test(`a folder has at most ${FOLDER_FILES_MAX} files`, () => {
+    const large = findLargeFolders(FOLDER_FILES_MAX)
+    expect(large.filter((folder) => !(folder in LARGE_FOLDERS))).toEqual([])
+  })
+
+  test('packages are imported by their entry points only', () => {
+    expect(findDeepImports()).toEqual([])
+  })
+})
+
+test('old names and phrases do not occur any more', () => {
+  expect(findOldWords()).toEqual([])
+})
+
+/**
+ * The only files that use the clock, randomness, files, sockets or threads of the system. All
+ * others get them as parameters.
+ */
+const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/raft': {},
   '@quorumlite/storage': {
     'packages/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
-    'packages/storage/src/leveldb-directory.ts': ['node:fs/promises'],
+    'packages/storage/src/leveldb/leveldb-directory.ts': ['node:fs/promises'],
     'packages/storage/src/storage-inspection.ts': ['node:fs/promises'],
     'packages/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],
-    'packages/storage/src/table-check-entry.ts': ['node:worker_threads'],
-    'packages/storage/src/table-check.ts': ['node:fs', 'node:fs/promises', 'node:worker_threads'],
+    'packages/storage/src/leveldb/table-check-entry.ts': ['node:worker_threads'],
+    'packages/storage/src/leveldb/table-check.ts': [
+      'node:fs',
+      'node:fs/promises',
+      'node:worker_threads',
+    ],
   },
   '@quorumlite/node': {
-    'packages/node/src/consensus/worker-entry.ts': ['node:worker_threads'],
-    'packages/node/src/consensus/worker-service.ts': ['systemClock'],
-    'packages/node/src/local-stores.ts': ['node:worker_threads', 'systemClock', 'systemRandom'],
-    'packages/node/src/node-directory.ts': ['node:fs/promises'],
-    'packages/node/src/node.ts': ['node:os'],
-    'packages/node/src/runtime.ts': ['node:fs', 'node:fs/promises', 'systemClock', 'systemRandom'],
-    'packages/node/src/sql/reads/reader-entry.ts': [
+    'packages/node/src/host/replica-worker-entry.ts': ['node:worker_threads'],
+    'packages/node/src/host/replica-worker.ts': ['systemClock'],
+    'packages/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],
+    'packages/node/src/startup/data-directory.ts': ['node:fs', 'node:fs/promises'],
+    'packages/node/src/open-node.ts': ['node:os'],
+    'packages/node/src/startup/platform.ts': ['node:fs/promises', 'systemClock', 'systemRandom'],
+    'packages/node/src/host/worker-node.ts': ['node:worker_threads', 'systemClock'],
+  },
+  '@quorumlite/sql': {
+    'packages/sql/src/reader/open-reader.ts': ['systemClock', 'systemRandom'],
+    'packages/sql/src/reader/reader-thread-entry.ts': ['node:worker_threads', 'systemClock'],
+    'packages/sql/src/reader/start-reader-thread.ts': ['node:worker_threads', 'systemClock'],
+    'packages/sql/src/service/sql-worker-entry.ts': [
       'node:worker_threads',
       'systemClock',
       'systemRandom',
     ],
-    'packages/node/src/sql/reads/reader-thread.ts': ['node:worker_threads', 'systemClock'],
-    'packages/node/src/sql/worker-entry.ts': ['node:worker_threads', 'systemClock', 'systemRandom'],
-    'packages/node/src/worker-node.ts': ['node:worker_threads', 'systemClock'],
+    'packages/sql/src/service/start-sql-worker.ts': ['node:worker_threads'],
   },
   '@quorumlite/client': {
     'packages/client/src/connect.ts': ['systemClock', 'systemRandom'],
   },
 }
 
-test.each(Object.entries(SEAMS))('%s touches the world at its seams only', (name, seams) => {
-  const uses = sourcesOf(name).flatMap((path) => {
-    const found = worldlyUses(path)
-    return found.length > 0 ? [[path, found] as const] : []
-  })
-  const sources = sourcesOf(name)
-  const present = Object.entries(seams).filter(([path]) => sources.includes(path))
-  expect(Object.fromEntries(uses)).toEqual(Object.fromEntries(present))
-})
+test.each(Object.entries(SYSTEM_USERS))(
+  '%s uses system resources only in the listed files',
+  (name, seams) => {
+    const uses = sourcesOf(name).flatMap((path) => {
+      const found = systemUses(path)
+      return found.length > 0 ? [[path, found] as const] : []
+    })
+    const sources = sourcesOf(name)
+    const present = Object.entries(seams).filter(([path]) => sources.includes(path))
+    expect(Object.fromEntries(uses)).toEqual(Object.fromEntries(present))
+  },
+)
 
 describe('house rules', () => {
   const ours = ['packages', 'test', 'examples', 'bench'].flatMap((folder) =>
     filesBelow(folder, '.ts', '.js', '.mjs'),
   )
-  /** Outgrew the limit. They may become shorter; whoever gets one below it takes it off this list. */
+  /** Files that may be longer. Remove a file from this list when it is short enough. */
   const LONGER: Record<string, number> = {
-    'packages/node/src/consensus/consensus-service.ts': 530,
-    'test/unit/node/consensus/write-coordinator.test.ts': 700,
+    'test/unit/node/write-service.test.ts': 700,
+    'test/sim/full/workload/workload.ts': 515,
   }
   const linesMax = (path: string): number => LONGER[path] ?? (path.startsWith('test/') ? 500 : 450)
 
@@ -165,7 +216,7 @@ describe('house rules', () => {
     expect(ours.filter((path) => !kebab.test(path.split('/').at(-1) ?? ''))).toEqual([])
   })
 
-  test('nothing is left to be done', () => {
+  test('there are no unfinished places', () => {
     const files = [...ours, ...filesBelow('wasm', '.c', '.h', '.sh'), ...filesBelow('docs', '.md')]
     const marker = new RegExp(
       `\\b(${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX', 'HA' + 'CK'].join('|')})\\b`,
@@ -173,7 +224,7 @@ describe('house rules', () => {
     expect(files.filter((path) => marker.test(read(path)))).toEqual([])
   })
 
-  test('no test is left out, and none keeps the others from running', () => {
+  test('no test is skipped', () => {
     const left = /\b(test|it|describe|suite)(\.\w+)*\.(only|skip|todo|fails)\b/
     expect(ours.filter((path) => path.endsWith('.test.ts') && left.test(read(path)))).toEqual([])
   })

@@ -1,5 +1,5 @@
-// What has to work on every version of Node that is supported, with the built packages: a node inside this process, the
-// command line beside it, and three processes whose leader is killed. Argument: the major version that this should be.
+// Checks the built packages on one version of Node: an embedded node, the command line, and three
+// processes whose leader is killed. The argument is the expected major version.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -18,12 +18,12 @@ const directory = mkdtempSync(join(tmpdir(), 'quorumlite-every-node-'))
 try {
   await embedded(join(directory, 'data'), join(directory, 'copy.db'))
   await threeProcesses()
-  console.log(`Node ${process.version}: all is well`)
+  console.log(`Node ${process.version}: all checks passed`)
 } finally {
   rmSync(directory, { recursive: true, force: true })
 }
 
-/** Writes, reads, a copy to a file and back by the command line, and all of it again after a restart. */
+/** Writes, reads, exports to a file, imports it, and checks everything again after a restart. */
 async function embedded(dataDir, copy) {
   const before = await open({ dataDir, bootstrap: true })
   await before.db.execute('create virtual table note using fts5(text)')
@@ -49,7 +49,10 @@ async function embedded(dataDir, copy) {
   await after.close()
 }
 
-/** The demo proves what it shows: that every acknowledged write is on every node, exactly once, after a leader's death. */
+/**
+ * The demo checks that every acknowledged write is on every node exactly once after the leader was
+ * killed.
+ */
 async function threeProcesses() {
   const { stdout } = await run(process.execPath, [main, 'demo', '--seconds', '3'])
   console.log(stdout.trim())

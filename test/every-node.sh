@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Runs the built product on another version of Node: bash test/every-node.sh 24. Fetches that version by npx if it is not
-# the one that is there.
+# Runs the built packages on another version of Node: bash test/every-node.sh 24. Installs it with npx if necessary.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=$1

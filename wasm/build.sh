@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds packages/sqlite/wasm/quorumlite.wasm and page-reader.wasm, byte for byte the same everywhere. `--check` builds elsewhere,
-# compares with the committed files, and exits 1 if they differ.
+# Builds packages/sqlite/wasm/quorumlite.wasm and page-reader.wasm, reproducibly. `--check` builds in another directory, compares the
+# result with the committed files, and exits with 1 if they differ.
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -23,19 +23,19 @@ objects=build/obj
 rm -rf "$objects"
 mkdir -p "$objects" .cache
 mapfile -t defines < defines.txt
-# No paths and no dates may enter the files: relative names, and nothing of the debug kind.
+# Relative paths and no debug information, so that the files contain no local paths or dates.
 target=(--target=wasm32-wasi -mbulk-memory -mnontrapping-fptoint -msign-ext)
-# Without atomics, clang makes plain accesses of those that keep readers in other threads right.
+# Without this feature, clang compiles atomic accesses as plain ones, which are not safe with readers in other threads.
 own=(-matomics -std=c11 -O3 -msimd128 -Wall -Wextra -Werror -Iinclude -I.cache/sqlite)
 
-# For size, but for the calls that the profile says are hot, which are inlined (profile/make.sh). To inline more does harm: V8 leaves
-# huge functions to a lesser register allocator (--turbo-use-mid-tier-regalloc-for-huge-functions), and SQLite's interpreter is close to
-# that: with -O2 and the same profile a scan takes a sixth longer than with neither. Without bulk memory clang calls memcpy where it
-# would make a memory.copy of it: that of src/memlib.c is faster for the short lengths that SQLite copies.
+# Optimizes for size, except for hot calls in the profile, which are inlined (profile/make.sh). Inlining more makes SQLite slower: V8
+# uses a simpler register allocator for huge functions (--turbo-use-mid-tier-regalloc-for-huge-functions), and SQLite's interpreter is
+# near that limit. With -O2 and the same profile, a scan takes a sixth longer than without both. Without bulk memory, clang calls memcpy
+# of src/memlib.c instead of using memory.copy, which is slower for the short lengths that SQLite copies.
 profile=profile/sqlite.profdata
 sqlite=(-Os -mno-bulk-memory "-fprofile-instr-use=$profile")
 
-# SQLite itself rarely changes: its object is kept under the hash of everything that makes it.
+# Caches the object file of SQLite, which rarely changes, under a hash of its inputs.
 key=$({ cat sqlite.sha256 defines.txt "$profile"; clang-19 --version | head -1; echo "${target[@]} ${sqlite[@]}"; } | sha256sum | cut -c1-16)
 sqlite_object=.cache/sqlite3-wasm-$key.o
 if [ ! -f "$sqlite_object" ]; then
@@ -64,7 +64,7 @@ for name in quorumlite.wasm page-reader.wasm; do
   previous[$name]=$(sha256sum "$committed/$name" 2> /dev/null | cut -d' ' -f1 || true)
 done
 mkdir -p "$output"
-# Both import their memory: page-reader.wasm that of a quorumlite.wasm whose host made it shared.
+# Both modules import their memory. page-reader.wasm runs on the shared memory of quorumlite.wasm.
 mapfile -t exports < <(sed 's/^/-Wl,--export=/' exports.txt)
 clang-19 --target=wasm32-wasi -mexec-model=reactor "$sqlite_object" "$objects"/*.o -o "$output/quorumlite.wasm" "${exports[@]}" \
   -Wl,--import-memory -Wl,--max-memory=4294967296 -Wl,-z,stack-size=1048576 -Wl,--stack-first -Wl,--strip-all

@@ -1,9 +1,9 @@
-// The command line: what to run, or why it cannot be run.
+// Parses the command line.
 
 import { parseArgs } from 'node:util'
 import type { Suite } from './suite.ts'
 
-/** What a person typed wrong: a sentence that says what to type instead. */
+/** An invalid command line. The message says what to type instead. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
@@ -13,13 +13,13 @@ export interface Arguments {
   readonly seconds: number
   readonly warmUpSeconds: number
   readonly repeats: number
-  /** Of suites with a large database: its size. */
+  /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** Of `compare`: another checkout, built. */
+  /** For `compare`: the directory of another build. */
   readonly base: string | undefined
   readonly only: string | undefined
   readonly json: string | undefined
-  /** Addresses of peers that are already running, to be measured in the same run. */
+  /** Addresses of running peers, which are measured in the same run. */
   readonly etcd: readonly string[]
   readonly dqlite: string | undefined
 }
@@ -32,29 +32,30 @@ export function helpText(suites: readonly Suite[]): string {
   const list = suites.map(({ name, summary }) => `  ${name.padEnd(12)}${summary}`).join('\n')
   return `Usage: npm run bench -- SUITE [--seconds S] [--repeats R] [--only TEXT] [--json FILE]
 
-Runs a suite and prints its figures beside those of the reference. Each figure is that of the repeat with the median rate.
+Measures quorumlite on this machine and prints a table. Each measurement is repeated; the table has the repeat with the median rate.
+
+Suites:
 
 ${list}
 
-  --seconds S   how long each measurement lasts (default: 10)
-  --warm-up S   how long it runs before that, unmeasured (default: 10)
-  --repeats R   how often each is repeated (default: 3)
-  --mib N       of join and rejoin: the size of the database (default: 1024)
-  --base DIR    of compare: another checkout, in which 'npm ci && npm run build' was run
-  --only TEXT   runs the measurements whose name contains this, like --only 'callers=64 '
-  --json FILE   also writes machine, versions and results there
-  --etcd URLS   of \`peers\` and \`writes\`: all members of an etcd that runs already, as http://host:port,...
-  --dqlite URL  the same for a dqlite: the HTTP API of go-dqlite's dqlite-demo, as http://host:port
-  --help        this text
+  --seconds S   duration of each measurement (default: 10)
+  --warm-up S   duration of the load before each measurement (default: 10)
+  --repeats R   number of repeats (default: 3)
+  --mib N       size of the database for join and rejoin (default: 1024)
+  --base DIR    another checkout for compare. Run 'npm ci && npm run build' in it first
+  --only TEXT   only measurements whose name contains this text, like 'callers=64 '
+  --json FILE   writes machine, versions and results to this file, too
+  --etcd URLS   all members of a running etcd, for peers and writes: http://host:port,...
+  --dqlite URL  the HTTP API of a running dqlite-demo (go-dqlite): http://host:port
+  --help        prints this text
 
-The environment can name peers, too: QUORUMLITE_BENCH_ETCD, QUORUMLITE_BENCH_DQLITE.
+The variables QUORUMLITE_BENCH_ETCD and QUORUMLITE_BENCH_DQLITE can name peers, too.
 
-Ends with 0; 1 if a measurement failed; 2 if it was asked for something that does not exist.`
+Exit codes: 0 for success, 1 if a measurement failed, 2 for an invalid command line.`
 }
 
 /**
- * Undefined: help was asked for.
- *
+ * Returns undefined for --help.
  * @throws UsageError
  */
 export function parseArguments(
@@ -66,10 +67,10 @@ export function parseArguments(
   if (values.help) return undefined
   const [name, ...rest] = positionals
   const names = suites.map((each) => each.name).join(', ')
-  if (name === undefined) throw new UsageError(`name a suite: ${names}`)
+  if (name === undefined) throw new UsageError(`which suite? There are: ${names}`)
   const suite = suites.find((each) => each.name === name)
   if (!suite) throw new UsageError(`there is no suite '${name}'; there are ${names}`)
-  if (rest.length > 0) throw new UsageError(`one suite at a time; '${rest[0]}' is too much`)
+  if (rest.length > 0) throw new UsageError(`only one suite at a time, not also '${rest[0]}'`)
   if (values.only === '') throw new UsageError('--only needs a text')
   if (values.json === '') throw new UsageError('--json needs the name of a file')
   return {
@@ -118,7 +119,8 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
       },
     })
   } catch (cause) {
-    // Node's sentence, without its advice on how to write positional arguments that begin with a dash.
+    // Only the first sentence of Node's message: the rest is about positional arguments that begin
+    // with a dash.
     throw new UsageError((cause as Error).message.split('. ')[0]!.replaceAll('\n', ' '), { cause })
   }
 }

@@ -1,12 +1,12 @@
-// The measurement of `writes` and `peers`: one-row inserts into three node processes, in turns with the same to peers.
+// Measures one-row inserts into three node processes, alternating with the same load on peers.
 
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from './cluster.ts'
-import { runLoad } from './load.ts'
+import { BenchCluster } from './cluster/cluster.ts'
+import { runLoad } from './load/load.ts'
 import { loadPeer, type Peer } from './peers/find-peers.ts'
-import { cpuSeconds } from './process-figures.ts'
-import { CREATE_TABLE } from './rows.ts'
+import { cpuSeconds } from './cluster/process-usage.ts'
+import { CREATE_TABLE } from './load/rows.ts'
 import { inTurns, labelOf, type Measurement, type Result, type SuiteOptions } from './suite.ts'
 
 export interface InsertLoad {
@@ -15,8 +15,8 @@ export interface InsertLoad {
 }
 
 /**
- * Constants, measured on another day on a machine of this kind, two cores, fsync before acknowledgement: what a line is
- * held against if the peer itself is not there.
+ * Results of an earlier day on a similar machine (two cores, fsync before acknowledgement). They
+ * are printed if a peer is not running.
  */
 const ANOTHER_DAY: Readonly<Record<number, Readonly<Record<Peer['kind'], string>>>> = {
   1: { dqlite: '455', etcd: '568' },
@@ -25,7 +25,7 @@ const ANOTHER_DAY: Readonly<Record<number, Readonly<Record<Peer['kind'], string>
 }
 const KEYS_PER_RUN = 100_000_000
 
-/** Peers have a line for each number of callers that has a line with one connection here. */
+/** Peers are measured for the loads with one connection. */
 export async function measureInserts(
   options: SuiteOptions,
   loads: readonly InsertLoad[],
@@ -68,7 +68,7 @@ function measurementOf(peer: Peer, callers: number, options: SuiteOptions): Meas
 
 const nameOf = (kind: Peer['kind']): string => `${kind} put`
 
-/** Of each peer: what was measured in this run, or else another day's constant, and says which. */
+/** For each peer, the result of this run or that of an earlier day. */
 function referenceOf(callers: number, measured: readonly Result[]): string | undefined {
   const constants = ANOTHER_DAY[callers]
   if (!constants) return undefined
@@ -76,8 +76,8 @@ function referenceOf(callers: number, measured: readonly Result[]): string | und
     .map((kind) => {
       const now = measured.find(({ name }) => name === nameOf(kind))?.opsPerSecond
       return now === undefined
-        ? `${kind} ${constants[kind]} another day`
-        : `${kind} ${Math.round(now).toLocaleString('en')} now`
+        ? `${kind} ${constants[kind]} on an earlier day`
+        : `${kind} ${Math.round(now).toLocaleString('en')} in this run`
     })
     .join(', ')
 }
@@ -124,10 +124,10 @@ async function measure(
   }
 }
 
-/** Of all nodes, so far. */
+/** Totals of all nodes. */
 interface Usage {
   readonly cpuSeconds: number
-  /** Bytes of Raft messages that the leader has sent to all followers, heartbeats and all. */
+  /** Bytes of Raft messages that the leader has sent to all followers, including heartbeats. */
   readonly sentBytes: number
 }
 

@@ -1,4 +1,4 @@
-// What must not outlive the benchmark, however it ends: processes that it started, directories that it made.
+// Removes processes and directories of the benchmark when it ends, also after Ctrl-C.
 
 import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -8,13 +8,13 @@ import { join } from 'node:path'
 const children = new Set<ChildProcess>()
 const directories = new Set<string>()
 
-/** The process is killed when this one ends before it. */
+/** Kills the process when this one ends. */
 export function endWithUs(child: ChildProcess): void {
   children.add(child)
   child.once('exit', () => children.delete(child))
 }
 
-/** Removed by `removeDirectory`, or when this process ends. */
+/** The directory is deleted by `removeDirectory`, or when this process ends. */
 export function makeDirectory(name: string): string {
   const directory = mkdtempSync(join(tmpdir(), `quorumlite-${name}-`))
   directories.add(directory)
@@ -22,7 +22,7 @@ export function makeDirectory(name: string): string {
 }
 
 export function removeDirectory(directory: string): void {
-  // A process that was killed a moment ago may still have made a file.
+  // Retries, since a process that was just killed may still have created a file.
   rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 20 })
   directories.delete(directory)
 }
@@ -32,11 +32,12 @@ function removeAll(): void {
   for (const directory of directories) removeDirectory(directory)
 }
 
-/** For the process that the user started, once: also Ctrl-C leaves nothing behind. */
+/** Called once, in the process that the user started. */
 export function removeLeftoversAtExit(): void {
   process.once('exit', removeAll)
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    // By convention, a process that a signal ended has this status. 'exit' does the rest.
+    // By convention, a process that was ended by a signal has this exit code. The 'exit' handler
+    // cleans up.
     process.once(signal, () => process.exit(128 + constants.signals[signal]))
   }
 }

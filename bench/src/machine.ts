@@ -23,7 +23,10 @@ export function describeMachine(): Machine {
 const SAMPLES = 300
 const APPEND_BYTES = 300
 
-/** What no database that syncs can beat here: the median of small appends, each with fdatasync. */
+/**
+ * Median duration of a small append with fdatasync. No database that syncs each write can be
+ * faster.
+ */
 export function measureSyncFloor(): number {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-floor-'))
   const file = openSync(join(directory, 'append'), 'w')

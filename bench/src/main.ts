@@ -64,7 +64,7 @@ async function main(args: readonly string[]): Promise<number> {
   } catch (error) {
     progress.clear()
     if (error instanceof UsageError) {
-      console.error(`bench: ${error.message}\n  'npm run bench -- --help' explains everything`)
+      console.error(`bench: ${error.message}\n  'npm run bench -- --help' lists suites and options`)
       return EXIT_USAGE
     }
     console.error(`bench: ${explain(error)}`)
@@ -74,7 +74,7 @@ async function main(args: readonly string[]): Promise<number> {
 }
 
 async function run({ suite, only, json, ...settings }: Arguments): Promise<void> {
-  // Better now than after a quarter of an hour.
+  // Checks it now instead of at the end of the run.
   if (json !== undefined) assertWritable(json)
   const machine = describeMachine()
   const versions: Record<string, string> = await productVersions()

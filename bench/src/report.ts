@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import type { Machine } from './machine.ts'
 import type { Result } from './suite.ts'
 
-/** Results under headings, figures to the right, the reference beside them. */
+/** Formats the results as a table. */
 export function formatTable(results: readonly Result[]): string {
   const extras = [...new Set(results.flatMap(({ extra }) => Object.keys(extra ?? {})))]
   const heads = ['what', 'callers', 'conns', 'ops/s', 'p50 ms', 'p99 ms', ...extras, 'reference']
@@ -16,7 +16,7 @@ export function formatTable(results: readonly Result[]): string {
     ...extras.map((name) => show(result.extra?.[name])),
     result.reference ?? '',
   ])
-  // A column that no result fills says nothing.
+  // Leaves out columns that are empty.
   const filled = heads.map((_, i) => i === 0 || cells.some((row) => row[i] !== ''))
   const rows = [heads, ...cells].map((row) => row.filter((_, i) => filled[i]))
   const last = rows[0]!.length - 1
@@ -34,7 +34,7 @@ export function formatTable(results: readonly Result[]): string {
 
 const SIGNIFICANT_DIGITS = 3
 
-/** Three digits that mean something: 12,345 and 123 and 1.23 and 0.0123. */
+/** Formats with three significant digits: 12,345 and 123 and 1.23 and 0.0123. */
 function show(value: number | undefined): string {
   if (value === undefined) return ''
   if (Number.isInteger(value) || Math.abs(value) >= 100) {
@@ -57,7 +57,7 @@ export interface Report {
   readonly results: readonly Result[]
 }
 
-/** The report with the extra figures of each result beside its usual ones. */
+/** The report, with the extra figures of each result beside the others. */
 export function toJson({ results, ...head }: Report): string {
   const flat = results.map(({ extra, reference, ...usual }) => ({
     ...usual,

@@ -1,40 +1,43 @@
-// What a suite is, and what it is given to work with. A new one is a file in suites/, listed in main.ts.
+// The interface of a suite. A new suite is a file in suites/, listed in main.ts.
 
-/** One measured line. Rates are of the whole load, latencies of single operations as their caller saw them. */
+/** One line of the result. Rates are of the whole load, latencies of single operations. */
 export interface Result {
   readonly name: string
-  /** Callers that each wait for their own operation. */
+  /** Concurrent callers, which each wait for their own operation. */
   readonly callers?: number
-  /** Streams to the cluster: 1 when all callers share one `connect()`. */
+  /** Connections to the cluster: 1 if all callers share one `connect()`. */
   readonly connections?: number
   readonly opsPerSecond?: number
   readonly p50Ms?: number
   readonly p99Ms?: number
-  /** Anything else that was measured, by name with unit. */
+  /** Other results, by name with unit. */
   readonly extra?: Readonly<Record<string, number>>
-  /** What it is compared with, and where that figure comes from. */
+  /** Results to compare with, and their source. */
   readonly reference?: string
 }
 
 export interface SuiteOptions {
-  /** How long each measurement lasts. */
+  /** Duration of each measurement. */
   readonly seconds: number
-  /** How long it runs before that, unmeasured: V8 compiles a node's paths for ten seconds and more. */
+  /**
+   * Duration of the load before the measurement: V8 compiles the code of a node for ten seconds and
+   * more.
+   */
   readonly warmUpSeconds: number
   readonly repeats: number
-  /** Of suites with a large database: its size. */
+  /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** Of `compare`: where the other build is. */
+  /** For `compare`: the directory of the other build. */
   readonly base: string | undefined
-  /** Whether `--only` leaves this measurement in. A suite asks before each one. */
+  /** Whether `--only` selects this measurement. A suite asks before each one. */
   readonly selects: (name: string) => boolean
-  /** What is going on right now. */
+  /** Shows what is running now. */
   readonly progress: (words: string) => void
-  /** A sentence for the reader of the table: something was skipped, or is not as it looks. */
+  /** Adds a sentence below the table, for example if something was skipped. */
   readonly remark: (words: string) => void
-  /** Names the version of something else that was measured, beside those of Node, quorumlite and SQLite. */
+  /** Adds a version to those of Node, quorumlite and SQLite in the report. */
   readonly addVersion: (what: string, version: string) => void
-  /** Of peers that run already: all members of an etcd, the HTTP API of a dqlite-demo. */
+  /** Running peers: all members of an etcd, and the HTTP API of a dqlite-demo. */
   readonly etcd: readonly string[]
   readonly dqlite: string | undefined
 }
@@ -42,11 +45,11 @@ export interface SuiteOptions {
 export interface Suite {
   readonly name: string
   readonly summary: string
-  /** Measures, and gives the median repeat of everything that it measured. */
+  /** Measures, and returns the median repeat of each measurement. */
   readonly run: (options: SuiteOptions) => Promise<readonly Result[]>
 }
 
-/** How a measurement is called in progress lines and by `--only`. */
+/** The name of a measurement in progress lines and for `--only`. */
 export function labelOf({
   name,
   callers,
@@ -59,12 +62,14 @@ export function labelOf({
 }
 
 export interface Measurement {
-  /** As `--only` and progress lines know it. */
+  /** Its name for `--only` and progress lines. */
   readonly label: string
   readonly once: (repeat: number) => Promise<Result>
 }
 
-/** Runs one measurement as often as asked and gives the median repeat; nothing if `--only` leaves it out. */
+/**
+ * Repeats one measurement, and returns the median repeat; nothing if `--only` does not select it.
+ */
 export function repeated(
   options: Pick<SuiteOptions, 'repeats' | 'selects' | 'progress'>,
   label: string,
@@ -74,8 +79,8 @@ export function repeated(
 }
 
 /**
- * Runs measurements that are to be compared, one after the other in each repeat, so that what else the machine does falls
- * on all alike. Gives the median repeat of each that `--only` leaves in.
+ * Measures alternately, so that other load on the machine affects all measurements alike. Returns
+ * the median repeat of each one that `--only` selects.
  */
 export async function inTurns(
   options: Pick<SuiteOptions, 'repeats' | 'selects' | 'progress'>,
@@ -92,7 +97,10 @@ export async function inTurns(
   return runs.map(median)
 }
 
-/** The result with the median rate (or, without a rate, the median of the first extra figure); of two, the lower one. */
+/**
+ * Returns the result with the median rate (or, without a rate, with the median of the first extra
+ * figure). Of two results, it is the lower one.
+ */
 export function median(results: readonly Result[]): Result {
   const key = (result: Result): number =>
     result.opsPerSecond ?? Object.values(result.extra ?? {})[0] ?? 0

@@ -1,4 +1,4 @@
-// From HTTP requests to tickets and back.
+// Maps HTTP requests to calls of the ticket store, and errors to status codes.
 
 import { QuorumliteError } from 'quorumlite'
 
@@ -6,7 +6,7 @@ import { QuorumliteError } from 'quorumlite'
 
 const BODY_BYTES_MAX = 64 * 1024
 
-/** A request that is wrong in itself. */
+/** An invalid request. */
 class RequestError extends Error {
   /**
    * @param {number} status
@@ -26,10 +26,10 @@ class RequestError extends Error {
  */
 export async function answer(request, response, tickets, ql) {
   try {
-    const { status, body } = await route(request, tickets, ql)
+    const { status, body } = await handle(request, tickets, ql)
     send(response, status, body)
   } catch (error) {
-    const { status, message } = explain(error)
+    const { status, message } = toResponse(error)
     send(response, status, { error: message })
   }
 }
@@ -39,46 +39,47 @@ export async function answer(request, response, tickets, ql) {
  * @param {Tickets} tickets
  * @param {import('quorumlite').Quorumlite} ql
  */
-async function route(request, tickets, ql) {
+async function handle(request, tickets, ql) {
   const { pathname } = new URL(request.url ?? '/', 'http://localhost')
-  const what = `${request.method} ${pathname}`
-  if (what === 'GET /tickets') return { status: 200, body: await tickets.all() }
-  if (what === 'POST /tickets') {
+  const route = `${request.method} ${pathname}`
+  if (route === 'GET /tickets') return { status: 200, body: await tickets.all() }
+  if (route === 'POST /tickets') {
     const { title } = await readJson(request)
-    if (typeof title !== 'string') throw new RequestError(400, 'a ticket has a title')
+    if (typeof title !== 'string') throw new RequestError(400, 'a ticket needs a title')
     const requestKey = request.headers['idempotency-key']
-    if (Array.isArray(requestKey)) throw new RequestError(400, 'one Idempotency-Key is enough')
+    if (Array.isArray(requestKey))
+      throw new RequestError(400, 'there can be only one Idempotency-Key')
     return { status: 201, body: await tickets.create(title, requestKey) }
   }
-  const closing = /^POST \/tickets\/(\d{1,15})\/close$/.exec(what)
+  const closing = /^POST \/tickets\/(\d{1,15})\/close$/.exec(route)
   if (closing) {
     const ticket = await tickets.close(Number(closing[1]))
     if (!ticket) throw new RequestError(404, `there is no ticket ${closing[1]}`)
     return { status: 200, body: ticket }
   }
-  if (what === 'GET /health') {
+  if (route === 'GET /health') {
     const { nodeId } = ql.node
     return {
       status: 200,
-      body: { nodeId, leaderId: ql.client.leaderId, counts: await tickets.countNearby(nodeId) },
+      body: { nodeId, leaderId: ql.client.leaderId, counts: await tickets.countLocally(nodeId) },
     }
   }
-  throw new RequestError(404, `there is nothing at ${what}`)
+  throw new RequestError(404, `there is no route ${route}`)
 }
 
 /**
  * @param {unknown} error
  * @returns {{ status: number, message: string }}
  */
-function explain(error) {
+function toResponse(error) {
   if (error instanceof RequestError) return error
   if (!(error instanceof QuorumliteError)) {
     console.error(error)
     return { status: 500, message: 'internal error' }
   }
-  // A constraint of the schema: the request is wrong, and will be when it is sent again.
+  // The request violates a constraint of the schema.
   if (error.code === 'SQL_ERROR') return { status: 422, message: error.message }
-  // The cluster has no majority, or is too slow. With an Idempotency-Key it is safe to ask again, here or elsewhere.
+  // The cluster has no majority, or is too slow. With an Idempotency-Key the client can safely send the request again.
   return { status: 503, message: `${error.code}: ${error.message}` }
 }
 
@@ -91,14 +92,14 @@ async function readJson(request) {
   let bytes = 0
   for await (const chunk of request) {
     bytes += chunk.length
-    if (bytes > BODY_BYTES_MAX) throw new RequestError(413, 'that is too long')
+    if (bytes > BODY_BYTES_MAX) throw new RequestError(413, 'the body is too long')
     chunks.push(chunk)
   }
   try {
     const value = JSON.parse(Buffer.concat(chunks).toString('utf8'))
     if (typeof value === 'object' && value !== null) return value
   } catch {
-    // Said below.
+    // Reported below.
   }
   throw new RequestError(400, 'the body must be a JSON object')
 }

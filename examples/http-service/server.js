@@ -1,5 +1,5 @@
-// A ticket list over HTTP. Every process of the service embeds a node of one quorumlite cluster, so any of them takes
-// any request; the driver sends writes to whichever node leads.
+// A ticket list over HTTP. Each process embeds a node of the same cluster, and can answer any request: the client sends writes
+// to the leader.
 
 import { createServer } from 'node:http'
 import { parseArgs } from 'node:util'
@@ -9,14 +9,14 @@ import { SCHEMA, createTickets } from './tickets.js'
 
 const USAGE = `Usage: node server.js --data DIR --port PORT [--listen MULTIADDR] [--secret FILE] (--bootstrap | --join MULTIADDR)
 
-  --data DIR          this process's own directory
-  --port PORT         where it serves HTTP, on loopback
-  --listen MULTIADDR  where its node listens for the others (default: a free loopback port)
-  --secret FILE       the cluster's secret (default: cluster.secret in DIR); made at --bootstrap
-  --bootstrap         the first process begins the cluster
-  --join MULTIADDR    every other process joins it at the address of a member
+  --data DIR          the directory of this process
+  --port PORT         the HTTP port, on loopback
+  --listen MULTIADDR  the address for other nodes (default: a free loopback port)
+  --secret FILE       the cluster's secret (default: cluster.secret in DIR); created by --bootstrap
+  --bootstrap         creates the cluster, in the first process
+  --join MULTIADDR    joins it, in all other processes, at the address of a member
 
-A directory that belongs to a cluster needs neither --bootstrap nor --join.`
+Later starts need neither --bootstrap nor --join.`
 
 const SCHEMA_TIMEOUT_MS = 60_000
 const TRANSFER_TIMEOUT_MS = 2_000
@@ -53,7 +53,7 @@ function readCommandLine() {
 const { port, node } = readCommandLine()
 const ql = await open(node)
 
-// Whoever starts first makes the table; for the others this is no change. It waits until a majority is up.
+// Creates the table if it does not exist. Waits until a majority of the processes runs.
 await ql.db.batch(SCHEMA, { timeoutMs: SCHEMA_TIMEOUT_MS })
 
 const tickets = createTickets(ql.db)
@@ -61,18 +61,18 @@ const server = createServer((request, response) => {
   void answer(request, response, tickets, ql)
 })
 server.listen(port, '127.0.0.1', () => {
-  const { port: servedAt } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  const { port: httpPort } = /** @type {import('node:net').AddressInfo} */ (server.address())
   const { nodeId, addresses } = ql.node
-  console.log(JSON.stringify({ ready: true, nodeId, http: servedAt, addresses, pid: process.pid }))
+  console.log(JSON.stringify({ ready: true, nodeId, http: httpPort, addresses, pid: process.pid }))
 })
 
-/** Finishes the requests that are being answered, hands the leadership over, and stops the node. */
+/** Completes pending requests, transfers the leadership, and stops the node. */
 async function shutDown() {
-  const served = new Promise((resolve) => server.close(resolve))
+  const closed = new Promise((resolve) => server.close(resolve))
   server.closeIdleConnections()
-  await served
+  await closed
   if (ql.client.leaderId === ql.node.nodeId && ql.client.members.length > 1) {
-    // Without it the others would have to notice first. If nobody can take over, that is what happens.
+    // Otherwise writes would wait until the other nodes have noticed that the leader is gone, and elected another one.
     await ql.cluster
       .transferLeadership(undefined, { timeoutMs: TRANSFER_TIMEOUT_MS })
       .catch(() => undefined)
@@ -82,7 +82,7 @@ async function shutDown() {
 
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void shutDown())
 
-// A node that failed serves nobody any more: end, so that whoever watches this process starts it again.
+// A failed node cannot continue: exit, so that the process manager restarts the service.
 void ql.failed.then((cause) => {
   console.error(cause)
   process.exit(1)

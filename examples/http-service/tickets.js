@@ -1,4 +1,4 @@
-// What the service keeps, and how. Nothing in here knows of HTTP, or that there is a cluster.
+// The schema and the SQL of the service. This code is independent of HTTP and of the cluster.
 
 /** @typedef {import('quorumlite').Database} Database */
 /** @typedef {{ id: number, title: string, state: 'open' | 'closed' }} Ticket */
@@ -17,8 +17,8 @@ export const SCHEMA = [
 export function createTickets(db) {
   return {
     /**
-     * The driver runs a write once however often it has to send it. What it cannot know is that a *browser* asks again
-     * because this process died before it answered: the key that the browser chose finds the ticket of the first time.
+     * The client executes a write once, even if it has to send it again. But if this process crashes before it answers, the browser sends its
+     * request again. The key that the browser has chosen then finds the ticket of the first request.
      *
      * @param {string} title
      * @param {string | undefined} requestKey
@@ -36,7 +36,7 @@ export function createTickets(db) {
 
     /**
      * @param {number} id
-     * @returns {Promise<Ticket | undefined>} undefined: there is no such ticket
+     * @returns {Promise<Ticket | undefined>} undefined if the ticket does not exist
      */
     async close(id) {
       const { rows } = await db.execute(
@@ -47,7 +47,7 @@ export function createTickets(db) {
     },
 
     /**
-     * Sees every ticket that was acknowledged by any process before it was asked.
+     * Includes every ticket that any process has acknowledged before this call.
      *
      * @returns {Promise<Ticket[]>}
      */
@@ -56,12 +56,12 @@ export function createTickets(db) {
     },
 
     /**
-     * Asks this process's own node alone, whatever state the cluster is in: fast, and perhaps a little behind.
+     * Reads from the node in this process. It works without a majority, and the result can be slightly out of date.
      *
      * @param {number} nodeId
      * @returns {Promise<{ open: number, closed: number }>}
      */
-    async countNearby(nodeId) {
+    async countLocally(nodeId) {
       const [counts] = await db.query(
         "select count(*) filter (where state = 'open') as open, count(*) filter (where state = 'closed') as closed from ticket",
         [],

@@ -5,10 +5,10 @@ import ts from 'typescript'
 
 export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url))
 
-/** What is made by tools, or is not ours. */
+/** Generated or third-party files. */
 const FOREIGN = new Set(['node_modules', 'dist', 'build', 'generated', '.cache', '.turbo', 'data'])
 
-/** Files below a folder of the repository, as paths from its root with forward slashes, sorted. */
+/** Returns the files below a folder of the repository, sorted, as paths from its root. */
 export function filesBelow(folder: string, ...extensions: string[]): string[] {
   const found: string[] = []
   const visit = (directory: string): void => {
@@ -29,7 +29,7 @@ export function read(path: string): string {
 
 export interface Import {
   readonly from: string
-  /** Nothing of it is there when the program runs. */
+  /** The import does not exist at run time. */
   readonly typeOnly: boolean
 }
 
@@ -44,7 +44,7 @@ function parse(path: string): ts.SourceFile {
   return source
 }
 
-/** Every module that a file imports, re-exports or loads on demand. */
+/** Returns every module that a file imports, re-exports or loads dynamically. */
 export function importsOf(path: string): Import[] {
   const imports: Import[] = []
   const visit = (node: ts.Node): void => {
@@ -69,7 +69,10 @@ export function importsOf(path: string): Import[] {
   return imports
 }
 
-/** The package of a module: `@scope/name/sub` gives `@scope/name`; undefined for a file of the same package. */
+/**
+ * Returns the package of a module: `@scope/name/sub` gives `@scope/name`. Undefined for a relative
+ * path.
+ */
 export function packageOf(module: string): string | undefined {
   if (module.startsWith('.')) return undefined
   return module
@@ -78,8 +81,8 @@ export function packageOf(module: string): string | undefined {
     .join('/')
 }
 
-const WORLDLY_CALLS = new Set(['setTimeout', 'setInterval', 'setImmediate', 'fetch'])
-const WORLDLY_MEMBERS = new Set([
+const SYSTEM_CALLS = new Set(['setTimeout', 'setInterval', 'setImmediate', 'fetch'])
+const SYSTEM_MEMBERS = new Set([
   'Date.now',
   'Math.random',
   'performance.now',
@@ -90,7 +93,7 @@ const WORLDLY_MEMBERS = new Set([
   'globalThis.setInterval',
   'globalThis.setImmediate',
 ])
-const WORLDLY_MODULES = new Set([
+const SYSTEM_MODULES = new Set([
   'node:child_process',
   'node:cluster',
   'node:dgram',
@@ -106,20 +109,23 @@ const WORLDLY_MODULES = new Set([
   'node:tls',
   'node:worker_threads',
 ])
-const WORLDLY_NAMES = new Set(['systemClock', 'systemRandom', 'randomBytes', 'randomFillSync'])
+const SYSTEM_NAMES = new Set(['systemClock', 'systemRandom', 'randomBytes', 'randomFillSync'])
 
-/** How a file touches time, randomness, files, sockets or threads by itself instead of being given them. */
-export function worldlyUses(path: string): string[] {
+/**
+ * Returns the system resources that a file uses directly: time, randomness, files, sockets and
+ * threads.
+ */
+export function systemUses(path: string): string[] {
   const uses = new Set<string>()
   for (const { from, typeOnly } of importsOf(path)) {
-    if (!typeOnly && WORLDLY_MODULES.has(from)) uses.add(from)
+    if (!typeOnly && SYSTEM_MODULES.has(from)) uses.add(from)
   }
   const visit = (node: ts.Node): void => {
     if (ts.isPropertyAccessExpression(node)) {
       const name = node.getText()
-      if (WORLDLY_MEMBERS.has(name)) uses.add(name)
+      if (SYSTEM_MEMBERS.has(name)) uses.add(name)
     } else if (ts.isIdentifier(node) && isReference(node)) {
-      if (WORLDLY_CALLS.has(node.text) || WORLDLY_NAMES.has(node.text)) uses.add(node.text)
+      if (SYSTEM_CALLS.has(node.text) || SYSTEM_NAMES.has(node.text)) uses.add(node.text)
     } else if (ts.isNewExpression(node) && node.expression.getText() === 'Date') {
       if (node.arguments === undefined || node.arguments.length === 0) uses.add('new Date()')
     }
@@ -129,7 +135,10 @@ export function worldlyUses(path: string): string[] {
   return [...uses].toSorted()
 }
 
-/** Of a global or an import: not the name of a member, a method or a property. */
+/**
+ * Whether the identifier refers to a global or an import, and is not the name of a member or
+ * property.
+ */
 function isReference(node: ts.Identifier): boolean {
   const { parent } = node
   if (ts.isPropertyAccessExpression(parent)) return parent.expression === node

@@ -1,6 +1,6 @@
-// A counter that goes up by one: no increment is lost, none counts twice, none is seen before it was asked for.
+// Checks increments of a counter: none may be lost, counted twice, or visible before it was requested.
 
-import { type Complaints, type Operation, precedes } from './history.ts'
+import { type Violations, type Operation, precedes } from './history.ts'
 
 export interface Increment extends Operation {
   readonly outcome: 'counted' | 'not counted' | 'unknown'
@@ -15,18 +15,20 @@ export interface CounterRead extends Operation {
 export function checkCounter(
   increments: readonly Increment[],
   reads: readonly CounterRead[],
-): Complaints {
+): Violations {
   const values = increments.flatMap(({ value }) => (value === undefined ? [] : [value]))
   const repeated = values.filter((value, i) => values.indexOf(value) !== i)
-  const complaints = repeated.map((value) => `two increments returned ${value}`)
+  const violations = repeated.map((value) => `two increments returned ${value}`)
   const check = (seen: Operation, value: number, others: readonly Increment[]): void => {
-    // What is on its way at the same time may or may not be in the answer.
+    // Concurrent increments may or may not be included.
     const least = others.filter((each) => each.outcome === 'counted' && precedes(each, seen)).length
     const most = others.filter(
       (each) => each.outcome !== 'not counted' && !precedes(seen, each),
     ).length
     if (value < least || value > most) {
-      complaints.push(`at ${seen.call.toFixed(1)} it was ${value}, not ${least} to ${most}`)
+      violations.push(
+        `at ${seen.call.toFixed(1)} the counter was ${value}, not ${least} to ${most}`,
+      )
     }
   }
   for (const read of reads) check(read, read.value, increments)
@@ -35,5 +37,5 @@ export function checkCounter(
     const others = increments.filter((each) => each !== increment)
     check(increment, increment.value - 1, others)
   }
-  return complaints
+  return violations
 }

@@ -1,8 +1,8 @@
-// Circles in directed graphs.
+// Cycles and paths in directed graphs.
 
 export type Graph = ReadonlyMap<number, ReadonlySet<number>>
 
-/** Nodes of a circle, in order; undefined if there is none. Takes time in proportion to the edges. */
+/** Returns the nodes of a cycle, in order, if there is one. Takes time linear in the number of edges. */
 export function findCycle(graph: Graph): readonly number[] | undefined {
   const finished = new Set<number>()
   for (const root of graph.keys()) {
@@ -30,7 +30,7 @@ export function findCycle(graph: Graph): readonly number[] | undefined {
   return undefined
 }
 
-/** Nodes of a shortest way, `from` first, without `to`; undefined if there is none. */
+/** Returns the nodes of a shortest path, including `from` and excluding `to`, if there is one. */
 export function findPath(graph: Graph, from: number, to: number): readonly number[] | undefined {
   const cameFrom = new Map<number, number>()
   let frontier = [from]

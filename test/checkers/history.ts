@@ -1,17 +1,17 @@
-// What clients did and heard, as the checkers read it. Times only have to be comparable.
+// The input and output of the history checkers. Times may have any unit.
 
-/** Something that a client asked for. */
+/** An operation of a client. */
 export interface Operation {
-  /** When it was asked for. */
+  /** When the client sent it. */
   readonly call: number
-  /** When the answer came; `Infinity` if none did, and it may have happened at any time since. */
+  /** When the client got the result; `Infinity` without a result: it may have taken effect at any time since `call`. */
   readonly return: number
 }
 
-/** What is wrong with a history, in words; an empty list if nothing is. */
-export type Complaints = readonly string[]
+/** One text for each violation; empty if the history is correct. */
+export type Violations = readonly string[]
 
-/** Whether `a` had ended before `b` began: then everybody has to see them in this order. */
+/** Whether `a` ended before `b` began: then `b` has to see the effect of `a`. */
 export function precedes(a: Operation, b: Operation): boolean {
   return a.return < b.call
 }

@@ -1,8 +1,8 @@
-// Strict serializability of transactions that append to lists and read them: the core of Elle (Kingsbury and Alvaro,
-// 2020). Every appended value is unique, so a read shows the whole past of its key, and with it which transaction has to
-// come before which. If these claims make a circle, no order of the transactions explains what was seen.
+// Checks that transactions which append to lists and read them are strictly serializable, as Elle does (Kingsbury and Alvaro, 2020).
+// Appended values are unique, so a read shows all earlier appends to its key, and thereby the order of transactions. If these
+// dependencies form a cycle, no serial order explains the reads.
 
-import { type Complaints, type Operation, precedes } from './history.ts'
+import { type Violations, type Operation, precedes } from './history.ts'
 import { findPath, findCycle, type Graph } from './graph.ts'
 
 export type ListStep =
@@ -11,32 +11,32 @@ export type ListStep =
 
 export interface ListTransaction extends Operation {
   readonly steps: readonly ListStep[]
-  /** Rolled back, for certain. One without an answer is `open`: it counts if somebody saw what it appended. */
+  /** Without a result it is `open`: it was committed if a read returned one of its values. */
   readonly outcome: 'committed' | 'aborted' | 'open'
 }
 
 type EdgeKind = 'ww' | 'wr' | 'rw' | 'rt'
 type Edges = Record<EdgeKind, Map<number, Set<number>>>
 
-export function checkListAppend(history: readonly ListTransaction[]): Complaints {
+export function checkListAppend(history: readonly ListTransaction[]): Violations {
   const check = new ListCheck(history)
   return check.run()
 }
 
 interface Writer {
   readonly transaction: number
-  /** Another append of the same transaction to the same key came after. */
+  /** The same transaction appended another value to the same key later. */
   readonly isIntermediate: boolean
 }
 
 class ListCheck {
   readonly #history: readonly ListTransaction[]
-  readonly #complaints: string[] = []
+  readonly #violations: string[] = []
   /** By key and value. */
   readonly #writers = new Map<string, Writer>()
-  /** By key: the longest list that anybody read. */
+  /** By key: the longest list that was read. */
   readonly #orders = new Map<number, readonly number[]>()
-  /** By key: those that appended, for certain, what no such list has. */
+  /** By key: committed transactions whose value is not in that list. */
   readonly #unseen = new Map<number, number[]>()
   readonly #edges: Edges = { ww: new Map(), wr: new Map(), rw: new Map(), rt: new Map() }
 
@@ -44,17 +44,17 @@ class ListCheck {
     this.#history = history
   }
 
-  run(): Complaints {
+  run(): Violations {
     this.#findWriters()
     this.#findOrders()
     this.#findUnseen()
     this.#checkReads()
-    if (this.#complaints.length === 0) {
+    if (this.#violations.length === 0) {
       this.#drawVersions()
       this.#drawRealTime()
       this.#findCycles()
     }
-    return this.#complaints
+    return this.#violations
   }
 
   #findWriters(): void {
@@ -73,7 +73,7 @@ class ListCheck {
 
   #findOrders(): void {
     for (const { steps, outcome } of this.#history) {
-      // An open one may have been rolled back, and what it read of its own work with it.
+      // An open transaction may have read its own appends and then have been rolled back.
       if (outcome !== 'committed') continue
       for (const step of steps) {
         if (step.kind !== 'read') continue
@@ -97,7 +97,7 @@ class ListCheck {
 
   #checkReads(): void {
     for (const [key, order] of this.#orders) {
-      if (new Set(order).size !== order.length) this.#complain(`list ${key} has an element twice`)
+      if (new Set(order).size !== order.length) this.#report(`list ${key} has an element twice`)
     }
     for (const [id, { steps }] of this.#history.entries()) this.#checkOrderOfOwn(id, steps)
     for (const [id, { steps, outcome }] of this.#history.entries()) {
@@ -113,27 +113,25 @@ class ListCheck {
   #checkRead(id: number, key: number, values: readonly number[]): void {
     const order = this.#orders.get(key) ?? []
     if (values.some((value, i) => order[i] !== value)) {
-      this.#complain(`incompatible orders of list ${key}: ${values.join()} and ${order.join()}`)
+      this.#report(`incompatible orders of list ${key}: ${values.join()} and ${order.join()}`)
     }
     for (const [i, value] of values.entries()) {
       const writer = this.#writers.get(`${key}/${value}`)
       if (!writer) {
-        this.#complain(`list ${key} has ${value}, which nobody appended`)
+        this.#report(`list ${key} has ${value}, which no transaction appended`)
         continue
       }
       if (writer.transaction === id) continue
       if (this.#history[writer.transaction]!.outcome === 'aborted') {
-        this.#complain(`G1a: transaction ${id} read ${value} of list ${key}, which was rolled back`)
+        this.#report(`G1a: transaction ${id} read ${value} of list ${key}, which was rolled back`)
       }
       if (i === values.length - 1 && writer.isIntermediate) {
-        this.#complain(
-          `G1b: transaction ${id} read list ${key} in the middle of another one's work`,
-        )
+        this.#report(`G1b: transaction ${id} read an intermediate state of list ${key}`)
       }
     }
   }
 
-  /** What one transaction appends to a list stands there in the order in which it did. */
+  /** Values that one transaction appended to a list are there in the same order. */
   #checkOrderOfOwn(id: number, steps: readonly ListStep[]): void {
     for (const [key, order] of this.#orders) {
       const places = steps.flatMap((step) =>
@@ -141,23 +139,23 @@ class ListCheck {
       )
       const seen = places.filter((place) => place >= 0)
       if (seen.some((place, i) => i > 0 && place < seen[i - 1]!)) {
-        this.#complain(`list ${key} has what transaction ${id} appended in another order`)
+        this.#report(`list ${key} has the values of transaction ${id} in another order`)
       }
     }
   }
 
-  /** A transaction sees what it did itself. */
+  /** A transaction reads its own earlier appends, and no later ones. */
   #checkOwn(id: number, before: readonly ListStep[], key: number, values: readonly number[]): void {
     const own = before.flatMap((step) =>
       step.kind === 'append' && step.key === key ? [step.value] : [],
     )
     const end = values.slice(values.length - own.length)
     if (own.some((value, i) => end[i] !== value)) {
-      this.#complain(`transaction ${id} does not see at the end of list ${key} what it appended`)
+      this.#report(`transaction ${id} does not read its own values at the end of list ${key}`)
     }
     const others = values.slice(0, values.length - own.length)
     if (others.some((value) => this.#writers.get(`${key}/${value}`)?.transaction === id)) {
-      this.#complain(`transaction ${id} reads of list ${key} what it is yet to append`)
+      this.#report(`transaction ${id} reads a value of list ${key} before it appends it`)
     }
   }
 
@@ -166,7 +164,7 @@ class ListCheck {
       for (let i = 1; i < order.length; i++) {
         this.#draw('ww', this.#writer(key, order[i - 1]!), this.#writer(key, order[i]!))
       }
-      // Lists only grow: what the longest does not have came after it.
+      // Values that are missing in the longest list were appended after it.
       const last = order.at(-1)
       if (last === undefined) continue
       for (const later of this.#unseen.get(key) ?? []) {
@@ -191,10 +189,7 @@ class ListCheck {
     return this.#writers.get(`${key}/${value}`)!.transaction
   }
 
-  /**
-   * From each transaction to those that began after it had ended, but for what others between them say already. An open
-   * one has no end.
-   */
+  /** Adds edges from each transaction to those that began after it ended, except for edges that follow from others. */
   #drawRealTime(): void {
     const committed = [...this.#history.entries()].filter(
       ([, { outcome }]) => outcome !== 'aborted',
@@ -218,21 +213,21 @@ class ListCheck {
     else this.#edges[kind].set(from, new Set([to]))
   }
 
-  /** The worst kind of circle that there is. */
+  /** Reports the most severe kind of cycle only. */
   #findCycles(): void {
     const g0 = findCycle(this.#graph('ww', 'rt'))
-    if (g0) return this.#complain(this.#describe('G0', g0))
+    if (g0) return this.#report(this.#describe('G0', g0))
     const g1c = findCycle(this.#graph('ww', 'wr', 'rt'))
-    if (g1c) return this.#complain(this.#describe('G1c', g1c))
+    if (g1c) return this.#report(this.#describe('G1c', g1c))
     const dependencies = this.#graph('ww', 'wr', 'rt')
     for (const [reader, writers] of this.#edges.rw) {
       for (const writer of writers) {
         const back = findPath(dependencies, writer, reader)
-        if (back) return this.#complain(this.#describe('G-single', [reader, ...back]))
+        if (back) return this.#report(this.#describe('G-single', [reader, ...back]))
       }
     }
     const g2 = findCycle(this.#graph('ww', 'wr', 'rw', 'rt'))
-    if (g2) this.#complain(this.#describe('G2', g2))
+    if (g2) this.#report(this.#describe('G2', g2))
   }
 
   #graph(...kinds: EdgeKind[]): Graph {
@@ -262,7 +257,7 @@ class ListCheck {
     return `${name}: ${links.join(' ')} ${cycle[0]}\n${texts.join('\n')}`
   }
 
-  #complain(what: string): void {
-    this.#complaints.push(what)
+  #report(what: string): void {
+    this.#violations.push(what)
   }
 }

@@ -1,12 +1,12 @@
-// Linearizability of registers, by the search of Wing and Gong with Lowe's memory of what was tried ("Testing for
-// linearizability", 2017). Registers are independent, so each key is a search of its own: that is what makes it fast.
+// Checks that registers are linearizable, with the search of Wing and Gong and Lowe's cache of visited states ("Testing for
+// linearizability", 2017). Each register is checked separately, which keeps the search small.
 
-import type { Complaints, Operation } from './history.ts'
+import type { Violations, Operation } from './history.ts'
 
 export type RegisterAction =
   | { readonly kind: 'read'; readonly value: number | undefined }
   | { readonly kind: 'write'; readonly value: number }
-  /** Writes `to` if the value is `from`; `swapped` says whether it was, undefined if nobody heard. */
+  /** Compare and swap: writes `to` if the value is `from`. `swapped` is undefined if the client got no result. */
   | {
       readonly kind: 'cas'
       readonly from: number
@@ -19,11 +19,11 @@ export interface RegisterOperation extends Operation {
   readonly action: RegisterAction
 }
 
-/** Every register begins without a value. */
-export function checkRegisters(history: readonly RegisterOperation[]): Complaints {
+/** All registers are empty at first. */
+export function checkRegisters(history: readonly RegisterOperation[]): Violations {
   const byKey = new Map<number | string, RegisterOperation[]>()
   for (const operation of history) {
-    // A read that nobody heard of says nothing.
+    // A read without a result constrains nothing.
     if (operation.action.kind === 'read' && operation.return === Infinity) continue
     const list = byKey.get(operation.key)
     if (list) list.push(operation)
@@ -35,11 +35,11 @@ export function checkRegisters(history: readonly RegisterOperation[]): Complaint
   })
 }
 
-/** A call or a return in the order of time, in a list from which operations are lifted as they take effect. */
+/** A call or return in a list ordered by time. Operations are removed from the list when the search lets them take effect. */
 interface Event {
   readonly id: number
   readonly isCall: boolean
-  /** Of a call: its return. */
+  /** The return that belongs to a call. */
   match: Event | undefined
   next: Event | undefined
   previous: Event | undefined
@@ -50,7 +50,7 @@ type Value = number | undefined
 class Search {
   readonly #operations: readonly RegisterOperation[]
   readonly #head: Event
-  /** States of the search that lead nowhere: what has taken effect, and the value then. */
+  /** Visited states: the operations that have taken effect, and the value after them. */
   readonly #tried = new Set<string>()
   readonly #done: Uint8Array
   #furthest = 0
@@ -61,7 +61,7 @@ class Search {
     this.#head = listOf(operations)
   }
 
-  /** Where the search came to its end, in words; undefined if there is an order that explains everything. */
+  /** Returns a description of the violation, or undefined if a valid order exists. */
   run(): string | undefined {
     const stack: { readonly call: Event; readonly before: Value }[] = []
     let value: Value
@@ -80,7 +80,7 @@ class Search {
         continue
       }
       if (event && this.#operations[event.id]!.return === Infinity) {
-        // Only operations without an answer are left: they need not have happened.
+        // Only operations without a result are left, which need not have taken effect.
         return undefined
       }
       const last = stack.pop()
@@ -102,7 +102,7 @@ class Search {
     return true
   }
 
-  /** The value after the operation took effect on `value`; undefined if its answer contradicts that. */
+  /** Returns the value after the operation, or undefined if its result is not possible with `value`. */
   #apply(id: number, value: Value): { readonly value: Value } | undefined {
     const { action } = this.#operations[id]!
     switch (action.kind) {
@@ -137,7 +137,7 @@ function listOf(operations: readonly RegisterOperation[]): Event {
     events.push({ at: operation.call, event: { ...event(id, true), match: end } })
     events.push({ at: operation.return, event: end })
   }
-  // At one instant calls come first: then the two overlap, which is the weaker claim.
+  // With equal times calls come first: the operations then overlap, which is the weaker constraint.
   events.sort((a, b) => compare(a.at, b.at) || Number(b.event.isCall) - Number(a.event.isCall))
   const head = event(-1, false)
   let last = head
@@ -149,7 +149,7 @@ function listOf(operations: readonly RegisterOperation[]): Event {
   return head
 }
 
-/** Infinity minus infinity is no number. */
+/** Subtraction would give NaN for two infinite values. */
 function compare(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0
 }
@@ -165,7 +165,7 @@ function lift(call: Event): void {
   }
 }
 
-/** Undoes the last `lift`: the return first, as it was taken out last. */
+/** Undoes the last `lift`, in reverse order. */
 function unlift(call: Event): void {
   for (const each of [call.match!, call]) {
     each.previous!.next = each

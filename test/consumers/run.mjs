@@ -1,5 +1,6 @@
-// Packs every package as it would be published, looks at what is in the tarballs, installs them into consumers in a
-// temporary directory, and runs and type-checks those. Needs a build, npm's registry, and nothing else.
+// Packs every package as for a release, checks the content of the tarballs, installs them into
+// projects in a temporary directory, and runs and type-checks those. Needs a build and npm's
+// registry.
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -23,7 +24,7 @@ try {
   rmSync(directory, { recursive: true, force: true })
 }
 
-/** The tarball of each package, and what npm says is in it. */
+/** Returns the tarball of each package, with the list of its files. */
 function pack() {
   const folders = readdirSync(join(root, 'packages'))
   const workspaces = folders.flatMap((folder) => ['-w', `packages/${folder}`])
@@ -49,7 +50,7 @@ function manifestOf(name) {
   return JSON.parse(readFileSync(join(root, 'packages', folder, 'package.json'), 'utf8'))
 }
 
-/** Everything that the manifest points at is there, with the sources that source maps and the source condition name. */
+/** Checks that all files exist that the manifest and the source maps refer to. */
 function checkContents({ name, manifest, paths }) {
   const bins = Object.values(manifest.bin ?? {})
   const targets = Object.values(manifest.exports).flatMap((conditions) => Object.values(conditions))

@@ -6,10 +6,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { compile, run, toExample } from './examples.ts'
 import { fencesOf, pages } from './markdown.ts'
 
+const USERS_PACKAGE = 'packages/quorumlite/README.md'
 const fences = pages()
   .filter((page) => page.startsWith('docs/') || !page.includes('/'))
   .flatMap((page) => fencesOf(page))
-const code = fences.filter(({ language }) => language === 'ts' || language === 'js')
+const code = [
+  ...fences.filter(({ language }) => language === 'ts' || language === 'js'),
+  // Fragments use the result of `open()`; programs with imports can run on their own.
+  ...fencesOf(USERS_PACKAGE).filter((fence) => fence.code.startsWith('import ')),
+]
 const examples = code.map((fence) => ({ ...toExample(fence), info: fence.info }))
 
 describe('the examples of README and docs', () => {
@@ -30,7 +35,7 @@ describe('the examples of README and docs', () => {
     rmSync(directory, { recursive: true, force: true })
   })
 
-  test('are many, and none says that it is exempt without being known here', () => {
+  test('are run, except for those that are listed here', () => {
     expect(examples.length).toBeGreaterThan(5)
     expect(code.filter(({ info }) => info !== '' && info !== 'check')).toEqual([])
   })
@@ -43,18 +48,18 @@ describe('the examples of README and docs', () => {
     await run(example, directory, node.node.addresses[0]!)
   })
 
-  test('print what they say that they print', async () => {
-    const first = examples.find(({ name }) => name.startsWith('README.md'))
+  test.each(['README.md', USERS_PACKAGE])('print the output that %s shows', async (page) => {
+    const first = examples.find(({ name }) => name.startsWith(page))
     const shown = /console\.log\(.*\) \/\/ (.*)$/m.exec(first?.source ?? '')?.[1]
     const empty = mkdtempSync(join(directory, 'again-'))
     expect((await run(first!, empty, '')).trim()).toBe(shown)
   })
 })
 
-describe('the pictures of the docs', () => {
+describe('the diagrams of the docs', () => {
   const pictures = fences.filter(({ language }) => language === 'mermaid')
 
-  test('are of a kind that GitHub draws, with balanced blocks', () => {
+  test('are Mermaid diagrams with balanced blocks', () => {
     expect(pictures.length).toBeGreaterThan(3)
     for (const { page, line, code: source } of pictures) {
       const where = `${page}:${line}`

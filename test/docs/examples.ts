@@ -6,13 +6,13 @@ import ts from 'typescript'
 import { ROOT } from '../architecture/sources.ts'
 import type { Fence } from './markdown.ts'
 
-/** Inside the repository, so that `quorumlite` is found as a user's program would find it: built. */
+/** Within the repository, so that the built package `quorumlite` is found. */
 const DIRECTORY = join(ROOT, 'node_modules/.cache/docs-examples')
 
-/** Stands in the pages for an address of a node; the examples talk to a real one. */
+/** Addresses in the documentation, which are replaced by that of a real node. */
 const ADDRESS = /\/dns4\/db-\d\/tcp\/\d+/g
 
-/** What a fragment, which imports nothing, may count on. */
+/** What fragments without imports may use. */
 const PRELUDE = `
 import { connect, openCluster, OutcomeUnknownError, QuorumliteError, sql } from 'quorumlite'
 const options = { addresses: ['/dns4/db-1/tcp/4101'], secret: { file: 'cluster.secret' } }
@@ -41,7 +41,7 @@ export function toExample({ page, line, code }: Fence): Example {
 const fileOf = ({ name }: Example, extension: string): string =>
   join(DIRECTORY, name.replaceAll(/[^a-zA-Z0-9]/g, '-') + extension)
 
-/** What the compiler has against the examples, one line each. */
+/** Returns the errors of the compiler, one line each. */
 export function compile(examples: readonly Example[]): string[] {
   mkdirSync(DIRECTORY, { recursive: true })
   const files = examples.map((example) => {
@@ -71,7 +71,7 @@ export function compile(examples: readonly Example[]): string[] {
   })
 }
 
-/** Runs an example as a program of its own, and returns what it wrote. */
+/** Runs an example as a separate program, and returns its output. */
 export async function run(example: Example, cwd: string, address: string): Promise<string> {
   const { outputText } = ts.transpileModule(example.source.replaceAll(ADDRESS, address), {
     compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 },

@@ -1,14 +1,15 @@
-// The byte tables of docs/formats.md against the rows that a storage writes: a table that leaves a byte out, or has one
-// twice, is wrong; one whose end is not that of the row is, too.
+// Compares the byte tables of docs/formats.md with rows that a storage has written: each byte has
+// to be in the table exactly once.
 
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
+import { openStorage } from '@quorumlite/storage'
 import { describe, expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
 import { liveThrough } from '../unit/storage/life.ts'
 
 interface Field {
   readonly offset: number
-  /** Undefined: what is left. */
+  /** Undefined: the rest of the row. */
   readonly bytes: number | undefined
 }
 
@@ -16,7 +17,7 @@ const HEADER = 'Every value begins with'
 const ROWS: Record<string, readonly number[]> = {
   Directory: [0x01],
   'Write numbers': [0x02],
-  'Head of a group': [0x10, 0, 0, 0, 1, 0],
+  'Superblock of a group': [0x10, 0, 0, 0, 1, 0],
   Checkpoint: [0x10, 0, 0, 0, 1, 1],
   Page: [0x10, 0, 0, 0, 1, 3],
 }
@@ -24,7 +25,7 @@ const ROWS: Record<string, readonly number[]> = {
 function tableUnder(heading: string): Field[] {
   const section = read('docs/formats.md').split(`### ${heading}\n`)[1]!.split('\n### ')[0]!
   const cells = [...section.matchAll(/^\| (\d*) ?\| (u\d+|\d+|rest)? ?\|/gm)]
-  // What has no offset follows something of a length that varies.
+  // Fields without an offset follow a field of variable length.
   return cells.flatMap(([, offset, type]) =>
     offset === '' ? [] : [{ offset: Number(offset), bytes: sizeOf(type) }],
   )
@@ -46,20 +47,20 @@ function isContiguous(fields: readonly Field[], from: number): boolean {
 }
 
 describe('docs/formats.md', () => {
-  test('has a whole table for what every value begins with', () => {
+  test('has a complete table for the header of each value', () => {
     const fields = tableUnder(HEADER)
     expect(isContiguous(fields, 0)).toBe(true)
     expect(fields.at(-1)).toEqual({ offset: 8, bytes: 8 })
   })
 
-  test('has a whole table for a record of the journal', () => {
+  test('has a complete table for a record of the journal', () => {
     const fields = tableUnder('The journal')
     expect(isContiguous(fields, 0)).toBe(true)
     expect(fields.at(-1)).toEqual({ offset: 80, bytes: undefined })
   })
 
-  test('has a whole table for every kind of row, as long as the row', async () => {
-    const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+  test('has a complete table for every kind of row', async () => {
+    const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
     const storage = await openStorage({ ...disk.open() })
     await liveThrough(storage)
     await storage.close()
@@ -70,7 +71,7 @@ describe('docs/formats.md', () => {
     for (const [heading, prefix] of Object.entries(ROWS)) {
       const fields = tableUnder(heading)
       expect(fields.length, heading).toBeGreaterThan(0)
-      // The number of the write stands in the header, and in the table of write numbers again.
+      // The write number is in the header, and in the table of write numbers again.
       const own = fields.filter(({ offset }) => offset >= 16)
       expect(isContiguous(own, 16), heading).toBe(true)
       const found = rows.filter(([key]) => prefix.every((byte, i) => key[i] === byte))

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { read, ROOT } from '../architecture/sources.ts'
 import { anchorsOf, linksOf, pages, proseOf } from './markdown.ts'
 
@@ -36,52 +36,26 @@ test.each(pages().filter((page) => /^(docs|[A-Z]+\.md)/.test(page)))(
   },
 )
 
-/** Quoted names that follow a link to a test, up to the next link or the end of the line. */
-function namedTests(page: string): { file: string; names: string[] }[] {
-  const prose = proseOf(page)
-  const links = linksOf(page)
-  return links.flatMap(({ path, end }) => {
-    if (!path.endsWith('.test.ts')) return []
-    const next = prose.indexOf('[', end)
-    const line = prose.slice(end).search(/\n(\n|\|)/)
-    const until = Math.min(
-      ...[next, line < 0 ? -1 : end + line].filter((at) => at >= 0),
-      prose.length,
-    )
-    const names = [
-      ...prose
-        .slice(end, until)
-        .replaceAll('\n', ' ')
-        .matchAll(/"([^"]+)"/g),
-    ]
-    return [{ file: path, names: names.map(([, name = '']) => name) }]
-  })
-}
-
-describe('docs/guarantees.md', () => {
-  test('names tests that exist', () => {
-    const named = namedTests('docs/guarantees.md')
-    expect(named.flatMap(({ names }) => names).length).toBeGreaterThan(60)
-    const unknown = named.flatMap(({ file, names }) => {
-      const source = read(file)
-      return names.filter((name) => !source.includes(name)).map((name) => `${file}: ${name}`)
-    })
-    expect(unknown).toEqual([])
-  })
-
-  test('has a test for every promise', () => {
-    let promises = 0
-    let inTable = false
-    const bare: string[] = []
-    for (const line of read('docs/guarantees.md').split('\n')) {
-      if (line === '| promise | held by |') inTable = true
-      else if (!line.startsWith('|')) inTable = false
-      else if (inTable && !line.startsWith('|---')) {
-        promises++
-        if (!/\]\(\.\.\/test\/[^)]+\.test\.ts\)/.test(line)) bare.push(line)
-      }
-    }
-    expect(promises).toBeGreaterThan(30)
-    expect(bare).toEqual([])
-  })
+test('every guarantee of docs/guarantees.md has a test', () => {
+  const tables = read('docs/guarantees.md').split('| guarantee | tests |\n|---|---|\n').slice(1)
+  const guarantees = tables.flatMap((table) => table.split('\n\n')[0]!.split('\n'))
+  expect(guarantees.length).toBeGreaterThan(50)
+  const untested = guarantees.filter((row) => !/\]\(\.\.\/test\/[^)]+\.test\.ts\)/.test(row))
+  expect(untested).toEqual([])
 })
+
+const PARAGRAPH_WORDS_MAX = 80
+/** Pages that still have longer paragraphs. */
+const LONGER: readonly string[] = ['docs/formats.md']
+
+test.each(pages().filter((page) => !LONGER.includes(page)))(
+  `the paragraphs of %s have at most ${PARAGRAPH_WORDS_MAX} words`,
+  (page) => {
+    // Items of lists are separate paragraphs. Tables and headings do not count.
+    const paragraphs = proseOf(page)
+      .split(/\n\s*\n|\n(?=\s*(?:[-*]|\d+\.) )/)
+      .filter((text) => !/^\s*[|#]/.test(text))
+    const long = paragraphs.filter((text) => text.trim().split(/\s+/).length > PARAGRAPH_WORDS_MAX)
+    expect(long).toEqual([])
+  },
+)

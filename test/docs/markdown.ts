@@ -1,7 +1,7 @@
 import { dirname, join, normalize } from 'node:path/posix'
 import { filesBelow, read } from '../architecture/sources.ts'
 
-/** Every page that people read: in the root, in docs, and beside code. */
+/** All pages for readers: in the root, in docs, and in the packages. */
 export function pages(): string[] {
   const beside = ['docs', 'examples', 'packages', 'wasm', 'bench', 'test']
   return ['README.md', 'CONTRIBUTING.md', ...beside.flatMap((folder) => filesBelow(folder, '.md'))]
@@ -9,10 +9,10 @@ export function pages(): string[] {
 
 export interface Fence {
   readonly page: string
-  /** Of the line with the opening fence, from 1. */
+  /** Line number of the opening fence, from 1. */
   readonly line: number
   readonly language: string
-  /** What follows the language: `check` for an example that is not run. */
+  /** The text after the language: `check` for an example that is not run. */
   readonly info: string
   readonly code: string
 }
@@ -32,7 +32,7 @@ export function fencesOf(page: string): Fence[] {
   return fences
 }
 
-/** The page without its code, fenced and inline. */
+/** The page without code. */
 export function proseOf(page: string): string {
   return read(page)
     .replaceAll(/^```.*?^```$/gms, '')
@@ -41,14 +41,14 @@ export function proseOf(page: string): string {
 
 export interface Link {
   readonly text: string
-  /** From the repository's root; the page itself for a bare `#anchor`. */
+  /** Path from the root of the repository; the page itself for `#anchor`. */
   readonly path: string
   readonly anchor: string | undefined
-  /** Where in the prose it ends. */
+  /** Position in the prose after the link. */
   readonly end: number
 }
 
-/** Links into the repository. */
+/** Returns the links to files of the repository. */
 export function linksOf(page: string): Link[] {
   return [...proseOf(page).matchAll(/\[([^\]]*)\]\(([^)\s]+)\)/g)].flatMap((match) => {
     const [whole, text = '', target = ''] = match
@@ -59,7 +59,7 @@ export function linksOf(page: string): Link[] {
   })
 }
 
-/** The anchors that GitHub gives to a page's headings. */
+/** Returns the anchors that GitHub creates for the headings of a page. */
 export function anchorsOf(page: string): Set<string> {
   const anchors = new Set<string>()
   const source = read(page).replaceAll(/^```.*?^```$/gms, '')

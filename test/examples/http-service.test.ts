@@ -40,7 +40,7 @@ describe('the clustered ticket list', () => {
     const members = first.ready.addresses.flatMap((address) => ['--join', address])
     await start(1, members)
     await start(2, members)
-    // Those who join follow at first. Only when all three vote may one of them go.
+    // New nodes are learners at first. One may be stopped only when all three are voters.
     await using cluster = await openCluster({
       addresses: first.ready.addresses,
       secret: { file: secret },
@@ -55,7 +55,7 @@ describe('the clustered ticket list', () => {
     rmSync(directory, { recursive: true, force: true })
   })
 
-  test('takes writes at every process, and shows them at every other at once', async () => {
+  test('accepts writes at every process, which are immediately visible at the others', async () => {
     const titles: string[] = []
     for (const service of services) {
       const title = `of node ${service.ready.nodeId}`
@@ -68,7 +68,7 @@ describe('the clustered ticket list', () => {
     }
   })
 
-  test('answers a request that is wrong with what is wrong', async () => {
+  test('answers an invalid request with an explanation', async () => {
     const [service] = services as [ServiceProcess]
     const statuses = [
       await service.request('POST', '/tickets', { title: '' }),
@@ -80,7 +80,7 @@ describe('the clustered ticket list', () => {
     expect(await list(service)).toHaveLength(3)
   })
 
-  test('makes one ticket of a request that is sent twice under one key', async () => {
+  test('creates one ticket for a request that is sent twice with the same key', async () => {
     const [a, b] = services as [ServiceProcess, ServiceProcess]
     const first = await a.json('POST', '/tickets', { title: 'once' }, 'key-1')
     const second = await b.json('POST', '/tickets', { title: 'once' }, 'key-1')
@@ -88,7 +88,7 @@ describe('the clustered ticket list', () => {
     expect((await list(a)).filter(({ title }) => title === 'once')).toHaveLength(1)
   })
 
-  test('goes on when the leader is killed, keeps every ticket, and takes the process back', async () => {
+  test('continues when the leader is killed, and keeps every ticket', async () => {
     const before = await list(services[0]!)
     const leader = await leaderId(services[0]!)
     const killed = services.findIndex(({ ready }) => ready.nodeId === leader)
@@ -110,7 +110,7 @@ describe('the clustered ticket list', () => {
     expect(await list(back)).toEqual(expected)
   })
 
-  test('shut down by SIGTERM ends with 0, having handed the leadership over', async () => {
+  test('transfers the leadership and exits with 0 after SIGTERM', async () => {
     const [, , observer] = services as [ServiceProcess, ServiceProcess, ServiceProcess]
     const leader = await leaderId(observer)
     const leaving = services.findIndex(({ ready }) => ready.nodeId === leader)

@@ -11,7 +11,7 @@ export interface Ready {
   readonly addresses: readonly string[]
 }
 
-/** One process of the example service, as a user would start it. */
+/** One process of the example service. */
 export class ServiceProcess {
   readonly ready: Ready
   readonly #child: ChildProcess
@@ -21,7 +21,7 @@ export class ServiceProcess {
     this.ready = ready
   }
 
-  /** Resolves when it says that it serves; rejects, with what it said instead, if it ends before. */
+  /** Resolves when the service is ready. Rejects with its output if it exits before. */
   static async start(args: readonly string[]): Promise<ServiceProcess> {
     const child = spawn(process.execPath, [SERVER, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
     let complaints = ''

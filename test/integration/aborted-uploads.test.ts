@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// What is under way to a node takes memory that all clients share.
+// Received parts of an upload use memory that all clients share.
 
-test('an import that is given up halfway leaves nothing in the memory of the node', async () => {
+test('an aborted import leaves nothing in the memory of the node', async () => {
   const cluster = await InlineCluster.start({ seed: 5 })
   const client = await cluster.connect()
-  const { uploads } = cluster.node(await cluster.awaitLeader()).runtime.service.gateway
+  const { uploads } = cluster.node(await cluster.awaitLeader()).server.listener
   const abort = new AbortController()
   async function* stuck(): AsyncIterable<Uint8Array> {
     yield new Uint8Array(3 << 20)

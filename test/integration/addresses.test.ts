@@ -3,10 +3,10 @@ import { expect, test } from 'vitest'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
 test.each([1, 3])(
-  'each of %i members that comes back at another address is found there',
+  'each of %i members is found after it has moved to another address',
   async (size) => {
     await using cluster = await ProcessCluster.start(size)
-    // One after the other: at the end nobody is where the first connection was made.
+    // All nodes move one after the other: at the end, none has the address of the first connection.
     for (let i = 0; i < size; i++) {
       const { nodeId, addresses } = cluster.nodes[i]!.ready
       await cluster.nodes[i]!.kill()

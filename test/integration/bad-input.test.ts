@@ -19,16 +19,15 @@ import {
   initiateHandshake,
   loadSecret,
   openLibp2pTransport,
-  systemClock,
-  systemRandom,
 } from '@quorumlite/transport'
+import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// What the world may do wrong to running nodes and their directories: each case has a typed error that says what to do,
-// and harms nobody else.
+// Wrong input for nodes and their directories. Each case has a typed error that says what to do,
+// and does not affect other clients.
 
 const CLI = fileURLToPath(new URL('../../packages/quorumlite/dist/cli/main.js', import.meta.url))
 
@@ -80,21 +79,21 @@ describe('a data directory', () => {
     await expectHealthy()
   })
 
-  test('that is empty wants to be told what it is for', async () => {
+  test('that is empty needs the option bootstrap or join', async () => {
     const { code, err } = await quorumlite('start', '--data', join(scratch, 'empty'))
     expect(code).toBe(1)
     expect(err).toContain('NOT_A_MEMBER')
     expect(err).toMatch(/bootstrap.*join|join.*bootstrap/s)
   })
 
-  test('that is damaged refuses to start and says how to come back', async () => {
+  test('that is damaged does not start, and the error names the remedy', async () => {
     await expectHealthy()
     const copy = join(scratch, 'damaged')
     await cluster.nodes[0]!.stop()
     cpSync(join(cluster.directory, 'node-0'), copy, { recursive: true })
     await cluster.startNode(0)
     const storage = join(copy, 'storage')
-    // A flipped bit in the middle of what was written: no torn tail.
+    // A flipped bit in the middle of a file, which cannot be mistaken for an incomplete last write.
     for (const name of readdirSync(storage).filter((file) => /\.(log|ldb)$/.test(file))) {
       const bytes = readFileSync(join(storage, name))
       if (bytes.length < 200) continue
@@ -108,7 +107,7 @@ describe('a data directory', () => {
     await expectHealthy()
   })
 
-  test('whose key is another one refuses to start', async () => {
+  test('with the key of another node does not start', async () => {
     const copy = join(scratch, 'other-key')
     await cluster.nodes[0]!.stop()
     cpSync(join(cluster.directory, 'node-0'), copy, { recursive: true })
@@ -121,7 +120,7 @@ describe('a data directory', () => {
 })
 
 describe('a node that wants to join', () => {
-  test('with another secret is refused', async () => {
+  test('is refused with another secret', async () => {
     const other = join(scratch, 'other.secret')
     writeFileSync(other, 'a secret of another cluster, long enough to be one', { mode: 0o600 })
     const { code, err } = await join1(join(scratch, 'stranger'), other)
@@ -130,7 +129,7 @@ describe('a node that wants to join', () => {
     await expectHealthy()
   })
 
-  test('with a secret that others can read is refused before anything is sent', async () => {
+  test('refuses a secret file that other users can read', async () => {
     const open = join(scratch, 'open.secret')
     writeFileSync(open, readFileSync(cluster.secretFile), { mode: 0o644 })
     const { code, err } = await join1(join(scratch, 'careless'), open)
@@ -138,7 +137,7 @@ describe('a node that wants to join', () => {
     expect(err).toContain('INVALID_ARGUMENT')
   })
 
-  test('with the key of a member over an empty directory is refused; wiped, it comes back under a new id', async () => {
+  test('is refused with the key of a member and an empty directory, and joins with a new key', async () => {
     const directory = join(scratch, 'learner')
     const args = ['--data', directory, '--role', 'learner', '--secret', cluster.secretFile]
     const joining = [...args, '--join', cluster.addresses[0]!]
@@ -161,7 +160,7 @@ describe('a node that wants to join', () => {
 
 describe('a stream', () => {
   test.each([CLIENT_PROTOCOL, RAFT_PROTOCOL, SNAPSHOT_PROTOCOL])(
-    'of %s that brings garbage is closed, and nobody else notices',
+    'of %s is closed after invalid data, and others are not affected',
     async (protocol) => {
       await using transport = await openLibp2pTransport()
       const channel = await transport.open(cluster.nodes[0]!.ready.addresses[0]!, protocol)
@@ -172,7 +171,7 @@ describe('a stream', () => {
     },
   )
 
-  test('past the handshake that brings garbage is closed, and others go on', async () => {
+  test('is closed after invalid data, and other streams are not affected', async () => {
     await using transport = await openLibp2pTransport()
     const channel = await transport.open(cluster.nodes[0]!.ready.addresses[0]!, CLIENT_PROTOCOL)
     await initiateHandshake(channel, {
@@ -189,8 +188,8 @@ describe('a stream', () => {
   })
 })
 
-describe('a driver', () => {
-  test('with another secret is refused by name', async () => {
+describe('a client', () => {
+  test('with another secret gets an error that says so', async () => {
     const connecting = connect({
       addresses: cluster.addresses,
       secret: 'a secret of another cluster, long enough to be one',
@@ -199,7 +198,7 @@ describe('a driver', () => {
     await expect(connecting).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
   })
 
-  test('whose address names another key is refused by name', async () => {
+  test('whose address has another peer id gets an error that says so', async () => {
     const address = cluster.addresses[0]!.replace(
       /p2p\/.*/,
       'p2p/12D3KooWJRp9m17JzpvAUT8Fth81SEWpEvM4iXW5dkyBuMcLS2A1',
@@ -212,7 +211,7 @@ describe('a driver', () => {
     await expect(connecting).rejects.toThrow(/another peer|WRONG_PEER/i)
   })
 
-  test('without any node to reach says which addresses failed and why', async () => {
+  test('that reaches no node gets an error with all addresses and causes', async () => {
     const connecting = connect({
       addresses: ['/ip4/127.0.0.1/tcp/1'],
       secret: { file: cluster.secretFile },

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 
-// The benchmark as its user runs it, for as short as it goes: that it measures, not what.
+// Runs the benchmark as a user does, as briefly as possible. Checks that it measures, not the
+// results.
 
 const MAIN = fileURLToPath(new URL('../../bench/dist/main.js', import.meta.url))
 const SHORT = ['--seconds', '0.1', '--warm-up', '0', '--repeats', '1']
@@ -28,7 +29,7 @@ test('help lists every suite', () => {
   expect(listed).toEqual(SUITES.split(' '))
 })
 
-test('what does not exist ends with 2 and a sentence', () => {
+test('an unknown suite or option ends with exit code 2 and an explanation', () => {
   const { status, err } = bench('write')
   expect(status).toBe(2)
   expect(err).toContain("there is no suite 'write'")
@@ -67,14 +68,14 @@ test('reads in an embedding service are measured', () => {
   expect(out).toMatch(/^db\.local +1 +[\d,]+ /m)
 })
 
-test('inserts are measured in three processes, with what each follower is sent', () => {
+test('inserts are measured on three processes', () => {
   const { status, out } = bench('writes', '--only', 'callers=1 connections=1', ...SHORT)
   expect(status).toBe(0)
   expect(out).toContain('followerBytesPerOp')
-  expect(out).toMatch(/^insert +1 .* dqlite 455 another day, etcd 568 another day$/m)
+  expect(out).toMatch(/^insert +1 .* dqlite 455 on an earlier day, etcd 568 on an earlier day$/m)
 })
 
-test('a node that joins, and one that comes back, are measured', () => {
+test('a joining node and a returning node are measured', () => {
   const joins = bench('join', '--mib', '8', ...SHORT)
   expect(joins.err).toContain('join: repeat 1 of 1')
   expect(joins.status).toBe(0)
@@ -84,8 +85,8 @@ test('a node that joins, and one that comes back, are measured', () => {
   expect(rejoins.out).toMatch(/^rejoin 8 MiB +\d/m)
 }, 240_000)
 
-test('without peers there is nothing to compare with, and that is said', () => {
+test('without peers the suite says that there is nothing to compare', () => {
   const { status, out } = bench('peers', ...SHORT)
   expect(status).toBe(0)
-  expect(out).toContain('No peer was given (--etcd, --dqlite): nothing was measured.')
+  expect(out).toContain('There is no peer to compare with: use --etcd or --dqlite.')
 })

@@ -4,15 +4,15 @@ import type { RawNode } from '@quorumlite/raft'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient } from '../support/raw-client.ts'
 
-// Without a leader every driver asks every node again and again who leads. With thousands of databases, to tell of them each time
-// would take longer than an election may.
+// Without a leader, every client asks every node again and again which one leads. With thousands of
+// databases, responses that list them would take longer than an election.
 
 let cluster: InlineCluster
 let driver: Client
 
 beforeAll(async () => {
   cluster = await InlineCluster.start({ seed: 3 })
-  driver = await cluster.connect()
+  driver = await cluster.connect({ waitForMajority: true })
 })
 
 afterAll(async () => {
@@ -20,7 +20,7 @@ afterAll(async () => {
   await cluster.close()
 })
 
-test('a status without databases has all the rest', async () => {
+test('a status without databases has all other fields', async () => {
   const client = await RawClient.open(cluster, await cluster.awaitLeader(), 'raw')
   const whole = await client.ask({ kind: 'status', value: {} })
   const brief = await client.ask({ kind: 'status', value: { withoutDatabases: true } })
@@ -28,10 +28,10 @@ test('a status without databases has all the rest', async () => {
   expect(brief).toMatchObject({ value: { databases: [], role: 'leader' } })
 })
 
-test('a node that knows of no leader answers as soon as it does', async () => {
+test('a status request waits until the node knows a leader', async () => {
   const client = await RawClient.open(cluster, 0, 'waiting')
   const { core, others } = await isolateFirst()
-  const value = { withoutDatabases: true, leaderWithinMs: 10_000 }
+  const value = { withoutDatabases: true, waitForLeaderMs: 10_000 }
   const { answer } = client.send({ kind: 'status', value })
   for (const i of others) await cluster.launchNode(i)
   await cluster.until(() => core.leader !== 0, 'leader')
@@ -41,12 +41,12 @@ test('a node that knows of no leader answers as soon as it does', async () => {
   await cluster.until(() => cluster.running().length === 3, 'three nodes that run')
 })
 
-test('whoever looks for a leader asks each node about once a second', async () => {
+test('a client without a leader asks each node about once a second', async () => {
   const { others } = await isolateFirst()
   let asked = 0
-  const { leaderQuestions } = cluster.node(0).runtime.service.gateway
-  const ask = leaderQuestions.ask.bind(leaderQuestions)
-  leaderQuestions.ask = (request, answer) => {
+  const { leaderWaiters } = cluster.node(0).server.replica
+  const ask = leaderWaiters.wait.bind(leaderWaiters)
+  leaderWaiters.wait = (request, answer) => {
     asked++
     ask(request, answer)
   }
@@ -56,22 +56,22 @@ test('whoever looks for a leader asks each node about once a second', async () =
   expect(asked).toBeLessThan(15)
 })
 
-/** Nobody else runs, and it has noticed. */
+/** Stops all other nodes, and waits until the first one has noticed. */
 async function isolateFirst(): Promise<{ core: RawNode; others: readonly number[] }> {
   const others = cluster.running().filter((i) => i !== 0)
   for (const i of others) cluster.crash(i)
-  const { core } = cluster.node(0).runtime.service.gateway
+  const { raft: core } = cluster.node(0).server.replica
   await cluster.until(() => core.leader === 0, 'node without a leader')
   return { core, others }
 }
 
-/** For who moves the clock already. */
+/** For tests that advance the clock themselves. */
 async function restartIn(delayMs: number, machines: readonly number[]): Promise<void> {
   await new Promise<void>((resolve) => void cluster.clock.setTimer(delayMs, resolve))
   for (const i of machines) await cluster.launchNode(i)
 }
 
-test('the status that a service asks for has its databases', async () => {
+test('the status that a service requests has the databases', async () => {
   const status = await cluster.run(driver.status(driver.members[0]!.nodeId))
   expect(status.databases.map(({ name }) => name)).toEqual(['main'])
 })

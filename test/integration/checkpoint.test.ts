@@ -1,4 +1,4 @@
-import { createSeededRandom, randomInteger } from '@quorumlite/transport'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { crashAtStep } from '../support/crash-at-step.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
@@ -6,7 +6,7 @@ import { InsertLoad, auditInserts } from '../support/insert-load.ts'
 
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/checkpoint.test.ts`
-/** So small that checkpoints and snapshots happen all the time. */
+/** Small limits, so that checkpoints and snapshots happen often. */
 const LIMITS = {
   checkpointLogBytes: 8 << 10,
   trailingEntries: 8,
@@ -16,27 +16,27 @@ const LIMITS = {
 
 function checksums(cluster: InlineCluster): string[] {
   return cluster.running().map((i) => {
-    const { appliedIndex, catalogue } = cluster.node(i).runtime.service.state
-    return [appliedIndex, ...[...catalogue.all()].map(({ checksum }) => checksum)].join(' ')
+    const { appliedIndex, databases } = cluster.node(i).server.replica.state
+    return [appliedIndex, ...[...databases.all()].map(({ checksum }) => checksum)].join(' ')
   })
 }
 
 function firstIndex(cluster: InlineCluster, i: number): number {
-  return cluster.node(i).runtime.service.gateway.core.status().firstIndex
+  return cluster.node(i).server.replica.raft.status().firstIndex
 }
 
-test('a node that lags behind the log is brought up by a snapshot, and serves', async () => {
+test('a node that lags behind the log gets a snapshot and serves reads', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect()
   const load = await cluster.run(InsertLoad.start(client, 4))
   await cluster.until(() => load.acknowledgedCount > 50, 'some inserts')
   const leader = await cluster.awaitLeader()
   const lagging = [0, 1, 2].find((i) => i !== leader)!
-  const behind = cluster.node(lagging).runtime.service.state.appliedIndex
+  const behind = cluster.node(lagging).server.replica.state.appliedIndex
   cluster.crash(lagging)
   await cluster.until(
     () => firstIndex(cluster, leader) > behind + 50,
-    'a log cut beyond the lagging node',
+    'a log that is trimmed beyond the lagging node',
   )
   await cluster.startNode(lagging)
   const outcome = await cluster.run(load.stop())
@@ -47,14 +47,14 @@ test('a node that lags behind the log is brought up by a snapshot, and serves', 
     client.query('select count(*) as n from inserted', [], { readFrom: nodeId }),
   )
   expect(row).toEqual({ n: outcome.acknowledged.length })
-  // Sessions came with the snapshot: the node knows every outcome, should it lead next.
-  expect(cluster.node(lagging).runtime.service.state.sessions.count).toBe(1)
+  // The snapshot contains the sessions, so that the node knows all results if it leads next.
+  expect(cluster.node(lagging).server.replica.state.sessions.count).toBe(1)
   await cluster.run(client.close())
   await cluster.close()
   expect(cluster.failures).toEqual([])
 })
 
-test(`crashes at any moment of checkpoints lose nothing (${replay})`, async () => {
+test(`crashes at any step of a checkpoint lose nothing (${replay})`, async () => {
   const random = createSeededRandom(SEED)
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 60_000 })
@@ -75,7 +75,7 @@ test(`crashes at any moment of checkpoints lose nothing (${replay})`, async () =
   expect(cluster.failures).toEqual([])
 })
 
-test('a fresh node joins a cluster whose log no longer begins at the beginning', async () => {
+test('a new node joins a cluster whose log is trimmed', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, node: { limits: LIMITS } })
   const client = await cluster.connect()
   const load = await cluster.run(InsertLoad.start(client, 4))
@@ -83,7 +83,7 @@ test('a fresh node joins a cluster whose log no longer begins at the beginning',
   const i = cluster.addMachine()
   await cluster.startNode(i)
   await cluster.until(
-    () => cluster.node(0).runtime.service.state.confState.voters.length === 2,
+    () => cluster.node(0).server.replica.state.confState.voters.length === 2,
     'two voters',
   )
   const outcome = await cluster.run(load.stop())
@@ -95,23 +95,23 @@ test('a fresh node joins a cluster whose log no longer begins at the beginning',
   expect(cluster.failures).toEqual([])
 })
 
-test('a node that has received nothing yet makes no checkpoint, and does not fail', async () => {
+test('a node that has received nothing yet writes no checkpoint', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1 })
   const i = cluster.addMachine()
   await cluster.startNode(i)
-  const { service } = cluster.node(i).runtime
-  expect(service.state.appliedIndex).toBe(0)
-  await cluster.run(service.checkpoint())
-  await cluster.until(() => service.state.appliedIndex > 0, 'the state of the leader')
+  const { replica } = cluster.node(i).server
+  expect(replica.state.appliedIndex).toBe(0)
+  await cluster.run(replica.checkpoint())
+  await cluster.until(() => replica.state.appliedIndex > 0, 'the state of the leader')
   await cluster.close()
   expect(cluster.failures).toEqual([])
 })
 
-test('a little log makes a checkpoint when it has become old, and status counts what was written', async () => {
+test('a checkpoint is written after some time also for a short log', async () => {
   const limits = { checkpointIntervalMs: 20_000 }
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, node: { limits } })
   const client = await cluster.connect()
-  const storageOf = () => cluster.node(0).runtime.service.gateway.status().storage
+  const storageOf = () => cluster.node(0).server.replica.status().storage
   await cluster.run(client.execute('create table t (k integer primary key)'))
   await cluster.until(() => storageOf().checkpoints > 0, 'a checkpoint', 60_000)
   const { checkpoints, checkpointPages, checkpointBytes, lastCheckpointMs } = storageOf()
@@ -125,12 +125,12 @@ test('a little log makes a checkpoint when it has become old, and status counts 
   await cluster.close()
 })
 
-test('log that gathered while a checkpoint was written makes the next one, whether or not more comes', async () => {
+test('log entries that arrive during a checkpoint cause the next one', async () => {
   const limits = { checkpointLogBytes: 16 << 10, checkpointPagesPerBatch: 1 }
   const diskDelayMs = (): number => 20
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, node: { limits }, diskDelayMs })
   const client = await cluster.connect({ timeoutMs: 60_000 })
-  const storageOf = () => cluster.node(0).runtime.service.gateway.status().storage
+  const storageOf = () => cluster.node(0).server.replica.status().storage
   await cluster.run(client.execute('create table t (k integer primary key, v blob)'))
   const insert = 'insert into t(v) values (randomblob(8000))'
   const insertMany = (): Promise<unknown> =>
@@ -139,7 +139,7 @@ test('log that gathered while a checkpoint was written makes the next one, wheth
     const { checkpointRunning, logBytesSinceCheckpoint } = storageOf()
     return checkpointRunning && logBytesSinceCheckpoint > 16 << 10
   }
-  // A checkpoint takes a while, one page at a time.
+  // A checkpoint takes a while, since it writes one page at a time.
   for (let i = 0; i < 50 && !isGathered(); i++) await cluster.run(insertMany())
   expect(isGathered()).toBe(true)
   const isSettled = (): boolean => {
@@ -151,7 +151,7 @@ test('log that gathered while a checkpoint was written makes the next one, wheth
   await cluster.close()
 })
 
-test('large entries are kept behind a checkpoint by their bytes, small ones by their number', async () => {
+test('the log before a checkpoint is limited in bytes and in entries', async () => {
   const limits = { checkpointLogBytes: 64 << 10, trailingEntries: 1_000, trailingBytes: 32 << 10 }
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, node: { limits } })
   const client = await cluster.connect()
@@ -159,15 +159,15 @@ test('large entries are kept behind a checkpoint by their bytes, small ones by t
   for (let i = 0; i < 40; i++) {
     await cluster.run(client.execute('insert into t(v) values (randomblob(8000))'))
   }
-  await cluster.run(cluster.node(0).runtime.service.checkpoint())
-  const { firstIndex: first, lastIndex } = cluster.node(0).runtime.service.gateway.core.status()
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
+  const { firstIndex: first, lastIndex } = cluster.node(0).server.replica.raft.status()
   expect(lastIndex - first).toBeGreaterThan(0)
   expect(lastIndex - first).toBeLessThan(5)
   await cluster.run(client.close())
   await cluster.close()
 })
 
-test('the space of a dropped database returns soon after', async () => {
+test('the disk space of a dropped database is freed soon', async () => {
   const limits = { checkpointLogBytes: 1 << 20, trailingEntries: 2 }
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, node: { limits } })
   const { disk } = cluster.machines[0]!
@@ -180,9 +180,9 @@ test('the space of a dropped database returns soon after', async () => {
   const client = await cluster.connect()
   await cluster.run(client.createDatabase('other'))
   await cluster.run(client.database('other').execute('create table t (v)'))
-  await cluster.run(cluster.node(0).runtime.service.checkpoint())
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
   await cluster.run(client.dropDatabase('other'))
-  await cluster.run(cluster.node(0).runtime.service.checkpoint())
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
   await cluster.until(() => merged > 0, 'a merge of what was dropped', 20_000)
   await cluster.run(client.close())
   await cluster.close()

@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SqlValue } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { loadImage, readImage } from '../../packages/quorumlite/dist/cli/load.js'
+import { loadImage, readImage } from '../../packages/quorumlite/dist/cli/commands/load.js'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// The Chinook sample database is no part of this repository: QUORUMLITE_CHINOOK names a directory with chinook.sqlite and
-// chinook.sql. The stock sqlite3 shell gives the answers to compare with.
+// The Chinook sample database is not part of this repository: QUORUMLITE_CHINOOK names a directory
+// with chinook.sqlite and chinook.sql. The results are compared with those of the sqlite3 shell.
 const directory = process.env['QUORUMLITE_CHINOOK'] ?? ''
 const file = join(directory, 'chinook.sqlite')
 const script = join(directory, 'chinook.sql')
@@ -60,7 +60,7 @@ describe.skipIf(!ready)(`Chinook${why}`, () => {
     },
   )
 
-  test('has equal checksums and sound pages on every node', async () => {
+  test('has equal checksums and passes the integrity check on every node', async () => {
     for (const name of ['from_file', 'from_script']) {
       expect(new Set(await cluster.checksums(client, name)).size).toBe(1)
       for (const node of cluster.nodes) {
@@ -85,7 +85,7 @@ function stockAnswer(query: string): string {
   return stdout.trimEnd()
 }
 
-/** As the shell's list mode prints rows. */
+/** Formats rows like the list mode of the shell. */
 function asShell(rows: readonly (readonly SqlValue[])[]): string {
   return rows.map((row) => row.map(showValue).join('|')).join('\n')
 }

@@ -1,5 +1,5 @@
 import { openStorage } from '@quorumlite/storage'
-import { createSeededRandom, randomInteger } from '@quorumlite/transport'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { CopyLoad } from '../support/copy-load.ts'
 import { crashAtStep } from '../support/crash-at-step.ts'
@@ -9,7 +9,7 @@ import { InsertLoad, auditInserts } from '../support/insert-load.ts'
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const ROUNDS = Number(process.env['QUORUMLITE_COPY_ROUNDS'] ?? 25)
 const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/copies.test.ts`
-/** So small that checkpoints and snapshots happen all the time. */
+/** Small limits, so that checkpoints and snapshots happen often. */
 const LIMITS = {
   checkpointLogBytes: 8 << 10,
   trailingEntries: 8,
@@ -19,12 +19,12 @@ const LIMITS = {
 
 function checksums(cluster: InlineCluster): string[] {
   return cluster.running().map((i) => {
-    const { appliedIndex, catalogue } = cluster.node(i).runtime.service.state
-    return [appliedIndex, ...[...catalogue.all()].map(({ checksum }) => checksum)].join(' ')
+    const { appliedIndex, databases } = cluster.node(i).server.replica.state
+    return [appliedIndex, ...[...databases.all()].map(({ checksum }) => checksum)].join(' ')
   })
 }
 
-test('a copy has what was acknowledged, and neither hears of the other again', async () => {
+test('a copy has all acknowledged writes, and is independent of its source', async () => {
   const cluster = await InlineCluster.start({ seed: SEED })
   const client = await cluster.connect()
   await cluster.run(client.batch(['create table t (v)', 'insert into t values (1), (2)']))
@@ -54,13 +54,13 @@ test('a copy has what was acknowledged, and neither hears of the other again', a
   expect(cluster.failures).toEqual([])
 })
 
-test('writes to a database that is dropped while they are under way are told so', async () => {
+test('writes in flight fail with a clear error when their database is dropped', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1 })
   const client = await cluster.connect()
   await cluster.run(client.createDatabase('other'))
   const other = client.database('other')
   await cluster.run(other.execute('create table t (v)'))
-  // It has the writer, so that none of them can run before the drop comes.
+  // This transaction holds the writer, so that none of the writes can run before the drop.
   let end!: () => void
   const isOver = new Promise<void>((resolve) => (end = resolve))
   const hasBegun = new Promise<void>((resolve) => {
@@ -78,20 +78,20 @@ test('writes to a database that is dropped while they are under way are told so'
   await cluster.close()
 })
 
-test('a dropped database leaves no page, in memory or on disk, and its id is not given again', async () => {
+test('a dropped database leaves no page in memory or on disk, and its id is not reused', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1 })
   const client = await cluster.connect()
-  const { service } = cluster.node(0).runtime
+  const { replica } = cluster.node(0).server
   const engine = cluster.machines[0]!.engine!
   const row = 'insert into t values (randomblob(200000))'
   await cluster.run(client.batch(['create table t (v)', row]))
   await cluster.run(client.copyDatabase('main', 'copy'))
   await cluster.run(client.database('copy').execute(row))
   const [main, copy] = await cluster.run(client.databases())
-  await cluster.run(service.checkpoint())
+  await cluster.run(replica.checkpoint())
   const { pageBytes } = engine.memoryUsage()
   await cluster.run(client.dropDatabase('copy'))
-  await cluster.run(service.checkpoint())
+  await cluster.run(replica.checkpoint())
   expect(engine.memoryUsage().pageBytes).toBeLessThan(pageBytes - 200_000)
   await cluster.run(client.createDatabase('copy'))
   const later = (await cluster.run(client.databases())).find(({ name }) => name === 'copy')
@@ -103,13 +103,13 @@ test('a dropped database leaves no page, in memory or on disk, and its id is not
   await cluster.close()
 })
 
-test('a copy shares its pages with its source again after a restart', async () => {
+test('after a restart, a copy still shares its pages with its source', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1 })
   const client = await cluster.connect()
   const row = 'insert into t values (randomblob(3000000))'
   await cluster.run(client.batch(['create table t (v)', row]))
   for (const name of ['a', 'b', 'c']) await cluster.run(client.copyDatabase('main', name))
-  await cluster.run(cluster.node(0).runtime.service.checkpoint())
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
   const pages = (): number => cluster.machines[0]!.engine!.memoryUsage().pageBytes
   const before = pages()
   expect(before).toBeLessThan(2 * 3_000_000)
@@ -124,7 +124,7 @@ test('a copy shares its pages with its source again after a restart', async () =
   expect(cluster.failures).toEqual([])
 })
 
-test(`copies come out of crashes at any moment as they went in (${replay})`, async () => {
+test(`copies are unchanged after crashes at any time (${replay})`, async () => {
   const random = createSeededRandom(SEED)
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 60_000 })

@@ -1,13 +1,14 @@
 import type { Client } from '@quorumlite/client'
-import type { CrashLoss } from '@quorumlite/storage'
+import type { CrashLoss } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// A crash at every single step that the disk makes in a short life of one node: about to write, about to sync, synced and
-// the writer not told. What was acknowledged is there afterwards, once; what was not may be.
+// Crashes a node at every single step of its disk: before a write, before a sync, and after a sync
+// that was not reported yet. Acknowledged writes must be there afterwards, exactly once. Others may
+// be missing.
 
 const WRITES = 12
-/** So small that checkpoints and commits in parts are among the steps. */
+/** Small limits, so that checkpoints and fragmented commits are among the steps. */
 const LIMITS = { checkpointLogBytes: 16 << 10, trailingEntries: 2, checkpointPagesPerBatch: 2 }
 
 interface Life {
@@ -32,7 +33,7 @@ async function live(cluster: InlineCluster, crashAt: number, loss: CrashLoss): P
     () => undefined,
   )
   await cluster.until(() => isDown || isOver, 'end of the life')
-  // What a checkpoint still has to write belongs to it.
+  // The steps include those of a checkpoint that is still running.
   if (!isDown) await cluster.clock.advance(200)
   if (isDown) await cluster.startNode(0)
   await cluster.until(() => isOver, 'all writes')
@@ -67,7 +68,7 @@ const start = (): Promise<InlineCluster> =>
   InlineCluster.start({ seed: 1, nodes: 1, node: { limits: LIMITS } })
 
 test.each<CrashLoss>(['all', 'none'])(
-  'a crash at any step of the disk that loses %s of what is not synced costs nothing that was acknowledged',
+  'a crash at any step of the disk that loses %s of the unsynced writes loses no acknowledged write',
   async (loss) => {
     const golden = await live(await start(), 0, loss)
     expect(golden.acknowledged.size).toBe(WRITES)

@@ -1,18 +1,18 @@
-import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/transport'
+import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// QUORUMLITE_CRASH_ROUNDS=100 is the full measure; a seed replays the choice of victims (not the timing).
+// QUORUMLITE_CRASH_ROUNDS=100 runs longer. A seed repeats the choice of nodes, not the timing.
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
 const LEADER_KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 8)
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/crash.test.ts`
-/** For each round: starting three nodes on a machine that others load too. */
+/** For each round. Starting three nodes takes long on a busy machine. */
 const ROUND_TIMEOUT_MS = 60_000
 
 test(
-  `${ROUNDS} rounds of SIGKILL on one, two or all three nodes lose and double nothing (${replay})`,
+  `${ROUNDS} rounds of SIGKILL to one, two or all three nodes lose and duplicate nothing (${replay})`,
   async () => {
     const random = createSeededRandom(SEED)
     await using cluster = await ProcessCluster.start()
@@ -31,7 +31,7 @@ test(
 )
 
 test(
-  `${LEADER_KILLS} leader kills under 8 writers: rows are the acknowledged inserts, exactly`,
+  `after ${LEADER_KILLS} killed leaders, the table has exactly the acknowledged inserts`,
   async () => {
     await using cluster = await ProcessCluster.start()
     const client = await cluster.connect()

@@ -1,5 +1,6 @@
-// Damage of every kind of record and file that a node writes, done to a directory at rest. `verify` and a start must each
-// refuse it, naming the record and the remedy, or the node serves exactly what was acknowledged. Nothing in between.
+// Damages every kind of record and file of a stopped node. Then `verify` and a start each have to
+// refuse the directory with an error that names the record and the remedy, or the node has to serve
+// exactly the acknowledged writes.
 
 import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -44,7 +45,7 @@ afterAll(() => scratch[Symbol.asyncDispose]())
 
 interface Outcome {
   readonly findings: readonly QuorumliteError[]
-  /** Undefined: it started, and served what was acknowledged. */
+  /** Undefined if the node started and served the acknowledged writes. */
   readonly refusal: QuorumliteError | undefined
 }
 
@@ -67,11 +68,11 @@ async function serve(copy: string): Promise<void> {
   expect(await node.db.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
 }
 
-/** Kinds of rows, and how an error names them. */
+/** Kinds of rows, and the name of each in errors. */
 const ROWS: Record<string, { kind: Kind; staged?: boolean; name: RegExp }> = {
   directory: { kind: 'directory', name: /^the directory row/ },
   'write number': { kind: 'write number', name: /^write (number row )?\d+/ },
-  head: { kind: 'head', name: /^the head of group 1/ },
+  superblock: { kind: 'superblock', name: /^the superblock of group 1/ },
   checkpoint: { kind: 'checkpoint', name: /^the checkpoint of group 1, generation \d/ },
   page: { kind: 'page', name: /^page \d+ of database 1, group 1, gen|^database 'main'/ },
   'staging row': { kind: 'staging', name: /^the staging row of group 1/ },
@@ -106,9 +107,9 @@ const CHANGES: Record<string, (row: Uint8Array, other: Uint8Array) => Uint8Array
   'been removed': () => undefined,
 }
 
-/** What a start does not need, it does without. */
+/** Damage to rows that a start does not need. */
 const HARMLESS = new Set(['staging row/been removed', 'staged page/been removed'])
-/** Found when the transfer is gone on with, and sent again then (snapshot-damage.test.ts). */
+/** Found only when the transfer resumes; the page is sent again then (snapshot-damage.test.ts). */
 const UNREAD = new Set(['staged page'])
 
 describe.each(Object.keys(ROWS))('a %s that has', (what) => {
@@ -117,7 +118,7 @@ describe.each(Object.keys(ROWS))('a %s that has', (what) => {
     const copy = await scratch.copyOf(image)
     await withRows(copy, async (rows) => {
       const key = await keyOf(rows, row)
-      const other = what === 'head' ? ROWS['checkpoint']! : ROWS['head']!
+      const other = what === 'superblock' ? ROWS['checkpoint']! : ROWS['superblock']!
       const changed = CHANGES[change]!(
         (await rows.get(key))!,
         (await rows.get(await keyOf(rows, other)))!,
@@ -187,7 +188,7 @@ describe.each(Object.keys(FILES))('%s that has', (what) => {
 
 describe('the key of the node that has', () => {
   test.each(['a bit flipped', 'its end cut off', 'nothing left', 'been removed'])(
-    '%s is refused by name',
+    '%s gets an error that names it',
     async (change) => {
       const copy = await scratch.copyOf(image)
       const file = join(copy, 'node.key')
@@ -198,7 +199,7 @@ describe('the key of the node that has', () => {
       } else if (change === 'been removed') await rm(file)
       else await truncate(file, change === 'nothing left' ? 0 : 10)
       const { findings, refusal } = await outcomeOf(copy)
-      // It is no part of what `verify` checks: whether it is the right one, the peer id tells that a start compares.
+      // `verify` does not check whether it is the right key: a start compares it with the peer id.
       expect(findings).toEqual([])
       expect(['WRONG_PEER', 'INVALID_ARGUMENT']).toContain(refusal?.code)
       expect(`${refusal?.message} ${refusal?.hint}`).toContain('node.key')
@@ -208,7 +209,7 @@ describe('the key of the node that has', () => {
 
 describe('the secret of the cluster that has', () => {
   test.each(['nothing left', 'its end cut off', 'been removed'])(
-    '%s is refused by name',
+    '%s gets an error that names it',
     async (change) => {
       const copy = await scratch.copyOf(image)
       const file = join(copy, 'cluster.secret')

@@ -1,12 +1,14 @@
 import type { Client } from '@quorumlite/client'
-import { openStorage, type CrashLoss } from '@quorumlite/storage'
+import { openStorage } from '@quorumlite/storage'
+import type { CrashLoss } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// A crash at every single step that the disk makes while databases come, are copied, change, and go, with checkpoints in
-// between. The client goes on where it was: in the end there is exactly what there would be without the crash.
+// Crashes a node at every single step of its disk while databases are created, copied, changed and
+// dropped, with checkpoints in between. The client continues after the crash. The result must be
+// the same as without a crash.
 
-/** So small that checkpoints are under way nearly all the time. */
+/** Small limits, so that a checkpoint is running almost all the time. */
 const LIMITS = { checkpointLogBytes: 6 << 10, trailingEntries: 2, checkpointPagesPerBatch: 1 }
 
 async function work(client: Client): Promise<void> {
@@ -14,7 +16,7 @@ async function work(client: Client): Promise<void> {
     client.database(name).execute('insert into t(v) values (randomblob(?))', [bytes])
   await client.execute('create table t (k integer primary key, v)')
   await fill('main', 9_000)
-  // The next checkpoint has a copy, and what its source has become since.
+  // The next checkpoint contains a copy and later changes of its source.
   await client.copyDatabase('main', 'a')
   await fill('main', 3_500)
   await fill('a', 3_500)
@@ -52,7 +54,7 @@ async function live(crashAt: number, loss: CrashLoss): Promise<number> {
     (cause: unknown) => (end = cause),
   )
   await cluster.until(() => isDown || end !== undefined, 'the end of the life')
-  // What a checkpoint still has to write belongs to it.
+  // The steps include those of a checkpoint that is still running.
   if (!isDown) await cluster.clock.advance(200)
   if (isDown) await cluster.startNode(0)
   await cluster.until(() => end !== undefined, 'all that was to be done')
@@ -73,7 +75,7 @@ async function check(cluster: InlineCluster, client: Client): Promise<void> {
     expect(integrity).toEqual({ integrity_check: 'ok' })
   }
   expect(found).toEqual(EXPECTED)
-  await cluster.run(cluster.node(0).runtime.service.checkpoint())
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
   await cluster.run(client.close())
   await cluster.stopNode(0)
   const storage = await cluster.run(openStorage({ ...cluster.machines[0]!.disk.open() }))
@@ -84,7 +86,7 @@ async function check(cluster: InlineCluster, client: Client): Promise<void> {
 }
 
 test.each<CrashLoss>(['all', 'none'])(
-  'a crash at any step of the disk that loses %s of what is not synced leaves every database as it was',
+  'a crash at any step of the disk that loses %s of the unsynced writes does not change the result',
   async (loss) => {
     const steps = await live(0, loss)
     expect(steps).toBeGreaterThan(80)

@@ -1,10 +1,11 @@
 import type { Client } from '@quorumlite/client'
-import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/transport'
+import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// Databases are created, copied, imported, dropped, written, exported and read by many at once, under the same few names.
+// Many clients create, copy, import, drop, write, export and read databases with the same few names
+// at the same time.
 
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/databases-at-once.test.ts`
@@ -13,7 +14,7 @@ const NAMES = ['a', 'b', 'c', 'd']
 const ACTORS = 8
 const ACTIONS = 60
 
-/** What may come of it when another one was faster; anything else is a defect. */
+/** Errors that are expected when another client was faster. Any other error is a bug. */
 const FAIR: ReadonlySet<string> = new Set(['DATABASE_NOT_FOUND', 'DATABASE_EXISTS'])
 
 class Actor {
@@ -90,12 +91,12 @@ class Actor {
   }
 }
 
-/** A commit that met the end of its database on the way does not say why it was lost. */
+/** A commit that is lost because its database was dropped does not name the reason. */
 function unlessLost(error: unknown): void {
   if (!(error instanceof QuorumliteError) || error.code !== 'TRANSACTION_LOST') throw error
 }
 
-/** A database may go at any moment, also under a transaction or a stream. */
+/** A database may be dropped at any time, also during a transaction or a stream. */
 function isFair(error: QuorumliteError): boolean {
   if (FAIR.has(error.code)) return true
   return error.cause instanceof QuorumliteError && isFair(error.cause)
@@ -107,7 +108,7 @@ async function exported(database: Pick<Client, 'export'>): Promise<Uint8Array> {
   return Buffer.concat(chunks)
 }
 
-test(`databases of the same names, made and dropped at once, harm nobody (${replay})`, async () => {
+test(`concurrent operations on databases with the same names stay consistent (${replay})`, async () => {
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 60_000 })
   await cluster.run(client.batch(['create table t (v)', 'insert into t values (1)']))
@@ -120,16 +121,16 @@ test(`databases of the same names, made and dropped at once, harm nobody (${repl
   await cluster.until(() => actors.every(({ isOver }) => isOver), 'the end of all actors')
   expect(actors.flatMap(({ unfair }) => unfair)).toEqual([])
   expect(actors.reduce((sum, { done }) => sum + done, 0)).toBeGreaterThan(100)
-  const target = cluster.node(await cluster.awaitLeader()).runtime.service.state.appliedIndex
+  const target = cluster.node(await cluster.awaitLeader()).server.replica.state.appliedIndex
   const states = (): string[] =>
     cluster.running().map((i) => {
-      const { appliedIndex, catalogue } = cluster.node(i).runtime.service.state
-      const databases = [...catalogue.all()].map(({ name, id, checksum }) => [name, id, checksum])
+      const { appliedIndex, databases: all } = cluster.node(i).server.replica.state
+      const databases = [...all.all()].map(({ name, id, checksum }) => [name, id, checksum])
       return JSON.stringify([appliedIndex >= target, databases])
     })
   await cluster.until(() => new Set(states()).size === 1, 'equal replicas')
   await cluster.until(() => cluster.running().every((i) => cluster.pins(i) === 0), 'no pins')
-  // After a restart each node has what it had.
+  // After a restart, each node has the same state as before.
   const before = states()
   for (const i of cluster.running()) {
     await cluster.stopNode(i)

@@ -21,7 +21,7 @@ function setFree(cluster: InlineCluster, machines: readonly number[], bytes: num
   for (const i of machines) cluster.machines[i]!.disk.freeBytes = bytes
 }
 
-/** Every node has looked at its disk since. */
+/** Long enough for every node to measure its free disk space again. */
 async function passAWhile(cluster: InlineCluster, ms = 3_000): Promise<void> {
   const untilMs = cluster.clock.nowMs() + ms
   await cluster.until(() => cluster.clock.nowMs() >= untilMs, 'time')
@@ -34,8 +34,8 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
   )
 }
 
-describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
-  test('on every node refuses writes at once, loses nothing, serves reads, and recovers by itself', async () => {
+describe(`little disk space (QUORUMLITE_SEED=${SEED})`, () => {
+  test('on every node: writes are refused, reads are served, and writes resume when there is space', async () => {
     const cluster = await start()
     const client = await cluster.connect({ timeoutMs: 10_000 })
     await cluster.run(client.execute('create table t (k integer primary key)'))
@@ -44,7 +44,7 @@ describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
     await cluster.run(held.execute('insert into t values (2)'))
     setFree(cluster, [0, 1, 2], 32 * MIB)
     await passAWhile(cluster, 200)
-    // What has begun may end: its pages are few, and the reserve is there for that.
+    // A transaction that has begun may end: it needs few pages, for which the reserve is there.
     await cluster.run(held.commit())
     await passAWhile(cluster)
     const beganMs = cluster.clock.nowMs()
@@ -59,7 +59,7 @@ describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
     expect(await cluster.run(codeOf(client.createDatabase('other')))).toBe('DISK_LOW')
     const [row] = await cluster.run(client.query('select count(*) as n from t'))
     expect(row).toEqual({ n: 2 })
-    // A little more than the reserve does not count yet, or it would go to and fro.
+    // Slightly more than the reserve is not enough, so that the state does not alternate.
     setFree(cluster, [0, 1, 2], 65 * MIB)
     await passAWhile(cluster)
     expect(await cluster.run(codeOf(client.execute('insert into t values (3)')))).toBe('DISK_LOW')
@@ -70,7 +70,7 @@ describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
     await stop(cluster)
   })
 
-  test('on the leader alone makes another node lead, and writes go on', async () => {
+  test('on the leader only: another node becomes the leader', async () => {
     const cluster = await start()
     const client = await cluster.connect({ timeoutMs: 60_000 })
     await cluster.run(client.execute('create table t (k integer primary key)'))
@@ -85,7 +85,7 @@ describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
     await stop(cluster)
   })
 
-  test('on two of three nodes finds the one that has space', async () => {
+  test('on two of three nodes: the third one becomes the leader', async () => {
     const cluster = await start()
     const client = await cluster.connect({ timeoutMs: 60_000 })
     await cluster.run(client.execute('create table t (k integer primary key)'))
@@ -102,7 +102,7 @@ describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
     await stop(cluster)
   })
 
-  test('on followers holds nobody up, and status says so', async () => {
+  test('on followers: writes continue, and the status reports it', async () => {
     const cluster = await start()
     const client = await cluster.connect({ timeoutMs: 10_000 })
     await cluster.run(client.execute('create table t (k integer primary key)'))
@@ -111,7 +111,7 @@ describe(`a disk that runs low (QUORUMLITE_SEED=${SEED})`, () => {
     setFree(cluster, [follower], MIB)
     await passAWhile(cluster)
     await cluster.run(client.execute('insert into t values (1)'))
-    const { storage } = cluster.node(follower).runtime.service.gateway.status()
+    const { storage } = cluster.node(follower).server.replica.status()
     expect(storage).toMatchObject({ diskFreeBytes: MIB, diskReserveBytes: 64 * MIB })
     expect(cluster.leader()).toBe(leader)
     await cluster.run(client.close())

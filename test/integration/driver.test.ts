@@ -3,7 +3,7 @@ import { sql, type Client } from '@quorumlite/client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// The whole path under virtual time: real nodes, real SQLite, real driver, memory network.
+// Real nodes, SQLite and clients, with a virtual clock and a simulated network.
 
 let cluster: InlineCluster
 let client: Client
@@ -29,7 +29,7 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
 }
 
 describe('writes', () => {
-  test('answer with changes, row ids and RETURNING rows', async () => {
+  test('return changes, row ids and RETURNING rows', async () => {
     await run(
       client.execute('create table item (id integer primary key, name text, price real, tag blob)'),
     )
@@ -47,7 +47,7 @@ describe('writes', () => {
     expect(row).toEqual({ id: 1, name: 'lamp', price: 9.5, tag: new Uint8Array([1, 2, 3]) })
   })
 
-  test('of a batch happen all or not at all, and the error names the statement', async () => {
+  test('of a batch are atomic, and the error names the statement', async () => {
     await run(client.execute('create table once (id integer primary key)'))
     const batch = client.batch(['insert into once values (1)', 'insert into once values (1)'])
     const error = await run(batch).catch((cause: unknown) => cause)
@@ -59,7 +59,7 @@ describe('writes', () => {
     expect(results.map(({ changes }) => changes)).toEqual([1, 1])
   })
 
-  test('keep 64-bit integers exact, or refuse to round them', async () => {
+  test('return exact 64-bit integers, or an error instead of a rounded one', async () => {
     await run(client.execute('create table wide (n integer)'))
     await run(client.execute('insert into wide values (?)', [9007199254740993n]))
     expect(await codeOf(client.query('select n from wide'))).toBe('INTEGER_OUT_OF_RANGE')
@@ -79,7 +79,7 @@ describe('writes', () => {
     ['insert into nowhere values (1)', 'SQL_ERROR'],
     ['selec 1', 'SQL_ERROR'],
     ['insert into item (name) values (?)', 'PARAMETER_COUNT'],
-  ])('refuse %s with %s and harm nothing', async (text, code) => {
+  ])('refuse %s with %s', async (text, code) => {
     expect(await codeOf(client.execute(text))).toBe(code)
     expect(await codeOf(client.execute('update item set name = name'))).toBe('no error')
   })
@@ -87,7 +87,7 @@ describe('writes', () => {
 
 describe('reads', () => {
   test.each(['linearizable', 'session'] as const)(
-    '%s on every node see the last write',
+    '%s see the last write on every node',
     async (consistency) => {
       await run(client.execute('create table if not exists seen (n integer)'))
       for (const i of cluster.running()) {
@@ -108,7 +108,7 @@ describe('reads', () => {
     expect(await codeOf(client.query('delete from item'))).toBe('STATEMENT_REFUSED')
   })
 
-  test('of many rows arrive whole', async () => {
+  test('return many rows', async () => {
     const numbers =
       'with recursive n(i) as (select 1 union all select i + 1 from n where i < 20000) select i from n'
     const rows = await run(client.query(numbers, [], { values: true }))
@@ -118,7 +118,7 @@ describe('reads', () => {
 })
 
 describe('transactions', () => {
-  test('read their own writes, and show them to others at commit only', async () => {
+  test('read their own writes, which other clients see after the commit', async () => {
     await run(client.execute('create table account (id integer primary key, balance integer)'))
     await run(client.execute('insert into account values (1, 100), (2, 0)'))
     const seenByOthers: unknown[] = []
@@ -149,7 +149,7 @@ describe('transactions', () => {
     expect(row).toEqual({ n: 2 })
   })
 
-  test('that only read hold a snapshot and nobody up', async () => {
+  test('that are read-only see one snapshot and block no writes', async () => {
     const counts = await run(
       client.transaction(
         async (tx) => {
@@ -164,7 +164,7 @@ describe('transactions', () => {
     expect(counts[0]).toEqual(counts[1])
   })
 
-  test('left idle are rolled back, and the next writer goes on', async () => {
+  test('are rolled back when they are idle, and the next writer continues', async () => {
     const idle = client.transaction(async (tx) => {
       await tx.execute('update account set balance = 0')
       await new Promise<void>((resolve) => void cluster.clock.setTimer(10_000, resolve))
@@ -177,7 +177,7 @@ describe('transactions', () => {
 })
 
 describe('databases', () => {
-  test('are created, listed, kept apart and dropped', async () => {
+  test('are created, listed, independent, and dropped', async () => {
     await run(client.createDatabase('other'))
     expect(await codeOf(client.createDatabase('other'))).toBe('DATABASE_EXISTS')
     await run(client.createDatabase('other', { ifNotExists: true }))

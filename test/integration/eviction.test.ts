@@ -1,5 +1,5 @@
 import type { Database } from '@quorumlite/client'
-import { createSeededRandom, randomInteger } from '@quorumlite/transport'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { CopyLoad } from '../support/copy-load.ts'
 import { crashAtStep } from '../support/crash-at-step.ts'
@@ -12,21 +12,22 @@ const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/eviction
 const EVICT_IDLE_MS = 1_000
 
 function evicted(cluster: InlineCluster, i: number): string[] {
-  const { gateway, state } = cluster.node(i).runtime.service
-  const away = new Set(gateway.status().evictedDatabases)
-  return [...state.catalogue.all()].filter(({ id }) => away.has(id)).map(({ name }) => name)
+  const { replica } = cluster.node(i).server
+  const { state } = replica
+  const away = new Set(replica.status().evictedDatabases)
+  return [...state.databases.all()].filter(({ id }) => away.has(id)).map(({ name }) => name)
 }
 
 async function checkpointAll(cluster: InlineCluster): Promise<void> {
   for (const i of cluster.running()) {
-    await cluster.run(cluster.node(i).runtime.service.checkpoint())
+    await cluster.run(cluster.node(i).server.replica.checkpoint())
   }
 }
 
-/** Checkpoints everything and lets time pass. */
+/** Writes checkpoints, and waits until all databases are evicted. */
 async function evictAll(cluster: InlineCluster, names: readonly string[]): Promise<void> {
   const applied = (): Set<number> =>
-    new Set(cluster.running().map((i) => cluster.node(i).runtime.service.state.appliedIndex))
+    new Set(cluster.running().map((i) => cluster.node(i).server.replica.state.appliedIndex))
   await cluster.until(() => applied().size === 1, 'equal replicas')
   await checkpointAll(cluster)
   await cluster.clock.advance(3 * EVICT_IDLE_MS)
@@ -41,12 +42,12 @@ async function exportedPages(database: Database): Promise<number> {
 
 function checksums(cluster: InlineCluster): string[] {
   return cluster.running().map((i) => {
-    const { appliedIndex, catalogue } = cluster.node(i).runtime.service.state
-    return [appliedIndex, ...[...catalogue.all()].map(({ checksum }) => checksum)].join(' ')
+    const { appliedIndex, databases } = cluster.node(i).server.replica.state
+    return [appliedIndex, ...[...databases.all()].map(({ checksum }) => checksum)].join(' ')
   })
 }
 
-test('evicted databases are read, written, copied, exported and dropped as any other', async () => {
+test('evicted databases can be read, written, copied, exported and dropped', async () => {
   const limits = { evictIdleMs: EVICT_IDLE_MS, checkpointPagesPerBatch: 2 }
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits } })
   const client = await cluster.connect()
@@ -73,7 +74,7 @@ test('evicted databases are read, written, copied, exported and dropped as any o
   await cluster.run(client.dropDatabase('c'))
   await evictAll(cluster, ['main', 'a', 'b', 'd'])
 
-  // What is on disk is all there is: a restart loads it, and the log goes on from it.
+  // Only the copy on disk is left: a restart loads it and applies the log to it.
   await cluster.run(client.database('d').execute("insert into t values ('e')"))
   for (const i of [0, 1, 2]) {
     cluster.crash(i, 'all')
@@ -88,7 +89,7 @@ test('evicted databases are read, written, copied, exported and dropped as any o
   expect(cluster.failures).toEqual([])
 })
 
-test('a transaction and a streamed read hold their database in memory', async () => {
+test('a database with an open transaction or stream is not evicted', async () => {
   const limits = { evictIdleMs: EVICT_IDLE_MS }
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1, node: { limits } })
   const client = await cluster.connect()
@@ -107,7 +108,7 @@ test('a transaction and a streamed read hold their database in memory', async ()
   expect(cluster.failures).toEqual([])
 })
 
-test('a node that is sent a snapshot gets what is evicted, and forgets what it had evicted', async () => {
+test('a snapshot contains evicted databases, and replaces those of the receiver', async () => {
   const limits = {
     evictIdleMs: EVICT_IDLE_MS,
     checkpointLogBytes: 8 << 10,
@@ -129,7 +130,7 @@ test('a node that is sent a snapshot gets what is evicted, and forgets what it h
   for (let i = 0; i < 60; i++) {
     await cluster.run(client.execute('insert into u values (randomblob(500))'))
   }
-  await cluster.run(cluster.node(leader).runtime.service.checkpoint())
+  await cluster.run(cluster.node(leader).server.replica.checkpoint())
   cluster.network.thaw(peerId)
   await cluster.until(() => new Set(checksums(cluster)).size === 1, 'equal replicas')
   const readFrom = cluster.node(lagging).info.nodeId
@@ -155,17 +156,16 @@ test.each([
   await evictAll(cluster, ['main', 'idle'])
   const leader = await cluster.awaitLeader()
   const victim = [0, 1, 2].find((i) => i !== leader)!
-  const { id } = cluster.node(victim).runtime.service.state.catalogue.find('idle')!
+  const { id } = cluster.node(victim).server.replica.state.databases.find('idle')!
   expect(flipOnDisk(cluster.machines[victim]!.disk, 2, id)).toBe(1)
   const readFrom = cluster.node(victim).info.nodeId
-  const repairs = (): number =>
-    cluster.node(victim).runtime.service.gateway.status().integrity.repairs
+  const repairs = (): number => cluster.node(victim).server.replica.status().integrity.repairs
   if (scrub === 0) {
-    // It finds out, and answers nothing of it.
+    // The node detects the damage and does not return any of the data.
     await cluster.run(idle.query('select v from t', [], { readFrom }).catch(() => []))
   }
   await cluster.until(() => repairs() > 0, 'a repair')
-  const status = cluster.node(victim).runtime.service.gateway.status().integrity
+  const status = cluster.node(victim).server.replica.status().integrity
   expect(status).toMatchObject({ outOfService: '', lastRepair: { from: 'peer' } })
   const rows = await cluster.run(idle.query('select v from t', [], { readFrom }))
   expect(rows).toEqual([{ v: 7 }])
@@ -174,10 +174,10 @@ test.each([
   expect(cluster.failures).toEqual([])
 })
 
-test(`databases come and go between memory and disk, under load and crashes (${replay})`, async () => {
+test(`databases are evicted and loaded under load, with crashes (${replay})`, async () => {
   const random = createSeededRandom(SEED)
   const limits = {
-    // So small that checkpoints, evictions and snapshots happen all the time.
+    // Small limits, so that checkpoints, evictions and snapshots happen often.
     evictIdleMs: 4,
     checkpointLogBytes: 8 << 10,
     trailingEntries: 8,
@@ -197,7 +197,7 @@ test(`databases come and go between memory and disk, under load and crashes (${r
   }
   const goal = copies.made + 3
   const running = (): number => cluster.running().reduce((sum, i) => sum + loadsOf(cluster, i), 0)
-  // How many there were so far is chance.
+  // The number of them so far depends on the seed.
   const isEnough = (): boolean => copies.made >= goal && loads + running() > 20
   await cluster.until(isEnough, 'copies after the last crash, and loads')
   await cluster.run(copies.stop())
@@ -216,5 +216,5 @@ test(`databases come and go between memory and disk, under load and crashes (${r
 })
 
 function loadsOf(cluster: InlineCluster, i: number): number {
-  return cluster.machines[i]!.node?.runtime.service.gateway.status().storage.databaseLoads ?? 0
+  return cluster.machines[i]!.node?.server.replica.status().storage.databaseLoads ?? 0
 }

@@ -24,17 +24,18 @@ import {
 } from 'vitest'
 import { exportToFile } from '../../packages/quorumlite/src/cli/database-file.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
-import { PieceCounter } from '../support/piece-counter.ts'
+import { ChunkCounter } from '../support/chunk-counter.ts'
 
-// Databases on their way out as files, over a whole cluster in virtual time. The stock sqlite3 shell judges them.
+// Exports databases as files from a cluster in virtual time, and checks them with the sqlite3
+// shell.
 
 let cluster: InlineCluster
-let counter: PieceCounter
+let counter: ChunkCounter
 let client: Client
 
 beforeAll(async () => {
   cluster = await InlineCluster.start({ seed: 13 })
-  counter = new PieceCounter(cluster.network.createTransport('reader', { listen: false }))
+  counter = new ChunkCounter(cluster.network.createTransport('reader', { listen: false }))
   client = await cluster.connect({ transport: counter })
   await run(client.execute('create table note (id integer primary key, text text)'))
   await run(client.execute('create index note_text on note (text)'))
@@ -69,7 +70,9 @@ async function exported(
   return Buffer.concat(chunks)
 }
 
-/** Whether the file is intact, and what another build of SQLite finds in it. */
+/**
+ * Checks the integrity of the file with another build of SQLite, and returns the result of a query.
+ */
 function inStockSqlite(file: Uint8Array, sql: string): string {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-export-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
@@ -81,23 +84,26 @@ function inStockSqlite(file: Uint8Array, sql: string): string {
 
 const stock = test.skipIf(spawnSync('sqlite3', ['--version']).status !== 0)
 
-stock.each(['leader', 'follower'])('a %s exports what stock SQLite finds intact', async (role) => {
-  const leader = await cluster.awaitLeader()
-  const machine = role === 'leader' ? leader : cluster.running().find((i) => i !== leader)!
-  const stream = client.export({ readFrom: idOf(machine) })
-  const { nodeId, bytesTotal } = await run(stream.head())
-  expect(nodeId).toBe(idOf(machine))
-  const file = await run(exported({ readFrom: idOf(machine) }))
-  expect(file.length).toBe(bytesTotal)
-  await run(stream.close())
-  const answer = inStockSqlite(
-    file,
-    "select count(*), count(distinct text) from note where text > ''",
-  )
-  expect(answer).toBe('ok\n5000|5000\n')
-})
+stock.each(['leader', 'follower'])(
+  'a %s exports a file that passes the integrity check of another SQLite',
+  async (role) => {
+    const leader = await cluster.awaitLeader()
+    const machine = role === 'leader' ? leader : cluster.running().find((i) => i !== leader)!
+    const stream = client.export({ readFrom: idOf(machine) })
+    const { nodeId, bytesTotal } = await run(stream.head())
+    expect(nodeId).toBe(idOf(machine))
+    const file = await run(exported({ readFrom: idOf(machine) }))
+    expect(file.length).toBe(bytesTotal)
+    await run(stream.close())
+    const answer = inStockSqlite(
+      file,
+      "select count(*), count(distinct text) from note where text > ''",
+    )
+    expect(answer).toBe('ok\n5000|5000\n')
+  },
+)
 
-stock('an export is of one moment, and writers go on', async () => {
+stock('an export has the state at its start, and does not block writers', async () => {
   let writes = 0
   const write = async (): Promise<void> => {
     await client.execute('insert into note (text) values (?)', [`late ${++writes}`])
@@ -109,11 +115,11 @@ stock('an export is of one moment, and writers go on', async () => {
   expect(inStockSqlite(file, "select count(*) from note where text not like 'late%'")).toBe(
     `ok\n${Number(before!['n'])}\n`,
   )
-  expect(counter.underWayMax).toBeLessThanOrEqual(8)
+  expect(counter.inFlightMax).toBeLessThanOrEqual(8)
   expect(totalPins()).toBe(0)
 })
 
-test('an exported file, imported elsewhere, is the same database', async () => {
+test('an exported file can be imported as the same database', async () => {
   const file = await run(exported())
   await run(client.importDatabase('copy', file))
   const copy = client.database('copy')
@@ -122,7 +128,7 @@ test('an exported file, imported elsewhere, is the same database', async () => {
   expect(await run(exported({}, undefined, copy))).toHaveLength(file.length)
 })
 
-test('an export that its reader leaves lets its version go', async () => {
+test('an export that is not read to the end releases its version', async () => {
   const stream = client.export({ window: 1 })
   const chunks = stream[Symbol.asyncIterator]()
   await run(chunks.next())
@@ -131,7 +137,7 @@ test('an export that its reader leaves lets its version go', async () => {
   await cluster.until(() => totalPins() === 0, 'end of the export')
 })
 
-test('an export of a database that is dropped, or never was, says so', async () => {
+test('an export of a dropped or unknown database fails with a clear error', async () => {
   await run(client.importDatabase('gone', await run(exported())))
   const gone = client.database('gone')
   const cut = exported(
@@ -147,7 +153,7 @@ test('an export of a database that is dropped, or never was, says so', async () 
   expect(never).toMatchObject({ code: 'DATABASE_NOT_FOUND', delivered: 0 })
 })
 
-test('an export ends with its node, and says how much had come', async () => {
+test('an export fails when its node stops, and the error has the number of bytes received', async () => {
   const leader = await cluster.awaitLeader()
   const machine = cluster.running().find((i) => i !== leader)!
   let bytes = 0
@@ -172,10 +178,10 @@ describe('a file', () => {
   })
   afterEach(() => rmSync(directory, { recursive: true }))
 
-  /** A database whose export is these chunks; an error among them cuts it off. */
+  /** A database whose export consists of these chunks. An error ends the export. */
   function database(...chunks: (string | Error)[]): Database {
     const bytesTotal = chunks.filter((chunk) => typeof chunk === 'string').join('').length
-    const position = { group: 1, historyId: new Uint8Array(0), index: 7 }
+    const position = { group: 1, timelineId: new Uint8Array(0), index: 7 }
     const stream = {
       head: () => Promise.resolve({ bytesTotal, position, nodeId: 3 }),
       close: () => Promise.resolve(),
@@ -196,7 +202,7 @@ describe('a file', () => {
       (cause: unknown) => cause,
     )
 
-  test('has its name once it is whole', async () => {
+  test('gets its name when it is complete', async () => {
     const progress: string[] = []
     const seen: string[][] = []
     const exported = await exportToFile(database('one', 'two', 'three'), file, {
@@ -212,7 +218,7 @@ describe('a file', () => {
     expect(readFileSync(file, 'utf8')).toBe('onetwothree')
   })
 
-  test('that is there already is kept, unless it may be replaced', async () => {
+  test('that exists is not replaced without the option', async () => {
     writeFileSync(file, 'precious')
     const refused = await failureOf(exportToFile(database('new'), file))
     expect(refused).toMatchObject({ code: 'INVALID_ARGUMENT' })
@@ -221,7 +227,7 @@ describe('a file', () => {
     expect(readFileSync(file, 'utf8')).toBe('new')
   })
 
-  test('that is cut off leaves nothing behind, and what was there as it was', async () => {
+  test('of an interrupted export is deleted, and an existing file is unchanged', async () => {
     writeFileSync(file, 'precious')
     const cut = new QuorumliteError('UNAVAILABLE', 'the stream to node 3 closed')
     const partial = database('one', cut)
@@ -230,7 +236,7 @@ describe('a file', () => {
     expect(readFileSync(file, 'utf8')).toBe('precious')
   })
 
-  test.skipIf(!existsSync('/dev/full'))('for which there is no room leaves none', async () => {
+  test.skipIf(!existsSync('/dev/full'))('is deleted if there is no space', async () => {
     symlinkSync('/dev/full', `${file}.tmp`)
     const error = await failureOf(exportToFile(database('one', 'two'), file))
     expect(error).toMatchObject({ code: 'DISK_FULL' })
@@ -238,7 +244,7 @@ describe('a file', () => {
     expect(readdirSync(directory)).toEqual([])
   })
 
-  test('in a directory that does not exist is refused by name', async () => {
+  test('in a missing directory fails with an error that names it', async () => {
     const error = await failureOf(exportToFile(database('one'), join(directory, 'no', 'x.db')))
     expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect((error as Error).message).toContain('ENOENT')

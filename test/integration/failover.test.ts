@@ -1,10 +1,10 @@
-import { createSeededRandom, randomBetween, randomInteger } from '@quorumlite/transport'
+import { createSeededRandom, randomBetween, randomInteger } from '@quorumlite/runtime'
 import { describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { LEADER_FAULTS } from '../support/leader-faults.ts'
 import { MixedLoad } from '../support/mixed-load.ts'
 
-// QUORUMLITE_FAILOVER_SEEDS=100 runs longer; QUORUMLITE_SEED replays one.
+// QUORUMLITE_FAILOVER_SEEDS=100 runs longer; QUORUMLITE_SEED repeats one seed.
 const SEEDS = Number(process.env['QUORUMLITE_FAILOVER_SEEDS'] ?? 2)
 const ROUNDS = 4
 const ONLY = process.env['QUORUMLITE_SEED']
@@ -12,9 +12,9 @@ const FIRST = Number(process.env['QUORUMLITE_FIRST_SEED'] ?? Date.now() % 1_000_
 const seeds = ONLY ? [Number(ONLY)] : Array.from({ length: SEEDS }, (_, i) => FIRST + i)
 const TIMEOUT_MS = 10 * 60_000
 
-describe.each(LEADER_FAULTS)('$name of the leader, again and again under load', ({ strike }) => {
+describe.each(LEADER_FAULTS)('repeated $name of the leader under load', ({ inject }) => {
   test.each(seeds)(
-    'loses and doubles nothing (QUORUMLITE_SEED=%d npx vitest run test/integration/failover.test.ts)',
+    'loses and duplicates nothing (QUORUMLITE_SEED=%d npx vitest run test/integration/failover.test.ts)',
     async (seed) => {
       const random = createSeededRandom(seed)
       const cluster = await InlineCluster.start({ seed })
@@ -24,27 +24,27 @@ describe.each(LEADER_FAULTS)('$name of the leader, again and again under load', 
           client,
           clock: cluster.clock,
           random: random.fork('load'),
-          tracks: 8,
+          callers: 8,
           nodes: () => cluster.running().map((i) => cluster.node(i).info.nodeId),
         }),
       )
       for (let round = 0; round < ROUNDS; round++) {
         const goal = load.acknowledgedCount + randomInteger(random, 5, 40)
         await cluster.until(() => load.acknowledgedCount >= goal, 'progress of the load')
-        // Anywhere within the way of a write.
+        // At any point in the course of a write.
         await cluster.clock.advance(randomBetween(random, 0, 5))
-        await strike(cluster, await cluster.awaitLeader(), random, client)
+        await inject(cluster, await cluster.awaitLeader(), random, client)
       }
       const goal = load.acknowledgedCount + 10
       await cluster.until(() => load.acknowledgedCount >= goal, 'progress after the last one')
       await cluster.run(load.stop())
       expect(await cluster.run(load.audit())).toEqual([])
-      // With so much patience nobody has to be left in doubt, nor to give up.
+      // With such long timeouts, no operation fails or has an unknown outcome.
       expect([...load.errorCodes.keys()].filter((code) => !MINOR_CODES.has(code))).toEqual([])
       const states = (): string[] =>
         cluster.running().map((i) => {
-          const { appliedIndex, catalogue } = cluster.node(i).runtime.service.state
-          return [appliedIndex, ...[...catalogue.all()].map(({ checksum }) => checksum)].join(' ')
+          const { appliedIndex, databases } = cluster.node(i).server.replica.state
+          return [appliedIndex, ...[...databases.all()].map(({ checksum }) => checksum)].join(' ')
         })
       await cluster.until(() => new Set(states()).size === 1, 'equal replicas')
       await cluster.run(client.close())
@@ -55,7 +55,10 @@ describe.each(LEADER_FAULTS)('$name of the leader, again and again under load', 
   )
 })
 
-/** A transaction goes with its leader; its function may give up; a database may be dropped by somebody else. */
+/**
+ * A transaction is lost with its leader, its function may abort it, and another client may drop a
+ * database.
+ */
 const MINOR_CODES: ReadonlySet<string> = new Set([
   'ABORTED',
   'DATABASE_NOT_FOUND',

@@ -6,7 +6,7 @@ import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient } from '../support/raw-client.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
 
-// What a node does when something under it breaks, and what it leaves behind.
+// How a node fails when its disk or a worker fails, and what it leaves behind.
 
 let cluster: InlineCluster
 
@@ -21,8 +21,8 @@ async function start(nodes = 3): Promise<Client> {
   return client
 }
 
-function service(i: number): ReturnType<InlineCluster['node']>['runtime']['service'] {
-  return cluster.node(i).runtime.service
+function replica(i: number): ReturnType<InlineCluster['node']>['server']['replica'] {
+  return cluster.node(i).server.replica
 }
 
 async function failureOf(starting: Promise<unknown>): Promise<string> {
@@ -34,7 +34,7 @@ async function failureOf(starting: Promise<unknown>): Promise<string> {
 
 describe('a disk that fails', () => {
   test.each(['EIO', 'ENOSPC'] as const)(
-    'with %s under the leader ends its node; nothing acknowledged is lost',
+    'with %s stops the leader, and no acknowledged write is lost',
     async (fault) => {
       const client = await start()
       const load = await cluster.run(InsertLoad.start(client, 4))
@@ -46,7 +46,7 @@ describe('a disk that fails', () => {
       expect(cluster.failures[0]!.cause).toMatchObject({
         code: fault === 'EIO' ? 'NODE_FAILED' : 'DISK_FULL',
       })
-      // Peers notice by its closed connections, clients go to the next leader.
+      // Peers notice the failure by closed connections, and clients connect to the next leader.
       const goal = load.acknowledgedCount + 20
       await cluster.until(() => load.acknowledgedCount >= goal, 'progress without it')
       await cluster.stopNode(leader)
@@ -63,7 +63,7 @@ describe('a disk that fails', () => {
     },
   )
 
-  test('under the only node answers nobody with success', async () => {
+  test('of a single node: no write is acknowledged', async () => {
     const client = await start(1)
     cluster.machines[0]!.disk.failNextSync('EIO')
     const write = client.execute('insert into t values (1)', [], { timeoutMs: 2_000 })
@@ -74,14 +74,14 @@ describe('a disk that fails', () => {
   })
 })
 
-describe('an SQL half that dies', () => {
-  test('ends its node with the cause; the others go on, and it can be stopped', async () => {
+describe('an SQL worker that fails', () => {
+  test('stops its node with the cause, and the other nodes continue', async () => {
     const client = await start()
     const leader = await cluster.awaitLeader()
-    const { sql } = service(leader).gateway
-    // As an assertion in the SQL half would.
+    const { sql } = replica(leader)
+    // Causes a failed assertion in the SQL worker.
     sql.send({ kind: 'publishCommit', database: 4_711, speculation: 1 })
-    const checkpoint = service(leader).checkpoint()
+    const checkpoint = replica(leader).checkpoint()
     await cluster.until(() => cluster.failures.length > 0, 'a failed node')
     expect(cluster.failures[0]!.cause).toMatchObject({ code: 'NODE_FAILED' })
     await cluster.run(client.execute('insert into t values (1)'))
@@ -90,28 +90,28 @@ describe('an SQL half that dies', () => {
     await cluster.run(client.close())
   })
 
-  test('while the node starts makes the start fail', async () => {
+  test('during the start of a node makes the start fail', async () => {
     const client = await start()
     const leader = await cluster.awaitLeader()
     const i = [0, 1, 2].find((other) => other !== leader)!
-    // A checkpoint that says something else of its pages than the pages do.
-    Object.assign(service(i).state.catalogue.find('main')!, { checksum: 'f'.repeat(16) })
-    await cluster.run(service(i).checkpoint())
+    // Creates a checkpoint whose checksum does not match its pages.
+    Object.assign(replica(i).state.databases.find('main')!, { checksum: 'f'.repeat(16) })
+    await cluster.run(replica(i).checkpoint())
     await cluster.run(client.close())
     await cluster.stopNode(i)
     expect(await failureOf(cluster.startNode(i))).toBe('DIVERGED')
   })
 })
 
-describe('a state that contradicts its pages', () => {
-  test('is found at the start, wherever a checkpoint was cut off', async () => {
+describe('a checkpoint whose state does not match its pages', () => {
+  test('is detected at the start, also after an interrupted checkpoint', async () => {
     let completed = false
     for (let steps = 1; !completed; steps++) {
       const client = await start(1)
       await cluster.run(client.createDatabase('other'))
-      Object.assign(service(0).state.catalogue.find('main')!, { checksum: 'f'.repeat(16) })
-      await cluster.run(service(0).checkpoint())
-      // What is replayed says nothing of the pages of the other database.
+      Object.assign(replica(0).state.databases.find('main')!, { checksum: 'f'.repeat(16) })
+      await cluster.run(replica(0).checkpoint())
+      // The replayed entries do not concern the pages of the other database.
       const other = client.database('other')
       await cluster.run(other.batch(['create table t (a)', 'insert into t values (1)']))
       const { disk } = cluster.machines[0]!
@@ -119,8 +119,8 @@ describe('a state that contradicts its pages', () => {
       disk.onStep = () => {
         if (--left === 0) cluster.crash(0, 'none')
       }
-      // One that is cut off never ends.
-      void service(0)
+      // Never resolves if the checkpoint is interrupted.
+      void replica(0)
         .checkpoint()
         .then(() => (completed = left > 0))
       await cluster.until(() => completed || left === 0, 'the end of it')
@@ -133,21 +133,21 @@ describe('a state that contradicts its pages', () => {
 })
 
 describe('a stopped node', () => {
-  test('leaves no timer, no ticket, no owner and no connection behind', async () => {
+  test('leaves no timer, request, transaction or connection behind', async () => {
     const client = await start()
     await cluster.run(client.close())
     await cluster.clock.advance(5_000)
-    const last = service(2)
+    const last = cluster.node(2).server
     await cluster.stopNode(2)
-    expect(last.gateway.sql.pending).toBe(0)
-    expect(last.gateway.transactions.count).toBe(0)
+    expect(last.replica.sql.pending).toBe(0)
+    expect(last.listener.transactions.count).toBe(0)
     await cluster.stopNode(1)
     await cluster.stopNode(0)
     await cluster.clock.advance(120_000)
     expect(cluster.clock.timerCount).toBe(0)
   })
 
-  test('does not go on asking to be promoted, nor finish what its admin began', async () => {
+  test('ends its request to be promoted and its management commands', async () => {
     cluster = await InlineCluster.start({ seed: 32, nodes: 1 })
     const i = cluster.addMachine()
     await cluster.startNode(i)
@@ -167,55 +167,55 @@ describe('membership', () => {
     await cluster.until(() => cluster.failures.length > 0, 'a node that stops')
     expect(cluster.failures[0]).toMatchObject({ machine: 2, cause: { code: 'REMOVED' } })
     await cluster.stopNode(2)
-    await cluster.run(service(0).checkpoint())
+    await cluster.run(replica(0).checkpoint())
     expect(await failureOf(cluster.startNode(2))).toBe('REMOVED')
     await cluster.run(client.close())
   })
 
-  test('a node that was removed while it was away is told so, and is not let in', async () => {
+  test('a node that was removed while it was down gets the error REMOVED when it starts', async () => {
     const client = await start()
     const { nodeId } = cluster.node(2).info
     cluster.crash(2)
     await cluster.run(clusterOf(client).removeNode(nodeId))
     const leader = await cluster.awaitLeader()
-    const { clusterId } = service(leader).state
+    const { clusterId } = replica(leader).state
     const open = RawClient.open(cluster, leader, 'removed', { clusterId, nodeId, storageId: 'x' })
     expect(await failureOf(open)).toBe('REMOVED')
     await cluster.startNode(2)
     await cluster.until(() => cluster.failures.length > 0, 'a node that stops')
     expect(cluster.failures[0]!.cause).toMatchObject({ code: 'REMOVED' })
     await cluster.clock.advance(5_000)
-    const members = service(await cluster.awaitLeader()).state.membership.all()
+    const members = replica(await cluster.awaitLeader()).state.members.all()
     expect(new Set(members.map((member) => member.nodeId))).toEqual(new Set([1, 2]))
     await cluster.run(client.close())
   })
 
-  test('a node whose member list is out of date accepts leaders that it does not know', async () => {
+  test('a node with an old member list accepts a leader that it does not know', async () => {
     const client = await start()
     const absent = 2
     cluster.crash(absent)
     const added = [cluster.addMachine(), cluster.addMachine()]
     for (const i of added) await cluster.startNode(i)
-    const voters = (): number => service(added[0]!).state.confState.voters.length
+    const voters = (): number => replica(added[0]!).state.confState.voters.length
     await cluster.until(() => voters() === 5, 'five voters')
     const admin = clusterOf(client)
     await cluster.run(admin.transferLeadership(cluster.node(added[0]!).info.nodeId))
     for (const i of [0, 1]) {
       const { nodeId } = cluster.node(i).info
-      await cluster.run(admin.removeNode(nodeId))
+      await cluster.run(admin.removeNode(nodeId, { force: true }))
       await cluster.until(() => cluster.failures.some(({ machine }) => machine === i), 'its end')
       await cluster.stopNode(i)
     }
     await cluster.startNode(absent)
-    const target = service(await cluster.awaitLeader()).state.appliedIndex
+    const target = replica(await cluster.awaitLeader()).state.appliedIndex
     await cluster.until(
-      () => service(absent).state.appliedIndex >= target,
-      'the absent node caught up',
+      () => replica(absent).state.appliedIndex >= target,
+      'the returning node to catch up',
     )
     await cluster.run(client.close())
   })
 
-  test('a key that comes back over another directory is refused until it is removed', async () => {
+  test('the key of a member with a new directory is refused until the member is removed', async () => {
     const client = await start()
     const { nodeId } = cluster.node(2).info
     cluster.crash(2)
@@ -229,7 +229,7 @@ describe('membership', () => {
     await cluster.run(client.close())
   })
 
-  test('a join may be asked for again after a crash at any step of the new node', async () => {
+  test('a join can be repeated after a crash at any step of the new node', async () => {
     for (let steps = 1; steps <= 12; steps++) {
       cluster = await InlineCluster.start({ seed: 40 + steps, nodes: 1 })
       const i = cluster.addMachine()
@@ -249,11 +249,11 @@ describe('membership', () => {
       disk.onStep = undefined
       if (down) await cluster.startNode(i)
       await cluster.until(
-        () => service(0).state.confState.voters.length === 2,
+        () => replica(0).state.confState.voters.length === 2,
         `two voters (${steps})`,
       )
-      const { confState, membership } = service(0).state
-      expect(membership.all()).toHaveLength(2)
+      const { confState, members } = replica(0).state
+      expect(members.all()).toHaveLength(2)
       expect(confState.learners).toEqual([])
       await cluster.close()
     }

@@ -1,4 +1,5 @@
-// What another version of quorumlite wrote, older or newer: a start and `verify` name it, and guess nothing.
+// Data of older or newer versions of quorumlite: a start and `verify` name the format, and do not
+// try to read it.
 
 import { join } from 'node:path'
 import { verifyDirectory } from '@quorumlite/node'
@@ -35,10 +36,10 @@ beforeAll(async () => {
   for (let i = 0; i < 30; i++) {
     await node.db.execute('insert into t(v) values (randomblob(6000))')
   }
-  // The last entry is one that a start applies.
+  // The last entry has to be one that a start applies.
   await node.db.execute('insert into t(v) values (1)')
   await node.close()
-  // The end of the session.
+  // Closes the session.
   await dropLastRecord(image)
   await using storage = await openStorage({ location: join(image, 'storage') })
   const { checkpoint } = storage.group(1)
@@ -48,14 +49,14 @@ beforeAll(async () => {
 
 afterAll(() => scratch[Symbol.asyncDispose]())
 
-/** What a start and `verify` say to the directory after this change. */
+/** Returns the errors of a start and of `verify` after this change of the directory. */
 async function refusalsOf(
   change: (copy: string) => Promise<void>,
 ): Promise<{ code: string; message: string; hint: string }[]> {
   const copy = await scratch.copyOf(image)
   await change(copy)
   const { findings } = await verifyDirectory(copy)
-  // What a node ends with, its driver must not wait for.
+  // A long timeout, so that the client does not fail before the node does.
   const client = { timeoutMs: 600_000 }
   const starting = open({ dataDir: copy, threads: 'inline', client }).then(async (node) => {
     await node.close()
@@ -78,7 +79,7 @@ function expectNamed(
     expect(refusal).toMatchObject({
       code: 'FORMAT_VERSION',
       message: expect.stringMatching(name) as unknown,
-      hint: expect.stringContaining('run that one') as unknown,
+      hint: expect.stringContaining('Run that one') as unknown,
     })
   }
 }
@@ -100,7 +101,7 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
     if (kind !== 'page') expect(refusals[0]!.message).toContain(kind)
   })
 
-  test('of the replicated state in a checkpoint', async () => {
+  test('of the state machine in a checkpoint', async () => {
     const refusals = await refusalsOfRows(async (rows) => {
       const key = (await keysOf(rows, 'checkpoint'))[0]!
       const row = (await rows.get(key))!
@@ -128,27 +129,27 @@ describe('in the log', () => {
       const data = await lastEntry(copy)
       const { body } = decodeEntryPayload(data)
       if (body.kind !== 'commit') throw new Error(`the last entry is of kind ${body.kind}`)
-      // A view of the data.
+      // This array is a view of the data.
       body.value.pages[0] = format
       await replaceLastEntry(copy, 0, data)
     })
     expectNamed(refusals, new RegExp(`a commit in the log has format ${format};`))
   })
 
-  test('an entry of a kind that came later', async () => {
+  test('an entry of an unknown kind', async () => {
     // Field 15, an empty message.
     const refusals = await refusalsOf((copy) => replaceLastEntry(copy, 0, Uint8Array.of(0x7a, 0)))
-    expectNamed(refusals, /an entry of the log says nothing that this version knows of/)
+    expectNamed(refusals, /a log entry has a kind that this version does not know/)
   })
 
-  test('an entry of a type that came later', async () => {
+  test('an entry of an unknown type', async () => {
     const refusals = await refusalsOf((copy) => replaceLastEntry(copy, 2, Uint8Array.of(1, 2, 3)))
-    expectNamed(refusals, /^entry \d+ of the log is of type 2, which/)
+    expectNamed(refusals, /^entry \d+ of the log has type 2, which/)
   })
 
-  test.each([0, 2])('a change of the configuration of format %i', async (format) => {
+  test.each([0, 2])('a configuration change of format %i', async (format) => {
     const change = Uint8Array.of(format, 0, 1, 2, 9)
     const refusals = await refusalsOf((copy) => replaceLastEntry(copy, 1, change))
-    expectNamed(refusals, /changes? (of )?the configuration/)
+    expectNamed(refusals, /configuration change|changes the configuration/)
   })
 })

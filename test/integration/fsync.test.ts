@@ -10,7 +10,8 @@ const why = traceable ? '' : ' (skipped: needs Linux and strace)'
 const WRITES = 40
 const QUORUM = 2
 
-// Writes one after the other: each is a batch of its own, which a quorum must have synced before it is acknowledged.
+// Sends writes one after the other, so that each is a separate batch. A quorum must have synced
+// it before it is acknowledged.
 test.skipIf(!traceable)(
   `every acknowledged batch was synced by a quorum${why}`,
   async () => {
@@ -18,7 +19,7 @@ test.skipIf(!traceable)(
     const file = (i: number): string => join(directory, `trace-${i}`)
     const traces = (): string[] =>
       [0, 1, 2].map((i) => (existsSync(file(i)) ? readFileSync(file(i), 'utf8') : ''))
-    // Nothing else writes at an offset.
+    // Only the log is written at an offset.
     const syncs = (): number =>
       traces()
         .join('')
@@ -32,7 +33,8 @@ test.skipIf(!traceable)(
       for (let i = 0; i < WRITES; i++) {
         const before = syncs()
         await client.execute('insert into t values (1)')
-        // strace writes its line before the call returns to the node, so what was acknowledged is in the files.
+        // strace writes a line before the call returns to the node, so acknowledged writes are
+        // complete in its output.
         expect(syncs() - before).toBeGreaterThanOrEqual(QUORUM)
       }
       for (const trace of traces()) {

@@ -1,4 +1,5 @@
-// A node whose data directory is on a small file system that fills up: Linux, and only where a tmpfs may be mounted.
+// Runs a node on a small file system until it is full. Only on Linux, and only if the test may
+// mount a tmpfs.
 
 import { spawnSync } from 'node:child_process'
 import {
@@ -19,11 +20,11 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 
 const MIB = 1 << 20
 const MOUNTED_MIB = 64
-/** Room for what is under way, a checkpoint and a compaction of LevelDB: that is what a reserve is for. */
+/** Space for requests in flight, a checkpoint, and a compaction of LevelDB. */
 const RESERVE_BYTES = 64 * MIB
 const LEFT_BYTES = 56 * MIB
 
-/** What this system does not let us do. */
+/** Why this system does not allow the test. */
 const cannotMount = ((): string | undefined => {
   if (process.platform !== 'linux') return 'only Linux has tmpfs'
   const probe = mkdtempSync(join(tmpdir(), 'quorumlite-mount-'))
@@ -66,7 +67,7 @@ interface Written {
   readonly refusal: QuorumliteError
 }
 
-/** Writes until something refuses. */
+/** Writes until an error occurs. */
 async function writeUntilRefused(node: Quorumlite, from: number): Promise<Written> {
   for (let k = from; ; k++) {
     try {
@@ -85,7 +86,10 @@ async function keys(node: Quorumlite): Promise<number[]> {
   return rows.map(([k]) => Number(k))
 }
 
-/** LevelDB gives space back when it likes: what it frees is taken until the node has seen how little is left. */
+/**
+ * LevelDB frees space at any time. The test fills that space until the node reports that little is
+ * left.
+ */
 async function statusWhileLow(node: Quorumlite): Promise<{ readonly diskReserveBytes: number }> {
   for (;;) {
     const { bavail, bsize } = statfsSync(directory)
@@ -99,7 +103,7 @@ async function statusWhileLow(node: Quorumlite): Promise<{ readonly diskReserveB
 
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, k) => k)
 
-test('a node that has a reserve refuses writes early, serves reads, says so, and goes on once there is room', async () => {
+test('a node with a reserve refuses writes early, serves reads, and accepts writes again when there is space', async () => {
   resize(256)
   writeFileSync(ballast, new Uint8Array(128 * MIB))
   const limits = { diskReserveBytes: RESERVE_BYTES, diskCheckMs: 20, checkpointLogBytes: 2 * MIB }
@@ -120,7 +124,7 @@ test('a node that has a reserve refuses writes early, serves reads, says so, and
       (cause: unknown) => cause,
     )
     if (error === undefined) k += 1
-    // Until the node has looked again.
+    // Until the node has measured its free space again.
     else expect(error).toMatchObject({ code: 'DISK_LOW' })
   }
   expect(await keys(node)).toEqual(upTo(k))
@@ -128,12 +132,12 @@ test('a node that has a reserve refuses writes early, serves reads, says so, and
   expect((await verifyDirectory(dataDir)).findings).toEqual([])
 })
 
-test('a node without one stops as failed when the disk is full, and comes back with all that it acknowledged', async () => {
+test('a node without a reserve fails when the disk is full, and has all acknowledged writes after a restart', async () => {
   const limits = { diskReserveBytes: 0, checkpointLogBytes: 4 * MIB }
   const node = await open({ dataDir, bootstrap: true, threads: 'inline', limits })
   await node.db.execute('create table t (k integer primary key, v blob)')
   const { acknowledged, refusal } = await writeUntilRefused(node, 0)
-  // What fails may as well be a checkpoint, between two writes.
+  // The operation that fails first may be a checkpoint between two writes.
   const codes = ['OUTCOME_UNKNOWN', 'NOT_EXECUTED', 'UNAVAILABLE', 'NODE_FAILED']
   expect(codes).toContain(refusal.code)
   expect(acknowledged).toBeGreaterThan(100)
@@ -142,7 +146,7 @@ test('a node without one stops as failed when the disk is full, and comes back w
   expect(failure.hint).toMatch(/restart/)
   await node.close()
 
-  // On the full disk: a start either serves or says what it lacks. What there is stays sound.
+  // On the full disk, a start either serves or says that it lacks space. The data stays intact.
   const cramped = await open({ dataDir, threads: 'inline', limits }).catch(
     (error: unknown) => error,
   )
@@ -153,7 +157,7 @@ test('a node without one stops as failed when the disk is full, and comes back w
   expect((await verifyDirectory(dataDir)).findings).toEqual([])
   const again = await open({ dataDir, threads: 'inline', limits })
   const found = await keys(again)
-  // The one that was refused may have reached the disk.
+  // The write that failed may have reached the disk.
   expect(found.slice(0, acknowledged)).toEqual(upTo(acknowledged))
   expect(found.length - acknowledged).toBeLessThanOrEqual(1)
   expect(await again.db.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
@@ -161,7 +165,7 @@ test('a node without one stops as failed when the disk is full, and comes back w
   await again.close()
 })
 
-test('verify on a full disk says that it lacks room, and that nothing is known to be damaged', async () => {
+test('verify on a full disk reports the lack of space, not damage', async () => {
   const node = await open({
     dataDir,
     bootstrap: true,
@@ -179,7 +183,7 @@ test('verify on a full disk says that it lacks room, and that nothing is known t
   expect((await verifyDirectory(dataDir)).findings).toEqual([])
 })
 
-/** Takes what is left. */
+/** Fills the remaining space. */
 function writeBallast(): string {
   spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=4096'])
   return ballast

@@ -4,7 +4,7 @@ import { InlineCluster } from '../support/inline-cluster.ts'
 
 const HANGS_MS = 3_600_000
 
-test('a leader whose disk hangs hands over to others, whose disks do not', async () => {
+test('a leader whose disk hangs transfers its leadership', async () => {
   let hung: number | undefined
   const diskDelayMs = (i: number): number => (i === hung ? HANGS_MS : 0.05)
   const cluster = await InlineCluster.start({ seed: 1, diskDelayMs })
@@ -20,24 +20,24 @@ test('a leader whose disk hangs hands over to others, whose disks do not', async
   await cluster.close()
 })
 
-test('a leader whose disk is merely busy for seconds stays', async () => {
+test('a leader whose disk is slow for some seconds keeps its leadership', async () => {
   let busy: number | undefined
   const diskDelayMs = (i: number): number => (i === busy ? 1_500 : 0.05)
   const cluster = await InlineCluster.start({ seed: 1, diskDelayMs })
   const client = await cluster.connect({ timeoutMs: 20_000 })
   await cluster.run(client.execute('create table t (a)'))
   const leader = await cluster.awaitLeader()
-  const { core } = cluster.node(leader).runtime.service.gateway
-  const { term } = core
+  const { raft } = cluster.node(leader).server.replica
+  const { term } = raft
   busy = leader
   await cluster.run(client.execute('insert into t values (1)'))
-  expect([cluster.leader(), core.term]).toEqual([leader, term])
+  expect([cluster.leader(), raft.term]).toEqual([leader, term])
   busy = undefined
   await cluster.run(client.close())
   await cluster.close()
 })
 
-test('a leader whose disk hangs hands over to one who still is a voter, also when it cannot apply who is', async () => {
+test('a leader whose disk hangs chooses a current voter, also if a configuration change is not applied', async () => {
   let hung: number | undefined
   const diskDelayMs = (i: number): number => (i === hung ? HANGS_MS : 0.05)
   const cluster = await InlineCluster.start({ seed: 1, nodes: 4, diskDelayMs })
@@ -55,7 +55,7 @@ test('a leader whose disk hangs hands over to one who still is a voter, also whe
   await cluster.close()
 })
 
-test('... and when nobody writes, but a change of members cannot be applied before that disk has it', async () => {
+test('a leader whose disk hangs transfers its leadership also if only a configuration change waits for it', async () => {
   let hung: number | undefined
   const diskDelayMs = (i: number): number => (i === hung ? HANGS_MS : 0.05)
   const cluster = await InlineCluster.start({ seed: 1, nodes: 4, diskDelayMs })
@@ -63,10 +63,10 @@ test('... and when nobody writes, but a change of members cannot be applied befo
   await cluster.run(client.execute('create table t (a)'))
   const leader = await cluster.awaitLeader()
   const [other] = [0, 1, 2, 3].filter((i) => i !== leader)
-  const { core } = cluster.node(leader).runtime.service.gateway
-  const { commit } = core
+  const { raft } = cluster.node(leader).server.replica
+  const { commit } = raft
   const demotion = clusterOf(client).demote(cluster.node(other!).info.nodeId)
-  await cluster.until(() => core.commit > commit, 'a committed change')
+  await cluster.until(() => raft.commit > commit, 'a committed change')
   hung = leader
   await cluster.until(() => ![undefined, leader].includes(cluster.leader()), 'another leader')
   await cluster.run(demotion)

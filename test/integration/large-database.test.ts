@@ -4,19 +4,20 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// A database that grows to its limit on three processes, is made smaller by VACUUM, and comes back after a restart.
-// QUORUMLITE_DATABASE_MIB=200 is a VACUUM of as much; =2048 is as large as databases become unless the cluster says otherwise.
+// On three processes, a database grows to its limit, is reduced by VACUUM, and is loaded after a
+// restart. QUORUMLITE_DATABASE_MIB sets its size: 200 is the largest that one VACUUM can handle,
+// 2048 the default limit of a database.
 
 const MIB = 2 ** 20
 const SIZE_MIB = Number(process.env['QUORUMLITE_DATABASE_MIB'] ?? 40)
-/** A few MiB: a statement may take a second at most, also on a machine that has other things to do. */
+/** A few MiB, so that a statement takes less than a second on a busy machine. */
 const ROWS_PER_WRITE = Math.min(1_024, SIZE_MIB * 16)
 const ROW_BYTES = 4_000
-/** One commit holds 256 MiB, and VACUUM makes one of all that is left. */
+/** One commit holds 256 MiB, and VACUUM writes all remaining pages in one commit. */
 const VACUUM_MIB_MAX = 240
 const LIMIT_MS = 20 * 60_000
-/** A follower on a slow disk may be sent all of it when the writes are over. */
-const PATIENCE_MS = 10 * 60_000
+/** A follower with a slow disk may need a snapshot of the whole database after the writes. */
+const TIMEOUT_MS = 10 * 60_000
 
 let cluster: ProcessCluster
 let client: Client
@@ -50,7 +51,7 @@ const insert = `insert into big (data) with recursive n(i) as (select 1 union al
   select randomblob(${ROW_BYTES}) from n`
 
 test(
-  'a database grows to its limit, and no further; the others go on',
+  'a database grows up to its limit, and others are not affected',
   { timeout: LIMIT_MS },
   async () => {
     const before = await terms()
@@ -63,42 +64,46 @@ test(
     expect((await pages()) * 4096).toBeGreaterThan(SIZE_MIB * MIB - 2 * ROWS_PER_WRITE * 4096)
     await client.database('other').execute('insert into t default values')
     expect(await terms()).toEqual(before)
-    expect(new Set(await cluster.checksums(client, 'main', PATIENCE_MS)).size).toBe(1)
+    expect(new Set(await cluster.checksums(client, 'main', TIMEOUT_MS)).size).toBe(1)
   },
 )
 
-test('a follower with all of it is stopped, and serves again', { timeout: LIMIT_MS }, async () => {
+test('a follower loads the database after a restart', { timeout: LIMIT_MS }, async () => {
   const i = ((await cluster.leader(client)) + 1) % 3
   await cluster.nodes[i]!.kill()
   const node = await cluster.startNode(i)
   const [row] = await client.query('select count(*) as n from big', [], {
     readFrom: node.ready.nodeId,
     consistency: 'session',
-    timeoutMs: PATIENCE_MS,
+    timeoutMs: TIMEOUT_MS,
   })
   expect(row!['n']).toBeGreaterThan((SIZE_MIB * 200) / 2)
-  expect(new Set(await cluster.checksums(client, 'main', PATIENCE_MS)).size).toBe(1)
+  expect(new Set(await cluster.checksums(client, 'main', TIMEOUT_MS)).size).toBe(1)
 })
 
-test('VACUUM makes it smaller, or says that it is too large', { timeout: LIMIT_MS }, async () => {
-  const before = await terms()
-  const full = await pages()
-  const options = { timeoutMs: 120_000 }
-  if (SIZE_MIB > VACUUM_MIB_MAX) {
-    const refused = await refusal(client.execute('vacuum', [], options))
-    expect(refused).toMatchObject({ code: 'TRANSACTION_TOO_LARGE' })
-    expect(refused?.message).toContain('VACUUM')
-    expect(await pages()).toBe(full)
-    await client.execute('insert into big (data) select null from big limit 1')
-  } else {
-    // All of it once, then half of it.
-    expect(await refusal(client.execute('vacuum', [], options))).toBeUndefined()
-    expect(await pages()).toBeLessThanOrEqual(full)
-    await client.execute('delete from big where id % 2 = 0', [], options)
-    await client.execute('vacuum', [], options)
-    expect(await pages()).toBeLessThan(0.6 * full)
-    await client.execute(insert)
-  }
-  expect(await terms()).toEqual(before)
-  expect(new Set(await cluster.checksums(client, 'main', PATIENCE_MS)).size).toBe(1)
-})
+test(
+  'VACUUM shrinks the database, or fails with a clear error if it is too large',
+  { timeout: LIMIT_MS },
+  async () => {
+    const before = await terms()
+    const full = await pages()
+    const options = { timeoutMs: 120_000 }
+    if (SIZE_MIB > VACUUM_MIB_MAX) {
+      const refused = await refusal(client.execute('vacuum', [], options))
+      expect(refused).toMatchObject({ code: 'TRANSACTION_TOO_LARGE' })
+      expect(refused?.message).toContain('VACUUM')
+      expect(await pages()).toBe(full)
+      await client.execute('insert into big (data) select null from big limit 1')
+    } else {
+      // First the whole database, then half of it.
+      expect(await refusal(client.execute('vacuum', [], options))).toBeUndefined()
+      expect(await pages()).toBeLessThanOrEqual(full)
+      await client.execute('delete from big where id % 2 = 0', [], options)
+      await client.execute('vacuum', [], options)
+      expect(await pages()).toBeLessThan(0.6 * full)
+      await client.execute(insert)
+    }
+    expect(await terms()).toEqual(before)
+    expect(new Set(await cluster.checksums(client, 'main', TIMEOUT_MS)).size).toBe(1)
+  },
+)

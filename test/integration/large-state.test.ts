@@ -2,11 +2,13 @@ import type { Client } from '@quorumlite/client'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-/** Each with a last answer that nobody has acknowledged: together they do not fit into one frame. */
+/**
+ * Each has a result that its client has not acknowledged. Together they are larger than a frame.
+ */
 const CLIENTS = 20
 const ANSWER_BYTES = 900_000
 
-test('a node joins a cluster that remembers more answers than fit into a frame', async () => {
+test('a node joins a cluster whose recorded results are larger than a frame', async () => {
   const cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
   const clients: Client[] = []
   for (let i = 0; i < CLIENTS; i++) clients.push(await cluster.connect())
@@ -17,10 +19,10 @@ test('a node joins a cluster that remembers more answers than fit into a frame',
   }
   const joined = cluster.addMachine()
   await cluster.startNode(joined)
-  const voters = (): number => cluster.node(0).runtime.service.state.confState.voters.length
+  const voters = (): number => cluster.node(0).server.replica.state.confState.voters.length
   await cluster.until(() => voters() === 2, 'a second voter')
-  const { sessions } = cluster.node(joined).runtime.service.state
-  expect(sessions.count).toBe(cluster.node(0).runtime.service.state.sessions.count)
+  const { sessions } = cluster.node(joined).server.replica.state
+  expect(sessions.count).toBe(cluster.node(0).server.replica.state.sessions.count)
   for (const client of clients) await cluster.run(client.close())
   await cluster.close()
 })

@@ -4,7 +4,7 @@ import type { Client } from '@quorumlite/client'
 import { expect, test } from 'vitest'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// A transaction far above what one entry holds. QUORUMLITE_LARGE_MIB=240 is as large as they come.
+// A transaction that is much larger than a log entry. QUORUMLITE_LARGE_MIB=240 is the maximum.
 
 const MIB = 1024 * 1024
 const SIZE_MIB = Number(process.env['QUORUMLITE_LARGE_MIB'] ?? 48)
@@ -20,7 +20,7 @@ async function terms(client: Client): Promise<(number | undefined)[]> {
 }
 
 test.skipIf(process.platform !== 'linux')(
-  'a transaction in parts is the same on every node, costs no election, and lets other databases write',
+  'a fragmented transaction is replicated without an election, while other databases are written',
   { timeout: 240_000 },
   async () => {
     await using cluster = await ProcessCluster.start(3)
@@ -58,7 +58,8 @@ test.skipIf(process.platform !== 'linux')(
     expect(new Set(await cluster.checksums(client)).size).toBe(1)
     const [row] = await client.query('select sum(length(data)) as bytes from big')
     expect(row!['bytes']).toBe((SIZE_MIB / 4) * BLOB_BYTES)
-    // Its pages once, on the leader what SQLite needed to write them as well, and a share for everything else.
+    // The pages once, on the leader also what SQLite needs to write them, and some memory for
+    // everything else.
     for (const [i, peak] of peaks.entries()) {
       expect(peak - memoryBefore[i]!).toBeLessThan(2 * SIZE_MIB + 160)
     }

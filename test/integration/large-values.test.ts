@@ -4,7 +4,8 @@ import type { Client } from '@quorumlite/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// Values far above what a frame holds, on three processes: uploaded in chunks, committed in parts, read in pieces.
+// Values much larger than a frame, on three processes. They are uploaded in chunks, committed in
+// fragments, and read in chunks.
 
 const MIB = 1024 * 1024
 const LARGEST = randomBytes(64 * MIB)
@@ -30,7 +31,7 @@ async function terms(): Promise<(number | undefined)[]> {
   return (await clusterOf(client).status()).nodes.map(({ status }) => status?.term)
 }
 
-test('a blob of 64 MiB is written once, read on every node, and costs no election', async () => {
+test('a blob of 64 MiB is written and read on every node without an election', async () => {
   const before = await terms()
   const { changes } = await client.execute('insert into value values (1, ?)', [LARGEST])
   expect(changes).toBe(1)
@@ -45,7 +46,7 @@ test('a blob of 64 MiB is written once, read on every node, and costs no electio
   expect(new Set(await cluster.checksums(client)).size).toBe(1)
 }, 120_000)
 
-test('many large values are written at once: more than one stream may carry wait for their turn', async () => {
+test('large values are written at the same time, within the limits of a stream', async () => {
   const values = Array.from({ length: 16 }, () => randomBytes(2 * MIB))
   await Promise.all(
     values.map((data, i) => client.execute('insert into value values (?, ?)', [100 + i, data])),
@@ -55,7 +56,7 @@ test('many large values are written at once: more than one stream may carry wait
   await client.execute('delete from value where id >= 100')
 }, 60_000)
 
-test('rows stream past a large one, in order, with any window', async () => {
+test('rows before and after a large one are streamed in order, with any window', async () => {
   await client.batch([
     'insert into value values (2, 2)',
     { sql: 'insert into value values (3, ?)', params: [MIDDLE] },
@@ -85,7 +86,7 @@ test('a transaction writes a large value among others', async () => {
   expect(row!['bytes']).toBe(MIDDLE.length + 1)
 }, 60_000)
 
-test('what is too large is refused before it is sent, and says what to do', async () => {
+test('a value that is too large is refused before it is sent', async () => {
   await expect(
     client.execute('insert into value values (7, ?)', [Buffer.alloc(64 * MIB + 1)]),
   ).rejects.toMatchObject({

@@ -1,10 +1,11 @@
-// What clients may do wrong, again and again: each time a clear error, and afterwards the nodes hold what they held before:
-// no pin, no connection in use, no statement, no ticket, no upload, no more memory.
+// Clients repeat the same mistakes many times. Each one gets a clear error. Afterwards, the nodes
+// must not hold any additional memory, pin, connection, statement, request or upload.
 
 import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
+import { encodeStatement, NO_PARAMETERS } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { exportToFile } from '../../packages/quorumlite/src/cli/database-file.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
@@ -40,16 +41,16 @@ afterAll(async () => {
 /** What the nodes hold for their clients. */
 function held(): object[] {
   return cluster.running().map((i) => {
-    const { gateway } = cluster.node(i).runtime.service
+    const { replica, listener } = cluster.node(i).server
     const stores = cluster.machines[i]!.stores.filter(({ closed }) => !closed)
     const infos = stores.map((store) => store.info())
     return {
       pins: cluster.pins(i),
       heldPages: infos.reduce((sum, { heldPages }) => sum + heldPages, 0),
       writing: infos.some(({ writing }) => writing),
-      tickets: gateway.sql.pending,
-      transactions: gateway.transactions.count,
-      uploads: gateway.uploads.bytes,
+      sqlRequests: replica.sql.pending,
+      transactions: listener.transactions.count,
+      uploads: listener.uploads.bytes,
     }
   })
 }
@@ -66,15 +67,15 @@ const NOTHING = {
   pins: 0,
   heldPages: 0,
   writing: false,
-  tickets: 0,
+  sqlRequests: 0,
   transactions: 0,
   uploads: 0,
 }
-/** More would grow by what one of them leaves, were it a page or a row. */
+/** Enough to detect a leak of one page or one row for each round. */
 const ROUNDS = 12
 const SLACK_BYTES = 64 << 10
 
-/** Runs it until caches are warm, then often, and compares. */
+/** Repeats the misuse until caches are warm, then more often, and compares. */
 async function expectNothingLeft(misuse: (round: number) => Promise<void>): Promise<void> {
   for (let round = 0; round < 3; round++) await misuse(round)
   await settle()
@@ -86,7 +87,7 @@ async function expectNothingLeft(misuse: (round: number) => Promise<void>): Prom
   expect(Math.max(...grown)).toBeLessThan(SLACK_BYTES)
 }
 
-/** So that what is done now and then (sessions that are kept alive) does not fall between two counts. */
+/** Lets periodic work, such as session renewals, finish before the counts are compared. */
 async function settleTime(): Promise<void> {
   await pause(500)
 }
@@ -112,7 +113,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 const ENDLESS = 'with recursive n(i) as (select 1 union all select i + 1 from n)'
 
 describe('a query that would return without end', () => {
-  test('is cut off at the most that its caller takes', async () => {
+  test('ends at the maximum number of rows that its caller accepts', async () => {
     await expectNothingLeft(async () => {
       const query = client.query(`${ENDLESS} select i, (select max(id) from event) from n`, [], {
         rowsBytesMax: 1 << 20,
@@ -121,7 +122,7 @@ describe('a query that would return without end', () => {
     })
   })
 
-  test('ends with its caller, who gives it a time or a signal', async () => {
+  test('ends by timeout or signal', async () => {
     await expectNothingLeft(async (round) => {
       const stop = new AbortController()
       const options = round % 2 ? { timeoutMs: 50 } : { signal: stop.signal }
@@ -131,7 +132,7 @@ describe('a query that would return without end', () => {
     })
   })
 
-  test('within a transaction is cut off, and the transaction goes on', async () => {
+  test('ends within a transaction, which continues', async () => {
     await expectNothingLeft(async () => {
       const held = await run(client.begin({ readOnly: true, rowsBytesMax: 1 << 20 }))
       expect(await codeOf(held.query(`${ENDLESS} select i from n`, []))).toBe('RESULT_TOO_LARGE')
@@ -142,11 +143,11 @@ describe('a query that would return without end', () => {
 })
 
 describe('a client that stops reading', () => {
-  test('holds nothing once it is gone', async () => {
+  test('leaves nothing behind when it disconnects', async () => {
     await expectNothingLeft(async (round) => {
       const raw = await RawClient.open(cluster, leader, `stuck-${round}`)
       for (const sql of ['select * from event', `${ENDLESS} select i from n`]) {
-        const statement = { sql, parameters: { cells: new Uint8Array(0), names: [] } }
+        const statement = encodeStatement({ sql, parameters: NO_PARAMETERS })
         const value = { database: 'main', statement, consistency: 'stale', window: 2 } as const
         raw.send({ kind: 'query', value: { ...value, stalenessMaxMs: 0 } })
       }
@@ -161,7 +162,7 @@ describe('a client that stops reading', () => {
     })
   })
 
-  test('and cancels what it asked for, or takes one piece and cancels, is told so', async () => {
+  test('and cancels, before or after the first chunk, gets an error', async () => {
     await expectNothingLeft(async (round) => {
       const stream = client.stream('select * from event', [], { window: 1 })
       const rows = stream[Symbol.asyncIterator]()
@@ -180,13 +181,13 @@ describe('a statement that fails', () => {
     ['PARAMETER_COUNT', 'select ?', []],
     ['STATEMENT_REFUSED', 'delete from event', []],
     ['INVALID_ARGUMENT', 'select 1; select 2', []],
-  ])('with %s leaves nothing: %s', async (code, sql, parameters) => {
+  ])('with %s leaves nothing behind: %s', async (code, sql, parameters) => {
     await expectNothingLeft(async () => {
       expect(await codeOf(client.query(sql, parameters))).toBe(code)
     })
   })
 
-  test('in a write leaves nothing', async () => {
+  test('in a write leaves nothing behind', async () => {
     await expectNothingLeft(async (round) => {
       const failing = [
         'insert into event values (1, 1)',
@@ -202,7 +203,7 @@ describe('a statement that fails', () => {
 })
 
 describe('an export', () => {
-  test.skipIf(!existsSync('/dev/full'))('onto a full disk ends, and says so', async () => {
+  test.skipIf(!existsSync('/dev/full'))('to a full disk fails with a clear error', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-leaks-'))
     const file = join(directory, 'x.db')
     await expectNothingLeft(async () => {
@@ -214,16 +215,17 @@ describe('an export', () => {
   })
 
   test('with a slow reader does not delay a writer', async () => {
-    // The same writes alone and beside it: as many entries, writes to the disk and messages to the SQL half.
+    // Counts log entries, disk writes and messages to the SQL worker, for the same writes with and
+    // without the export.
     const cost = async (): Promise<object> => {
       await settleTime()
-      const { gateway } = cluster.node(leader).runtime.service
+      const { replica } = cluster.node(leader).server
       const { disk } = cluster.machines[leader]!
-      const before = { syncs: disk.counters.syncs, lastIndex: gateway.core.status().lastIndex }
+      const before = { syncs: disk.counters.syncs, lastIndex: replica.raft.status().lastIndex }
       for (let i = 0; i < 30; i++) {
         await run(client.execute('update event set text = ? where id = 7', [`${i}`]))
       }
-      const { lastIndex } = gateway.core.status()
+      const { lastIndex } = replica.raft.status()
       return { syncs: disk.counters.syncs - before.syncs, entries: lastIndex - before.lastIndex }
     }
     const alone = await cost()
@@ -233,7 +235,7 @@ describe('an export', () => {
     await run(chunks.next())
     expect(cluster.pins(leader)).toBe(1)
     expect(await cost()).toEqual(alone)
-    // It has stood still meanwhile, and is of its moment still.
+    // The export is paused, and still reads the same version.
     expect(cluster.pins(leader)).toBe(1)
     await run(chunks.return!())
     await settle()

@@ -15,7 +15,8 @@ beforeAll(async () => {
 
 afterAll(() => rm(directory, { recursive: true }))
 
-// In a process of its own: a node's threads run what is built. The rest is in test/unit/quorumlite/local-database.test.ts.
+// Runs in a separate process, because the threads of a node run the built packages. More tests
+// are in test/unit/quorumlite/local-database.test.ts.
 test('a service reads its own copy while it writes', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [SERVICE, directory])
   const seen = JSON.parse(stdout) as { queried: number }
@@ -34,20 +35,20 @@ test('a service reads its own copy while it writes', async () => {
 
 const POINTS = fileURLToPath(new URL('../support/point-reads.js', import.meta.url))
 
-test('reads by key see what was acknowledged, and do not wait for the SQL worker', async () => {
+test('reads by key see acknowledged writes, and do not wait for the SQL worker', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [
     POINTS,
     join(directory, 'points'),
   ])
   const { beside, ...seen } = JSON.parse(stdout) as { beside: number }
   expect(seen).toEqual({ wrong: 0, uncovered: 0, hasSeen: true })
-  // Behind the five statements there would be one each, or none.
+  // If reads waited for the five statements, there would be at most one read for each.
   expect(beside).toBeGreaterThan(5)
 })
 
 const RARE = fileURLToPath(new URL('../support/evicted-local-reads.js', import.meta.url))
 
-test('a service reads a database at once that was idle and left the memory', async () => {
+test('a service reads an evicted database synchronously', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [RARE, join(directory, 'rare')])
   expect(JSON.parse(stdout)).toEqual({
     first: { v: 'here' },
@@ -60,17 +61,17 @@ test('a service reads a database at once that was idle and left the memory', asy
   })
 })
 
-const NEARBY = fileURLToPath(new URL('../support/nearby-reads.js', import.meta.url))
+const IN_PROCESS = fileURLToPath(new URL('../support/in-process-reads.js', import.meta.url))
 
-test('short stale reads are answered in the thread of the service, as the node would answer them', async () => {
-  // A thread that never lets go of its callers would go on for ever.
+test('short stale reads are answered in the host thread, with the same results as from the node', async () => {
+  // If reads never returned to the event loop, the script would not end.
   const options = { timeout: 60_000 }
-  const service = [NEARBY, join(directory, 'nearby')]
+  const service = [IN_PROCESS, join(directory, 'in-process')]
   const { stdout } = await promisify(execFile)(process.execPath, service, options)
-  const same = (answer: unknown, wasAtOnce: boolean): unknown => ({
+  const same = (answer: unknown, wasImmediate: boolean): unknown => ({
     first: answer,
     second: answer,
-    wasAtOnce,
+    wasImmediate,
   })
   expect(JSON.parse(stdout)).toEqual({
     text: same([['one']], true),
@@ -85,6 +86,23 @@ test('short stale reads are answered in the thread of the service, as the node w
     unbound: same('PARAMETER_COUNT', false),
     writing: same('STATEMENT_REFUSED', false),
     lives: [[['first']], 'DATABASE_NOT_FOUND', [['second']], 'DATABASE_NOT_FOUND'],
+    closed: 'CLOSED',
+  })
+})
+
+const WA_SQLITE = fileURLToPath(new URL('../support/wa-sqlite-reads.js', import.meta.url))
+
+test('wa-sqlite reads the copy of a follower while others write', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    WA_SQLITE,
+    join(directory, 'wa-sqlite'),
+  ])
+  expect(JSON.parse(stdout)).toEqual({
+    wrong: 0,
+    writing: 'STATEMENT_REFUSED',
+    first: [['here']],
+    again: [['here']],
+    dropped: 'UNAVAILABLE',
     closed: 'CLOSED',
   })
 })

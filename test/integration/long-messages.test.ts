@@ -2,8 +2,8 @@ import type { Client } from '@quorumlite/client'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// What a request failed with goes to who asked, and into the log; SQLite quotes values in its messages, and names in its columns,
-// whatever their size.
+// The error of a request is returned to the client and recorded in the log. SQLite includes values
+// in messages and names of columns, whatever their size.
 
 const LONG = "json_extract('{}', printf('%.*c', 20000000, 'x'))"
 const LONG_NAME = 'x'.repeat(900_000)
@@ -19,7 +19,7 @@ const requests: Record<string, (client: Client) => Promise<unknown>> = {
     client.query(`select * from ${TABLES.join(', ')}`),
 }
 
-test.each(Object.keys(requests))('%s harms nobody', async (name) => {
+test.each(Object.keys(requests))('%s does not affect other requests', async (name) => {
   const cluster = await InlineCluster.start({ seed: 1 })
   const client = await cluster.connect({ timeoutMs: 10_000 })
   await cluster.run(client.execute('create table t (a)'))

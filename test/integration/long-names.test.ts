@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient } from '../support/raw-client.ts'
 
-/** Fits into a request, and no more into a frame when it is an entry of the log. */
+/** Fits into a request, but not into the frame of a log entry. */
 const LONG = 'x'.repeat((16 << 20) - 44)
 
 const operations: readonly WriteRequest['operation'][] = [
@@ -12,8 +12,9 @@ const operations: readonly WriteRequest['operation'][] = [
   { kind: 'setSizeLimit', value: { database: LONG, pagesMax: 1 } },
 ]
 
-// The driver sends none of these. A leader that cannot send what is in its log fails, and so does the next one.
-test('a name that no frame could carry ends no leader', async () => {
+// The client library rejects such names. A leader that cannot send an entry of its log would fail,
+// and so would the next one.
+test('a name that is larger than a frame does not stop a leader', async () => {
   const cluster = await InlineCluster.start({ seed: 1 })
   const client = await RawClient.open(cluster, await cluster.awaitLeader(), 'raw')
   await client.openSession()
@@ -21,7 +22,7 @@ test('a name that no frame could carry ends no leader', async () => {
     const body: ClientRequestBody = { kind: 'write', value: { request: client.key(), operation } }
     expect(await client.codeOf(body)).toBe('INVALID_NAME')
   }
-  const join = { storageId: '', addresses: [], name: LONG }
+  const join = { storageId: '', addresses: [], name: LONG, staysLearner: false }
   expect(await client.codeOf({ kind: 'join', value: join })).toBe('INVALID_ARGUMENT')
   expect(cluster.failures).toEqual([])
   await cluster.close()

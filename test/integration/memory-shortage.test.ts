@@ -8,7 +8,7 @@ const NAMES = Array.from({ length: 24 }, (_, i) => `tenant-${i}`)
 let cluster: InlineCluster
 let client: Client
 
-/** Databases of 1.5 MB, of which the memory has room for a third. */
+/** Databases of 1.5 MB. A third of them fits into memory. */
 async function start(checkpointIntervalMs: number): Promise<void> {
   const limits = { memoryBytesMax: 32 * MIB, evictIdleMs: 300, checkpointIntervalMs }
   cluster = await InlineCluster.start({ seed: 1, node: { limits } })
@@ -41,7 +41,7 @@ async function end(): Promise<void> {
   expect(cluster.failures).toEqual([])
 }
 
-test('a node catches up though the log changes more databases than its memory has room for', async () => {
+test('a node catches up with a log that changes more databases than fit into memory', async () => {
   await start(1_000)
   const absent = cluster.running().find((i) => i !== cluster.leader())!
   cluster.crash(absent)
@@ -51,7 +51,7 @@ test('a node catches up though the log changes more databases than its memory ha
   await end()
 })
 
-test('writes go on though they change more databases than fit between two checkpoints', async () => {
+test('writes continue although they change more databases than fit into memory between two checkpoints', async () => {
   await start(300_000)
   await insertIntoAll(0)
   for (const { node } of cluster.machines) await expectRows(node!.info.nodeId)

@@ -5,10 +5,11 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { flipInMemory, flipOnDisk, storeOf } from '../support/page-damage.ts'
 
-// A bit flips, in memory or on disk, while a cluster works: the node that is wrong finds out, serves nobody, and is repaired.
+// A bit flips in memory or on disk while a cluster works. The node detects it, stops answering, and
+// is repaired.
 
 const ROWS = 200
-/** Values take one byte, so that an update is a small change to its page, and not a new page. */
+/** Values take one byte, so that an update changes a few bytes of its page. */
 const FIRST_VALUE = 50
 const SCRUB = 64 << 20
 
@@ -16,7 +17,7 @@ let cluster: InlineCluster
 let client: Client
 let writers: Promise<void>[] = []
 let isWriting = false
-/** Of every row: the last value that was acknowledged. */
+/** The last acknowledged value of each row. */
 let acknowledged: Map<number, number>
 
 interface Setup {
@@ -36,17 +37,17 @@ async function start({ nodes = 3, limits = {} }: Setup = {}): Promise<void> {
   await cluster.run(client.execute(fill, [ROWS - 1]))
   for (let id = 0; id < ROWS; id++) acknowledged.set(id, FIRST_VALUE)
   await until(() => isInStep(), 'equal replicas')
-  for (const i of cluster.running()) await cluster.run(service(i).checkpoint())
+  for (const i of cluster.running()) await cluster.run(replica(i).checkpoint())
 }
 
-/** In virtual time: long enough for any repair here. */
+/** Virtual time that is enough for any repair here. */
 const SOON_MS = 20_000
 
 function until(condition: () => boolean, what: string): Promise<void> {
   return cluster.until(condition, what, SOON_MS)
 }
 
-/** Each has rows of its own, so that the last acknowledged value is what the row must hold. */
+/** Each writer has its own rows, so that a row must have the last acknowledged value. */
 function write(count = 4): void {
   isWriting = true
   writers = Array.from({ length: count }, async (_none, writer) => {
@@ -73,12 +74,12 @@ afterEach(async () => {
   await cluster.close()
 })
 
-function service(i: number): ReturnType<InlineCluster['node']>['runtime']['service'] {
-  return cluster.node(i).runtime.service
+function replica(i: number): ReturnType<InlineCluster['node']>['server']['replica'] {
+  return cluster.node(i).server.replica
 }
 
 function integrity(i: number): IntegrityStatus {
-  return service(i).gateway.status().integrity
+  return replica(i).status().integrity
 }
 
 function store(i: number): ReturnType<typeof storeOf> {
@@ -96,18 +97,21 @@ function eventOf<Kind extends NodeEvent['kind']>(
   return eventsOf(i).find((event) => event.kind === kind) as never
 }
 
-/** Every running node has everything, and its pages in memory are what the log says. */
+/**
+ * Whether every running node has applied everything, and its pages in memory have the right
+ * checksums.
+ */
 function isInStep(): boolean {
   const running = cluster.running()
   const hasPublished = (i: number): boolean =>
-    service(i).gateway.published.index === service(i).state.appliedIndex
+    replica(i).published.index === replica(i).state.appliedIndex
   if (!running.every(hasPublished)) return false
-  const indexes = new Set(running.map((i) => service(i).gateway.published.index))
-  const sums = new Set(running.map((i) => service(i).state.catalogue.find('main')?.checksum))
+  const indexes = new Set(running.map((i) => replica(i).published.index))
+  const sums = new Set(running.map((i) => replica(i).state.databases.find('main')?.checksum))
   return indexes.size === 1 && sums.size === 1
 }
 
-/** Nothing acknowledged is missing, on any node, in memory or on disk. */
+/** Checks that no acknowledged value is missing on any node, in memory or on disk. */
 async function expectAllWell(): Promise<void> {
   await until(
     () => cluster.running().every((i) => integrity(i).outOfService === ''),
@@ -117,23 +121,23 @@ async function expectAllWell(): Promise<void> {
   await until(isInStep, 'equal replicas')
   for (const i of cluster.running()) {
     expect(store(i).verify()).toEqual([])
-    expect(store(i).checksum).toBe(service(i).state.catalogue.find('main')?.checksum)
+    expect(store(i).checksum).toBe(replica(i).state.databases.find('main')?.checksum)
     const readFrom = cluster.node(i).info.nodeId
     const rows = await cluster.run(client.query('select id, v from t', [], { readFrom }))
     expect(new Map(rows.map(({ id, v }) => [Number(id), Number(v)]))).toEqual(acknowledged)
   }
 }
 
-/** A leaf of the table, which nobody writes unless the writers run. */
+/** A leaf of the table that is written only by the writers. */
 function somePage(i: number): number {
   return Math.floor(store(i).pageCount / 2)
 }
 
 function scrubNow(i: number): void {
-  service(i).gateway.sql.ask({ kind: 'scrubMemory', pagesMax: 1_000 }, () => undefined)
+  replica(i).sql.ask({ kind: 'scrubMemory', pagesMax: 1_000 }, () => undefined)
 }
 
-/** The codes of what an operation failed with, and of what stood in its way. */
+/** The error codes of an operation and of its causes. */
 async function codesOf(promise: Promise<unknown>): Promise<(string | undefined)[]> {
   const refusal = await failureOf(promise)
   return [refusal, refusal?.cause].map((error) => (error as QuorumliteError | undefined)?.code)
@@ -146,13 +150,13 @@ async function failureOf(promise: Promise<unknown>): Promise<QuorumliteError | u
 
 const others = (i: number): number[] => cluster.running().filter((other) => other !== i)
 
-describe.each(['leader', 'follower'] as const)('a bit that flips in memory of the %s', (role) => {
+describe.each(['leader', 'follower'] as const)('a bit flip in the memory of the %s', (role) => {
   async function victimOf(): Promise<number> {
     const leader = await cluster.awaitLeader()
     return role === 'leader' ? leader : others(leader)[0]!
   }
 
-  test('is found by the next write to its page, which takes nothing wrong further', async () => {
+  test('is detected by the next write to the page', async () => {
     await start()
     const victim = await victimOf()
     const pgno = somePage(victim)
@@ -160,7 +164,7 @@ describe.each(['leader', 'follower'] as const)('a bit that flips in memory of th
     await until(() => acknowledged.get(ROWS / 2) !== FIRST_VALUE, 'writes')
     flipInMemory(store(victim), pgno)
     await until(() => eventOf(victim, 'damaged') !== undefined, 'damage')
-    if (role === 'leader') expect(service(victim).gateway.writes.isOpen).toBe(false)
+    if (role === 'leader') expect(replica(victim).writes.isOpen).toBe(false)
     expect(eventOf(victim, 'damaged')?.pages).toEqual([{ database: 'main', pgno }])
     await until(() => eventOf(victim, 'repaired') !== undefined, 'repair')
     expect(eventOf(victim, 'repaired')?.from).toBe('disk')
@@ -173,7 +177,7 @@ describe.each(['leader', 'follower'] as const)('a bit that flips in memory of th
     expect(integrity(victim).lastRepair).toMatchObject({ from: 'disk', nodeId: 0 })
   })
 
-  test('is found by the scrubber where nobody writes', async () => {
+  test('is detected by the scrubber in a page that is not written', async () => {
     await start({ limits: { scrubBytesPerSecond: SCRUB } })
     const victim = await victimOf()
     flipInMemory(store(victim), somePage(victim))
@@ -182,7 +186,7 @@ describe.each(['leader', 'follower'] as const)('a bit that flips in memory of th
     expect(integrity(victim).memoryPagesScrubbed).toBeGreaterThan(0)
   })
 
-  test('is repaired from a peer if the page on disk is wrong, too', async () => {
+  test('is repaired from a peer if the page on disk is damaged, too', async () => {
     await start()
     const victim = await victimOf()
     const pgno = somePage(victim)
@@ -192,7 +196,7 @@ describe.each(['leader', 'follower'] as const)('a bit that flips in memory of th
     await until(() => eventOf(victim, 'repaired') !== undefined, 'repair')
     expect(eventOf(victim, 'repaired')?.from).toBe('peer')
     await expectAllWell()
-    // What is on disk is right again: a start loads it, and holds it against its checksum.
+    // The disk is repaired: a start loads it and compares the checksum.
     cluster.crash(victim, 'all')
     await cluster.startNode(victim)
     await expectAllWell()
@@ -206,13 +210,13 @@ describe.each(['leader', 'follower'] as const)('a bit that flips in memory of th
     for (let id = 0; id < ROWS; id++) acknowledged.set(id, 99)
     await until(isInStep, 'equal replicas')
     flipInMemory(store(victim), pgno)
-    // It has changed since the last checkpoint, which reads it now.
-    await cluster.run(service(victim).checkpoint())
+    // The page has changed since the last checkpoint, so the next one reads it.
+    await cluster.run(replica(victim).checkpoint())
     await until(() => eventOf(victim, 'repaired') !== undefined, 'repair')
     expect(eventOf(victim, 'damaged')?.pages).toEqual([{ database: 'main', pgno }])
     flipInMemory(store(victim), pgno)
     const readFrom = cluster.node(victim).info.nodeId
-    // The driver tries again, and gets what is right.
+    // The client retries, and gets a correct export.
     const file = await cluster.run(collect(client.export({ readFrom })))
     expect(integrity(victim)).toMatchObject({ mismatches: 2, repairs: 2 })
     const at = (pgno - 1) * PAGE_BYTES
@@ -226,13 +230,13 @@ function pageOf(i: number, pgno: number): Buffer {
   return Buffer.from(pin.page(pgno)!)
 }
 
-async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
+async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = []
-  for await (const piece of pieces) all.push(piece)
+  for await (const chunk of chunks) all.push(chunk)
   return Buffer.concat(all)
 }
 
-test('a bit that flips on disk is found by the scrubber and written anew, while the node serves', async () => {
+test('a bit flip on disk is detected by the scrubber, and the page is rewritten', async () => {
   await start({ limits: { scrubBytesPerSecond: SCRUB } })
   const leader = await cluster.awaitLeader()
   write()
@@ -248,7 +252,7 @@ test('a bit that flips on disk is found by the scrubber and written anew, while 
   await expectAllWell()
 })
 
-test('the tables of pages that were damaged on disk are merged: a later start would refuse them', async () => {
+test('damaged LevelDB tables are compacted, since a later start would refuse them', async () => {
   await start({ nodes: 1, limits: { scrubBytesPerSecond: SCRUB } })
   await cluster.stopNode(0)
   const { disk } = cluster.machines[0]!
@@ -264,7 +268,7 @@ test('the tables of pages that were damaged on disk are merged: a later start wo
   await expectAllWell()
 })
 
-test('a peer sends the pages that are wrong, and no others', async () => {
+test('a peer sends only the damaged pages', async () => {
   await start()
   const leader = await cluster.awaitLeader()
   const victim = others(leader)[0]!
@@ -274,7 +278,7 @@ test('a peer sends the pages that are wrong, and no others', async () => {
   scrubNow(victim)
   let bytes = 0
   await until(() => {
-    bytes = Math.max(bytes, service(victim).gateway.status().receiving?.bytes ?? 0)
+    bytes = Math.max(bytes, replica(victim).status().receiving?.bytes ?? 0)
     return eventOf(victim, 'repaired') !== undefined
   }, 'repair')
   expect(eventOf(victim, 'repaired')).toMatchObject({ from: 'peer', nodeId: leader + 1 })
@@ -284,7 +288,7 @@ test('a peer sends the pages that are wrong, and no others', async () => {
   await expectAllWell()
 })
 
-test('a node that nobody can repair refuses to answer, says why, and is repaired once somebody can', async () => {
+test('a node refuses requests until a peer can repair it', async () => {
   await start()
   const leader = await cluster.awaitLeader()
   const victim = others(leader)[0]!
@@ -293,7 +297,7 @@ test('a node that nobody can repair refuses to answer, says why, and is repaired
   flipOnDisk(cluster.machines[victim]!.disk, pgno)
   flipInMemory(store(victim), pgno)
   for (const i of rest) cluster.crash(i)
-  // Nobody writes any more.
+  // No client writes any more.
   scrubNow(victim)
   await until(() => eventOf(victim, 'repairFailed') !== undefined, 'word of it')
   expect(eventOf(victim, 'repairFailed')?.message).toContain('Start the other nodes')
@@ -307,7 +311,7 @@ test('a node that nobody can repair refuses to answer, says why, and is repaired
   await expectAllWell()
 })
 
-test('a node on its own repairs its memory from its disk, and its disk from its memory', async () => {
+test('a single node repairs its memory from its disk, and its disk from its memory', async () => {
   await start({ nodes: 1, limits: { scrubBytesPerSecond: SCRUB } })
   write()
   flipInMemory(store(0), somePage(0))
@@ -323,7 +327,7 @@ test('a node on its own repairs its memory from its disk, and its disk from its 
   ])
 })
 
-test('a node on its own with nothing to repair itself from takes no writes', async () => {
+test('a single node that cannot be repaired refuses writes', async () => {
   await start({ nodes: 1 })
   flipOnDisk(cluster.machines[0]!.disk, somePage(0))
   flipInMemory(store(0), somePage(0))
@@ -335,17 +339,18 @@ test('a node on its own with nothing to repair itself from takes no writes', asy
   expect(integrity(0)).toMatchObject({ mismatches: 1, repairs: 0 })
 })
 
-test('a bit that flips while a node repairs itself makes it begin again', async () => {
+test('a bit flip during a repair restarts the repair', async () => {
   await start({ nodes: 1 })
   const pgno = somePage(0)
   await cluster.run(client.execute('update t set v = 77'))
   for (let id = 0; id < ROWS; id++) acknowledged.set(id, 77)
-  // Before that, the page that the write replaces would be hit.
+  // Otherwise the flip could hit the page that the write replaces.
   await until(isInStep, 'the write in the store')
   flipInMemory(store(0), pgno)
   const seen = new Set(cluster.machines[0]!.stores)
-  // It ends half-way, so that the log is replayed over pages that may run ahead, and looked at as a whole at its end.
-  await cluster.run(service(0).checkpoint())
+  // The checkpoint is interrupted. The log is replayed over pages that may be newer, and their
+  // checksum is verified at the end.
+  await cluster.run(replica(0).checkpoint())
   const anew = (): boolean =>
     cluster.machines[0]!.stores.some(
       (each) => !seen.has(each) && !each.closed && each.pageCount > 0,

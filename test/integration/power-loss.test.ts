@@ -1,4 +1,4 @@
-import { createSeededRandom, randomBetween, randomInteger } from '@quorumlite/transport'
+import { createSeededRandom, randomBetween, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
@@ -28,8 +28,8 @@ test(`${ROUNDS} power failures of all nodes at once lose no acknowledged write (
   expect(audit).toEqual({ lost: [], doubled: [], surplus: [] })
   const states = (): string[] =>
     cluster.running().map((i) => {
-      const { appliedIndex, catalogue } = cluster.node(i).runtime.service.state
-      return `${appliedIndex} ${catalogue.find('main')?.checksum}`
+      const { appliedIndex, databases } = cluster.node(i).server.replica.state
+      return `${appliedIndex} ${databases.find('main')?.checksum}`
     })
   await cluster.until(() => new Set(states()).size === 1, 'equal replicas')
   await cluster.run(client.close())

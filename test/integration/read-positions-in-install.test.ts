@@ -4,22 +4,22 @@ import { InlineCluster } from '../support/inline-cluster.ts'
 
 const LIMITS = { checkpointLogBytes: 8 << 10, trailingEntries: 4, keptEntriesMax: 12 }
 
-test('the position of a read covers what it saw, also while a snapshot takes the place of the databases', async () => {
+test('the position of a read covers everything that it saw, also during the installation of a snapshot', async () => {
   const cluster = await InlineCluster.start({ seed: 51, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 30_000 })
   const leader = await cluster.awaitLeader()
   const lagging = [0, 1, 2].find((i) => i !== leader)!
-  const service = (i: number): InlineNode['runtime']['service'] => cluster.node(i).runtime.service
+  const replica = (i: number): InlineNode['server']['replica'] => cluster.node(i).server.replica
   await cluster.run(client.execute('create table t (a integer primary key, b)'))
   await cluster.until(
-    () => service(lagging).state.catalogue.find('main')?.sequence === 1,
+    () => replica(lagging).state.databases.find('main')?.sequence === 1,
     'a table',
   )
-  const behind = service(leader).state.appliedIndex
+  const behind = replica(leader).state.appliedIndex
   cluster.crash(lagging)
-  /** Of each write, by its number. */
+  /** Positions of the writes, by number. */
   const positions = [0]
-  while (service(leader).gateway.core.status().firstIndex <= behind + 10) {
+  while (replica(leader).raft.status().firstIndex <= behind + 10) {
     const a = positions.length
     const { position } = await cluster.run(
       client.execute('insert into t values (?, randomblob(3000))', [a]),
@@ -28,7 +28,7 @@ test('the position of a read covers what it saw, also while a snapshot takes the
   }
   await cluster.startNode(lagging)
   const { nodeId } = cluster.node(lagging).info
-  // One that has heard of nothing else.
+  // A client without a known position.
   const reader = await cluster.connect({ timeoutMs: 30_000 })
   const reads: Promise<void>[] = []
   const wrong: { saw: number; writtenAt: number; position: number }[] = []
@@ -45,7 +45,7 @@ test('the position of a read covers what it saw, also while a snapshot takes the
   }
   const isThere = (): boolean => {
     if (reads.length < 1_500) reads.push(read().catch(() => undefined))
-    return service(lagging).gateway.published.index >= positions.at(-1)!
+    return replica(lagging).published.index >= positions.at(-1)!
   }
   await cluster.until(isThere, 'a snapshot')
   await cluster.run(Promise.all(reads))

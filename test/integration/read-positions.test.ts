@@ -2,7 +2,8 @@ import type { Client } from '@quorumlite/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// What a read's position says: wherever it is read again with it, nothing that was seen is missing.
+// A read returns a log position. Another read with that position, on any node, has to see
+// everything that the first one saw.
 
 let cluster: InlineCluster
 let client: Client
@@ -19,7 +20,7 @@ afterAll(async () => {
 })
 
 test.each(['stale', 'session', 'linearizable', 'streamed'] as const)(
-  'the position of a %s read beside writers covers every write that it saw',
+  'the position of a %s read covers every concurrent write that it saw',
   async (kind) => {
     await cluster.run(client.execute(`create table ${kind} (id integer primary key)`))
     const positions = new Map<number, number>()
@@ -51,7 +52,7 @@ test.each(['stale', 'session', 'linearizable', 'streamed'] as const)(
       ids.filter((id) => positions.get(id)! > index).map((id) => ({ id, index })),
     )
     expect(missing).toEqual([])
-    // Reads did overtake what was known to be published.
+    // Some reads must have been ahead of the position that their node had published.
     expect(new Set(seen.map(({ ids }) => ids.length)).size).toBeGreaterThan(3)
   },
 )

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { createEngine, createMemory, type Connection, type PageStore } from '@quorumlite/sqlite'
-import { createSeededRandom } from '@quorumlite/transport'
+import { createSeededRandom } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 
 const ROWS = 3_000
@@ -12,7 +12,10 @@ const engine = await createEngine({ memory: createMemory({ shared: true }) })
 const random = createSeededRandom(SEED)
 const below = (n: number): number => Math.floor(random.next() * n)
 
-/** A thread that reads until it is killed. It runs the built package: threads know nothing of vitest's sources. */
+/**
+ * A thread that reads until it is terminated. It runs the built package, since threads cannot load
+ * the sources.
+ */
 class Reader {
   readonly number: number
   readonly #worker: Worker
@@ -71,7 +74,7 @@ function openWriter(store: PageStore): Connection {
   return store.connect({ view: 'speculative', writable: true, profile: 'writer' })
 }
 
-/** Transfers between accounts; some are aborted, and all are published late and in any rhythm. */
+/** Transfers between accounts. Some are aborted, and all are published after a random delay. */
 function write(store: PageStore, transfers: number): void {
   let writer = openWriter(store)
   for (let i = 0; i < transfers; i++) {
@@ -92,7 +95,7 @@ function write(store: PageStore, transfers: number): void {
   writer[Symbol.dispose]()
 }
 
-test(`readers see whole versions beside a writer, and may die at any moment (seed ${SEED})`, async () => {
+test(`readers see complete versions during writes, and may be terminated at any time (seed ${SEED})`, async () => {
   const store = openAccounts()
   const readers = Array.from({ length: READERS }, () => new Reader(store))
   await Promise.all(readers.map((reader) => reader.hasRead()))
@@ -108,7 +111,7 @@ test(`readers see whole versions beside a writer, and may die at any moment (see
   }
   for (const reader of readers) await reader.kill()
   expect(store.info()).toMatchObject({ pinnedVersions: 0, heldPages: 0 })
-  // Every page of the database, and nothing of what was superseded.
+  // Only the pages of the current version are left.
   expect(engine.memoryUsage().pageBytes).toBeLessThanOrEqual((store.pageCount + 64) * 4096)
   expect(store.verify()).toEqual([])
 })

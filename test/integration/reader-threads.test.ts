@@ -2,7 +2,7 @@ import type { Client } from '@quorumlite/client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// One node with its real threads. (What the parts do is told in test/unit/node/sql/readers.test.ts.)
+// One node with its real threads. test/unit/sql/reader-threads.test.ts tests the single parts.
 
 let cluster: ProcessCluster
 let db: Client
@@ -23,7 +23,7 @@ const ENDLESS =
   'with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n, t'
 
 describe('with reader threads', () => {
-  test('writes go on beside a read without end, until that is aborted', async () => {
+  test('writes continue during an endless query', async () => {
     const abort = new AbortController()
     const endless = db.query(ENDLESS, [], { signal: abort.signal, timeoutMs: 60_000 })
     const settled = endless.then(
@@ -36,7 +36,7 @@ describe('with reader threads', () => {
     expect(await settled).toBe('ABORTED')
   })
 
-  test('the thread is free again after that', async () => {
+  test('a thread is available again after an aborted query', async () => {
     const rows = await db.query('select id, v from t order by id')
     expect(rows).toHaveLength(5_000)
     const [sum] = await db.query(

@@ -8,15 +8,15 @@ let cluster: InlineCluster
 afterEach(() => cluster.close())
 
 /**
- * Leaves a directory whose marker of a checkpoint stands beyond the commit index beside it. The commit index goes with the
- * next append, and the disk was slower with that one than with the marker.
+ * Creates a directory whose checkpoint marker is ahead of the stored commit index. The commit index
+ * is written with the next append, which can take longer than the marker.
  */
 async function crashBetweenMarkerAndCommit(storage: NodeStorage): Promise<number> {
   const group = storage.group(1)
   const { hardState } = group.initialState()
   const { term } = hardState
   const target = group.lastIndex() + 1
-  const body = { kind: 'keepSessions', value: { sessions: [], acknowledgedFloors: [] } } as const
+  const body = { kind: 'keepSessions', value: { sessions: [], lowWatermarks: [] } } as const
   const data = encodeEntryPayload({ logClockMs: 0, body })
   await group.append({ entries: [{ index: target, term, type: 0, data }] })
   const { disk } = cluster.machines[0]!
@@ -41,7 +41,7 @@ async function crashBetweenMarkerAndCommit(storage: NodeStorage): Promise<number
   return target
 }
 
-test('a marker may be on disk before the commit index that covers it: a start replays up to it', async () => {
+test('a start replays the log up to a checkpoint marker that is ahead of the commit index', async () => {
   cluster = await InlineCluster.start({ seed: 71, nodes: 1 })
   const client = await cluster.connect()
   await cluster.run(client.execute('create table t (a)'))
@@ -57,7 +57,7 @@ test('a marker may be on disk before the commit index that covers it: a start re
   expect(left.group(1).lastIndex()).toBe(target)
   await cluster.run(left.close())
   await cluster.startNode(0)
-  expect(cluster.node(0).runtime.service.state.appliedIndex).toBeGreaterThanOrEqual(target)
+  expect(cluster.node(0).server.replica.state.appliedIndex).toBeGreaterThanOrEqual(target)
   const again = await cluster.connect()
   expect(await cluster.run(again.query('select a from t'))).toEqual([{ a: 1 }])
   await cluster.run(again.close())

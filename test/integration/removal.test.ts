@@ -2,10 +2,10 @@ import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// What is left of a cluster must know that a removal is committed (packages/raft/README.md, duty 2): who could tell it
-// may be gone for good, and then it would wait for votes that nobody can give.
+// The remaining members must know that a removal is committed (packages/raft/README.md, duty 2).
+// Otherwise they may wait for votes of a node that is gone.
 test.each([2, 3])(
-  'a cluster of %d can do without a removed machine after a power failure right behind the removal',
+  'a cluster of %d continues without a removed node after a power failure during the removal',
   async (nodes) => {
     const cluster = await InlineCluster.start({ seed: nodes, nodes })
     const client = await cluster.connect({ timeoutMs: 20_000 })
@@ -26,7 +26,7 @@ test.each([2, 3])(
   },
 )
 
-test('a removed node goes only when the rest cannot forget its removal, however slow the disk', async () => {
+test('a removed node stops only when its removal is durable on the remaining members', async () => {
   let stepMs = 0.05
   const cluster = await InlineCluster.start({ seed: 1, nodes: 2, diskDelayMs: () => stepMs })
   const client = await cluster.connect({ timeoutMs: 20_000 })
@@ -48,14 +48,14 @@ test('a removed node goes only when the rest cannot forget its removal, however 
   await cluster.close()
 })
 
-test('a removed leader that lost power before the others knew comes back for as long as they need it', async () => {
+test('a removed leader that restarts stays until the other members know of its removal', async () => {
   const cluster = await InlineCluster.start({ seed: 1, nodes: 2 })
   const client = await cluster.connect({ timeoutMs: 20_000 })
   const leader = await cluster.awaitLeader()
   const other = 1 - leader
   const { nodeId } = cluster.node(leader).info
   const isRemovedFor = (i: number): boolean =>
-    cluster.node(i).runtime.service.state.membership.isRemoved(nodeId)
+    cluster.node(i).server.replica.state.members.isRemoved(nodeId)
   const removal = clusterOf(client).removeNode(nodeId)
   await cluster.until(() => isRemovedFor(leader), 'the removal')
   expect(isRemovedFor(other)).toBe(false)
@@ -73,7 +73,7 @@ test('a removed leader that lost power before the others knew comes back for as 
   await cluster.close()
 })
 
-test('removed nodes do not keep each other', async () => {
+test('removed nodes do not wait for each other', async () => {
   const cluster = await InlineCluster.start({ seed: 1, nodes: 5 })
   const client = await cluster.connect({ timeoutMs: 20_000 })
   const ids = [0, 1, 2, 3, 4].map((i) => cluster.node(i).info.nodeId)
@@ -90,17 +90,17 @@ test('removed nodes do not keep each other', async () => {
   await cluster.close()
 })
 
-test('a removed node that finds nobody does not wait for ever', async () => {
+test('a removed node that reaches no member stops after a timeout', async () => {
   const cluster = await InlineCluster.start({ seed: 1, nodes: 2 })
   const client = await cluster.connect()
   const leader = await cluster.awaitLeader()
   const other = 1 - leader
   const { nodeId } = cluster.node(other).info
-  const { service } = cluster.node(other).runtime
+  const { replica } = cluster.node(other).server
   void clusterOf(client)
     .removeNode(nodeId)
     .catch(() => undefined)
-  await cluster.until(() => service.state.membership.isRemoved(nodeId), 'the removal')
+  await cluster.until(() => replica.state.members.isRemoved(nodeId), 'the removal')
   const { failed } = cluster.node(other)
   cluster.crash(leader)
   expect(await cluster.run(failed)).toMatchObject({ code: 'REMOVED' })
@@ -108,7 +108,7 @@ test('a removed node that finds nobody does not wait for ever', async () => {
   await cluster.close()
 })
 
-test('whoever removes a node is told when too few of the others know it', async () => {
+test('a removal fails with a clear error if too few members know of it', async () => {
   let hung: number | undefined
   const diskDelayMs = (i: number): number => (i === hung ? 3_600_000 : 0.05)
   const cluster = await InlineCluster.start({ seed: 1, diskDelayMs })
@@ -117,7 +117,46 @@ test('whoever removes a node is told when too few of the others know it', async 
   const [other, third] = [0, 1, 2].filter((i) => i !== leader)
   hung = other
   const removal = clusterOf(client).removeNode(cluster.node(third!).info.nodeId)
-  await expect(cluster.run(removal)).rejects.toThrow(/too few of the voters .* give up no machine/)
+  await expect(cluster.run(removal)).rejects.toThrow(/majority of the voters has not confirmed/)
   await cluster.run(client.close())
   for (const i of cluster.running()) cluster.crash(i)
+})
+
+test.each([
+  [3, /there would be no majority, and all writes would stop, while node \d cannot be reached/],
+  [5, /would tolerate the loss of 0 more nodes instead of 1, while node \d cannot be reached/],
+])('while one of %i voters is down, removing another needs force', async (nodes, risk) => {
+  const cluster = await InlineCluster.start({ seed: 1, nodes })
+  const client = await cluster.connect()
+  const admin = clusterOf(client)
+  const leader = await cluster.awaitLeader()
+  const [down, healthy] = cluster.running().filter((i) => i !== leader)
+  const idOf = (i: number): number => cluster.node(i).info.nodeId
+  const downId = idOf(down!)
+  cluster.crash(down!)
+  for (const change of [admin.removeNode(idOf(healthy!)), admin.demote(idOf(healthy!))]) {
+    const refusal = { code: 'LOWER_AVAILABILITY', message: expect.stringMatching(risk) }
+    await expect(cluster.run(change)).rejects.toMatchObject(refusal)
+  }
+  const { state } = cluster.node(leader).server.replica
+  expect(state.confState.voters).toHaveLength(nodes)
+  // The tolerance does not get lower without the node that is down.
+  await cluster.run(admin.removeNode(downId))
+  await cluster.run(admin.removeNode(idOf(healthy!)))
+  expect(state.confState.voters).toHaveLength(nodes - 2)
+  await cluster.run(client.close())
+  await cluster.close()
+})
+
+test('force removes a healthy voter while another is down', async () => {
+  const cluster = await InlineCluster.start({ seed: 1, nodes: 5 })
+  const client = await cluster.connect()
+  const leader = await cluster.awaitLeader()
+  const [down, healthy] = cluster.running().filter((i) => i !== leader)
+  cluster.crash(down!)
+  const { nodeId } = cluster.node(healthy!).info
+  await cluster.run(clusterOf(client).removeNode(nodeId, { force: true }))
+  expect(cluster.node(leader).server.replica.state.confState.voters).toHaveLength(4)
+  await cluster.run(client.close())
+  await cluster.close()
 })

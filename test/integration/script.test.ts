@@ -9,7 +9,7 @@ import { FakeTerminal, startShell } from '../support/fake-terminal.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
-// The shell without a person: scripts on standard input, and the command line as a process.
+// The shell without a terminal: scripts on standard input, and the command line as a process.
 
 let cluster: InlineCluster
 let setup: Client
@@ -35,24 +35,24 @@ async function script(text: string, options: Partial<ShellOptions> = {}) {
 }
 
 describe('a script', () => {
-  test('runs on standard input; the last semicolon may be missing', async () => {
+  test('runs from standard input, also without the last semicolon', async () => {
     const { code, out, err } = await script("select 1 as a;\n.mode csv\nselect 'b' as b")
     expect({ code, out, err }).toEqual({ code: 0, out: 'a\n-\n1\nb\nb\n', err: '' })
   })
 
-  test('makes lines of JSON', async () => {
+  test('prints lines of JSON', async () => {
     const { out } = await script('select 1 as a; select null as b where 0;', { mode: 'json' })
     expect(out).toBe('[{"a":1}]\n[]\n')
   })
 
-  test('ends at its first error', async () => {
+  test('stops at the first error', async () => {
     const { code, out, err } = await script('select 1 as a; selec 2; select 3 as c;')
     expect(code).toBe(1)
     expect(out).toBe('a\n-\n1\n')
     expect(err).toContain('near "selec": syntax error (SQL_ERROR)')
   })
 
-  test('may hold a transaction, and must end it', async () => {
+  test('may contain a transaction, which it has to end', async () => {
     const whole = await script('begin;\nupdate city set area = 3 where id = 3;\ncommit;')
     expect(whole.code).toBe(0)
     const partial = await script('begin; delete from city;')
@@ -65,13 +65,13 @@ describe('a script', () => {
     "select 'a",
     'select 1 /* never',
     'create trigger x after insert on t begin select 1;',
-  ])('that ends inside of %j is refused', async (text) => {
+  ])('that ends within %j is rejected', async (text) => {
     const { code, err } = await script(text)
     expect(code).toBe(1)
-    expect(err).toContain('the script ends inside of')
+    expect(err).toContain('the script ends within')
   })
 
-  test('of very many rows stops when nobody reads them', async () => {
+  test('with many rows stops when its output is closed', async () => {
     const terminal = new FakeTerminal({ isTTY: false })
     const { exit } = startShell(cluster, terminal, { mode: 'csv' })
     terminal.input.end(
@@ -86,7 +86,7 @@ describe('a script', () => {
     )
   })
 
-  test('is ended by a signal', async () => {
+  test('stops after a signal', async () => {
     const ending = new AbortController()
     const terminal = new FakeTerminal({ isTTY: false })
     const { exit } = startShell(cluster, terminal, { signal: ending.signal })
@@ -100,7 +100,7 @@ describe('a script', () => {
 describe('the command line', () => {
   const CLI = fileURLToPath(new URL('../../packages/quorumlite/dist/cli/main.js', import.meta.url))
 
-  test('runs scripts and exports, with exit codes that say how it went', async () => {
+  test('runs scripts and exports, with exit codes', async () => {
     await using processes = await ProcessCluster.start(1)
     const quorumlite = (verb: string, args: string[], input = '') => {
       const connection = ['--connect', processes.addresses[0]!, '--secret', processes.secretFile]
@@ -147,7 +147,7 @@ describe('the command line', () => {
     expect(readFileSync(file).subarray(0, 15).toString()).toBe('SQLite format 3')
     expect(quorumlite('export', [file])).toMatchObject({
       status: 2,
-      stderr: expect.stringContaining('is there already'),
+      stderr: expect.stringContaining('copy.db exists'),
     })
     expect(quorumlite('export', ['--db', 'nowhere', `${file}.2`])).toMatchObject({
       status: 1,

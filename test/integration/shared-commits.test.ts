@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// Writes that come together share an entry of the log, also one that is too large to go whole.
+// Writes that arrive together share a log entry, also if it is so large that it is fragmented.
 
-test('many writes at once are few entries, in parts if they are large, and all nodes have them', async () => {
+test('concurrent writes share log entries, which are fragmented if they are large', async () => {
   const cluster = await InlineCluster.start({ seed: 20_261_218, nodes: 3 })
   const client = await cluster.connect({ timeoutMs: 60_000 })
   await cluster.run(client.execute('create table t (id integer primary key, v blob)'))
-  const states = cluster.running().map((i) => cluster.node(i).runtime.service.state)
+  const states = cluster.running().map((i) => cluster.node(i).server.replica.state)
   const leader = states[await cluster.awaitLeader()]!
   for (const bytes of [100, 60_000]) {
     const before = leader.appliedIndex
@@ -21,7 +21,7 @@ test('many writes at once are few entries, in parts if they are large, and all n
   const applied = leader.appliedIndex
   const everywhere = (): boolean => states.every(({ appliedIndex }) => appliedIndex >= applied)
   await cluster.until(everywhere, 'all of it on every node')
-  const contents = states.map(({ catalogue }) => catalogue.find('main'))
+  const contents = states.map(({ databases }) => databases.find('main'))
   expect(new Set(contents.map((database) => database?.checksum)).size).toBe(1)
   await cluster.run(client.close())
   await cluster.close()

@@ -8,7 +8,7 @@ import type { ShellOptions } from '../../packages/quorumlite/src/cli/shell/shell
 import { FakeTerminal, type ShellRun, startShell } from '../support/fake-terminal.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// A person at a terminal, against a whole cluster under virtual time.
+// The shell at a terminal, on a cluster in virtual time.
 
 let cluster: InlineCluster
 let setup: Client
@@ -35,7 +35,7 @@ afterAll(async () => {
 interface Running {
   readonly terminal: FakeTerminal
   readonly exit: Promise<number>
-  /** Types a line and waits for the next prompt; returns what was shown in between. */
+  /** Types a line and waits for the next prompt. Returns the output in between. */
   readonly ask: (line: string, prompt?: string) => Promise<string>
   readonly until: (text: string | RegExp) => Promise<string>
 }
@@ -78,7 +78,7 @@ const nameOf = async (id: number): Promise<unknown> => {
 }
 
 describe('at a terminal', () => {
-  test('rows come as a table, with who answered and from where', async () => {
+  test('prints rows as a table, with the node that answered', async () => {
     const { ask } = await openShell()
     const shown = await ask('select id, name, area from city order by id;')
     expect(shown).toContain(
@@ -100,7 +100,7 @@ describe('at a terminal', () => {
     expect(await ask('; select 2 as c;')).toMatch(/1 {2}b; c\n(.|\n)*c\n-\n2\n/)
   })
 
-  test('writes tell what they changed, and RETURNING what it gave', async () => {
+  test('writes print the number of changes and RETURNING rows', async () => {
     const { ask } = await openShell()
     expect(await ask("update city set area = area + 0 where name = 'Zürich';")).toMatch(
       /-- 1 row changed, node [123] at index \d+/,
@@ -119,7 +119,7 @@ describe('at a terminal', () => {
     expect(shown).toContain('…')
   })
 
-  test('errors point at their place, and the shell goes on', async () => {
+  test('errors show the position in the statement, and the shell continues', async () => {
     const { ask } = await openShell()
     const shown = await ask('select nam\n, id from city;')
     expect(shown).toContain('error: no such column: nam (SQL_ERROR)')
@@ -127,7 +127,7 @@ describe('at a terminal', () => {
     expect(await ask('select 3 as three;')).toContain('three')
   })
 
-  test('time is shown when asked for', async () => {
+  test('the duration is printed with .timer on', async () => {
     const { ask } = await openShell()
     await ask('.timer on')
     expect(await ask('select 1;')).toMatch(/-- 1 row, \d+ ms, node/)
@@ -135,7 +135,7 @@ describe('at a terminal', () => {
     expect(await ask('select 1;')).not.toMatch(/ ms/)
   })
 
-  test('Ctrl-D leaves, and so does .quit', async () => {
+  test('Ctrl-D and .quit end the shell', async () => {
     const first = await openShell()
     first.terminal.press('\x04')
     expect(await cluster.run(first.exit)).toBe(0)
@@ -144,7 +144,7 @@ describe('at a terminal', () => {
     expect(await cluster.run(second.exit)).toBe(0)
   })
 
-  test('lines that were typed are there again in the next session', async () => {
+  test('the history is available in the next session', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-shell-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
     const historyFile = join(directory, 'history')
@@ -158,7 +158,7 @@ describe('at a terminal', () => {
     expect(await second.until('-- 1 row')).toContain('41')
   })
 
-  test('history that cannot be kept is no reason to stop', async () => {
+  test('the shell works if its history cannot be written', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-shell-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
     writeFileSync(join(directory, 'file'), '')
@@ -166,12 +166,12 @@ describe('at a terminal', () => {
     expect(await ask('select 1;')).toContain('-- 1 row')
     terminal.press('\x04')
     expect(await cluster.run(exit)).toBe(0)
-    expect(terminal.text).toContain('what was typed is not kept: ENOTDIR')
+    expect(terminal.text).toContain('the history cannot be stored: ENOTDIR')
   })
 })
 
 describe('Ctrl-C', () => {
-  test('stops the statement that runs, at its node too', async () => {
+  test('aborts the running statement, also at its node', async () => {
     const { terminal, until, ask } = await openShell({ mode: 'csv' })
     terminal.press(
       'with recursive n(i) as (select 1 union all select i + 1 from n) select i from n;\n',
@@ -186,7 +186,7 @@ describe('Ctrl-C', () => {
     expect(await ask('select 1 as one;')).toContain('one')
   })
 
-  test('forgets what was typed of a statement', async () => {
+  test('clears an incomplete statement', async () => {
     const { terminal, until, ask } = await openShell()
     await ask("select 'never", '   ...> ')
     terminal.press('finished\x03')
@@ -194,7 +194,7 @@ describe('Ctrl-C', () => {
     expect(await ask('select 5 as five;')).toMatch(/five\n-+\n +5|five\n----\n/)
   })
 
-  test('at an empty prompt says how to leave', async () => {
+  test('at an empty prompt explains how to exit', async () => {
     const { terminal, until } = await openShell()
     terminal.press('\x03')
     expect(await until(/\nmain> $/)).toContain('Ctrl-D')
@@ -202,7 +202,7 @@ describe('Ctrl-C', () => {
 })
 
 describe('a transaction', () => {
-  test('is held over several statements and committed', async () => {
+  test('may have several statements', async () => {
     const { ask } = await openShell()
     expect(await ask('begin;', 'main*> ')).toContain('other writers wait')
     await ask("update city set name = 'Zurich' where id = 1;", 'main*> ')
@@ -217,7 +217,7 @@ describe('a transaction', () => {
     expect(await nameOf(1)).toBe('Zürich')
   })
 
-  test('is rolled back, also by leaving the shell', async () => {
+  test('is rolled back, also at the end of the shell', async () => {
     const { ask, terminal, exit } = await openShell()
     await ask('begin immediate;', 'main*> ')
     await ask('delete from city;', 'main*> ')
@@ -231,14 +231,14 @@ describe('a transaction', () => {
     expect(row).toEqual({ n: 3 })
   })
 
-  test('goes on after a statement that failed', async () => {
+  test('continues after a failed statement', async () => {
     const { ask } = await openShell()
     await ask('begin;', 'main*> ')
     expect(await ask('insert into nowhere values (1);', 'main*> ')).toContain('no such table')
     await ask('rollback;')
   })
 
-  test('that is lost with its leader lets nothing through until that was noticed', async () => {
+  test('that is lost with its leader rejects statements until ROLLBACK', async () => {
     const { ask } = await openShell()
     await ask('begin;', 'main*> ')
     await ask("update city set name = 'lost' where id = 1;", 'main*> ')
@@ -249,10 +249,10 @@ describe('a transaction', () => {
       'TRANSACTION_LOST',
     )
     expect(await ask("update city set name = 'loose' where id = 3;", 'main!> ')).toContain(
-      'this was not run',
+      'the statement was not executed',
     )
     const committed = await ask('commit;')
-    expect(committed).toContain('nothing of it was committed')
+    expect(committed).toContain('nothing was committed')
     await ask("begin; update city set name = 'Zürich' where id = 1; commit;")
     await cluster.startNode(leader)
     const names = await cluster.run(setup.query('select name from city order by id'))
@@ -271,7 +271,7 @@ describe('a transaction', () => {
     expect(await ask('rollback;')).toContain('ROLLBACK')
   })
 
-  test('may read one snapshot', async () => {
+  test('may be read-only', async () => {
     const { ask } = await openShell()
     await ask('begin read only;', 'main*> ')
     await ask('select count(*) from city;', 'main*> ')
@@ -282,18 +282,18 @@ describe('a transaction', () => {
     await cluster.run(setup.execute('delete from city where id = 9'))
   })
 
-  test('is neither begun twice nor ended when there is none', async () => {
+  test('cannot be begun twice, or ended without being begun', async () => {
     const { ask } = await openShell()
     expect(await ask('commit;')).toContain('there is no transaction to COMMIT')
     await ask('begin;', 'main*> ')
-    expect(await ask('begin;', 'main*> ')).toContain('open already')
+    expect(await ask('begin;', 'main*> ')).toContain('already open')
     expect(await ask('.open main', 'main*> ')).toContain('COMMIT or ROLLBACK first')
     await ask('rollback;')
   })
 })
 
 describe('dot commands', () => {
-  test('show the schema, in whole and of one table', async () => {
+  test('print the schema of all tables or of one', async () => {
     const { ask } = await openShell()
     await ask('create view big as select * from city where area > 100;')
     await ask('create index city_name on city (name);')
@@ -305,7 +305,7 @@ describe('dot commands', () => {
     expect(one).not.toContain('CREATE VIEW')
   })
 
-  test('go to another database, which there has to be', async () => {
+  test('select another existing database', async () => {
     const { ask } = await openShell()
     expect(await ask('.open elsewhere')).toContain("'.create elsewhere' creates it")
     await ask('.create elsewhere')
@@ -329,7 +329,7 @@ describe('dot commands', () => {
     expect(await ask('.tables')).not.toContain('only_here')
   })
 
-  test('show the cluster', async () => {
+  test('print the cluster status', async () => {
     const { ask } = await openShell()
     expect(await ask('.nodes')).toMatch(/1 +machine-0 +\w+ +\/memory\/peer-0/)
     const status = await ask('.status')
@@ -337,7 +337,7 @@ describe('dot commands', () => {
     expect(status).toMatch(/main +1 /)
   })
 
-  test('change how rows are shown and what they may see', async () => {
+  test('change the output mode and the consistency', async () => {
     const { ask } = await openShell()
     await ask('.mode json')
     expect(await ask('select 1 as a, null as b;')).toContain('[{"a":1,"b":null}]')
@@ -350,7 +350,7 @@ describe('dot commands', () => {
     expect(await ask('.consistency eventual')).toContain('linearizable, session, stale')
   })
 
-  test('are explained, and unknown ones refused', async () => {
+  test('have a help text, and unknown ones are rejected', async () => {
     const { ask } = await openShell()
     const help = await ask('.help')
     for (const name of ['.tables', '.schema', '.databases', '.open', '.consistency', '.mode']) {
@@ -362,7 +362,7 @@ describe('dot commands', () => {
 })
 
 describe('without a cluster', () => {
-  test('the shell says so and stays, and works once there is one', async () => {
+  test('the shell prints an error, and works when the cluster is available', async () => {
     let isDown = true
     const connect = (): Promise<Client> => {
       if (!isDown) return cluster.connecting()

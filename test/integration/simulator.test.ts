@@ -2,17 +2,20 @@ import { expect, test } from 'vitest'
 import { runChunk } from '../sim/chunk.ts'
 import { type LayerName, loadLayer } from '../sim/layers.ts'
 
-// Some seeds of each day; `npm run sim` runs as many as you have time for.
+// Runs different seeds every day. `npm run sim` runs more.
 const SCALE = Number(process.env['QUORUMLITE_SIM_SCALE'] ?? 1)
 const TODAY = Math.floor(Date.now() / 86_400_000)
 const BUDGET: Readonly<Record<LayerName, number>> = { core: 1_000, full: 60 }
 const TIMEOUT_MS = 600_000 * Math.max(1, SCALE)
 
-/** Each of these has found something once. What a seed draws changes with the simulator; they cost next to nothing. */
+/**
+ * Seeds that have found a bug before. A change of the simulator changes what they do, but they are
+ * cheap.
+ */
 const REGRESSIONS: Readonly<Record<LayerName, readonly number[]>> = {
-  // A snapshot came while changes of configuration were handed out and not applied.
+  // A snapshot arrived while configuration changes were handed out and not applied.
   core: [2078452999, 2078457005],
-  // A stale read at a node that a full disk and a slow network had kept from the schema was taken for a wrong answer.
+  // A stale read at a node that had not applied the schema yet was reported as a violation.
   full: [73_003, 795_835_972],
 }
 

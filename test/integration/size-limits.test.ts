@@ -4,7 +4,8 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// How large databases may become is a setting of the cluster: whoever leads, and whatever state it got, holds writers to it.
+// The size limit of databases is a setting of the cluster: every leader enforces it, also after a
+// restart or a snapshot.
 
 const PAGE = 4096
 const MIB = 2 ** 20
@@ -40,13 +41,13 @@ async function prepare(name: string): Promise<Database> {
   return database
 }
 
-/** Inserts until it is refused, and gives the error. */
+/** Inserts until an insert fails, and returns the error. */
 async function fill(database: Database, writesMax = 100): Promise<QuorumliteError> {
   for (let i = 0; i < writesMax; i++) {
     const error = await refusal(database.execute(INSERT))
     if (error) return error
   }
-  throw new Error(`${writesMax} writes found room`)
+  throw new Error(`${writesMax} writes succeeded`)
 }
 
 async function refusal(work: Promise<unknown>): Promise<QuorumliteError | undefined> {
@@ -58,9 +59,9 @@ async function refusal(work: Promise<unknown>): Promise<QuorumliteError | undefi
   )
 }
 
-async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
   const all: Uint8Array[] = []
-  for await (const piece of pieces) all.push(piece)
+  for await (const chunk of chunks) all.push(chunk)
   return all
 }
 
@@ -72,7 +73,7 @@ async function pagesOf(name: string): Promise<number> {
 describe('the size limit of a database', () => {
   beforeEach(() => start(3))
 
-  test('is said to the writer who reaches it, and can be raised', async () => {
+  test('is reported to the client that reaches it, and can be raised', async () => {
     const db = await prepare('shop')
     await cluster.run(clusterOf(client).setSizeLimit(64 * PAGE, { database: 'shop' }))
     const error = await fill(db)
@@ -80,7 +81,7 @@ describe('the size limit of a database', () => {
     expect(error.message).toMatch(/database 'shop' .* of at most 0\.3 MiB \(64 pages\)/)
     expect(error.hint).toContain('quorumlite databases limit SIZE shop')
     expect(await pagesOf('shop')).toBeLessThanOrEqual(64)
-    // In a transaction, too, and others are not concerned.
+    // The limit applies within a transaction, too, and not to other databases.
     const held = await cluster.run(db.begin())
     await cluster.run(held.execute('insert into t values (null, zeroblob(200000))'))
     expect(await refusal(held.commit())).toMatchObject({ code: 'DATABASE_FULL' })
@@ -91,7 +92,7 @@ describe('the size limit of a database', () => {
     expect(unknown).toMatchObject({ code: 'DATABASE_NOT_FOUND' })
   })
 
-  test('holds at the next leader, after restarts, and on a node that got a snapshot', async () => {
+  test('applies at the next leader, after restarts and after a snapshot', async () => {
     const db = await prepare('shop')
     await cluster.run(client.setSizeLimit(40 * PAGE))
     await cluster.run(client.setSizeLimit(80 * PAGE, { database: 'shop' }))
@@ -107,12 +108,11 @@ describe('the size limit of a database', () => {
         await cluster.until(() => [undefined, leader].indexOf(cluster.leader()) < 0, 'a leader')
         await cluster.startNode(leader)
       } else if (round === 'snapshot') {
-        // It comes back to a log that begins later than its own ends, and then leads.
+        // The node restarts, needs a snapshot, and then becomes the leader.
         const [lagging] = others
         cluster.crash(lagging!)
-        const behind = cluster.node(leader).runtime.service.state.appliedIndex
-        const first = (): number =>
-          cluster.node(leader).runtime.service.gateway.core.status().firstIndex
+        const behind = cluster.node(leader).server.replica.state.appliedIndex
+        const first = (): number => cluster.node(leader).server.replica.raft.status().firstIndex
         await cluster.run(client.setSizeLimit(90 * PAGE, { database: 'shop' }))
         while (first() <= behind + 10) {
           await cluster.run(db.execute('update t set v = randomblob(3000) where k < 10'))
@@ -120,7 +120,7 @@ describe('the size limit of a database', () => {
         await cluster.startNode(lagging!)
         const { nodeId } = cluster.node(lagging!).info
         const caughtUp = (): boolean =>
-          cluster.node(lagging!).runtime.service.state.appliedIndex > behind + 10
+          cluster.node(lagging!).server.replica.state.appliedIndex > behind + 10
         await cluster.until(caughtUp, 'a snapshot')
         await cluster.run(clusterOf(client).transferLeadership(nodeId))
       } else {
@@ -146,12 +146,12 @@ describe('the size limit of a database', () => {
     }
   })
 
-  test('holds for imports and for copies', async () => {
+  test('applies to imports and copies', async () => {
     const db = await prepare('shop')
     for (let i = 0; i < 5; i++) await cluster.run(db.execute(INSERT))
-    const pieces = await cluster.run(collect(db.export()))
+    const chunks = await cluster.run(collect(db.export()))
     await cluster.run(client.setSizeLimit(20 * PAGE, { database: 'main' }))
-    const refused = await refusal(client.importDatabase('main', Buffer.concat(pieces)))
+    const refused = await refusal(client.importDatabase('main', Buffer.concat(chunks)))
     expect(refused).toMatchObject({ code: 'DATABASE_FULL' })
     expect(refused?.message).toContain('(20 pages) that the database may have')
     await cluster.run(client.setSizeLimit(20 * PAGE, { database: 'shop' }))
@@ -166,7 +166,7 @@ describe('the size limit of a database', () => {
 })
 
 describe('the memory of a node', () => {
-  test('ends the growth of databases before it ends, and nothing else', async () => {
+  test('limits the growth of databases before it is exhausted', async () => {
     await start(3, 48 * MIB)
     const db = await prepare('main')
     const { nodes: before } = await cluster.run(clusterOf(client).status())
@@ -187,7 +187,7 @@ describe('the memory of a node', () => {
       expect(memory.wasmBytes).toBeLessThanOrEqual(48 * MIB)
       expect(memory.otherBytes).toBeGreaterThan(0)
     }
-    // Every change of what is there is taken, and a database gives its memory back.
+    // Every change of existing rows succeeds, and a database can free its memory.
     for (let i = 0; i < 5; i++) {
       const update = db.execute('update t set v = randomblob(3900) where k % 5 = ?', [i])
       expect(await refusal(update)).toBeUndefined()
@@ -201,7 +201,7 @@ describe('the memory of a node', () => {
     expect(await refusal((await prepare('other')).execute(insert))).toBeUndefined()
   })
 
-  test('has room for copies and new databases as long as others can leave it', async () => {
+  test('has space for new databases while others can be evicted', async () => {
     await start(1, 40 * MIB)
     const db = await prepare('main')
     const leave = async (bytes: number, database: Pick<Database, 'execute'>): Promise<void> => {
@@ -211,11 +211,11 @@ describe('the memory of a node', () => {
         await cluster.run(database.execute(`${INSERT}, n as m`))
       }
     }
-    // A copy takes next to nothing until it changes, so there is little left to begin with.
+    // A copy needs little memory until it changes, so little must be left at the start.
     await leave(MIB / 4, db)
     for (let i = 0; i < 30; i++) await cluster.run(client.copyDatabase('main', `copy-${i}`))
     for (let i = 0; i < 30; i++) await cluster.run(client.createDatabase(`new-${i}`))
-    // What is being changed has to stay.
+    // The database of an open transaction cannot be evicted.
     const transaction = await cluster.run(db.begin())
     await leave(0, transaction)
     let error: QuorumliteError | undefined

@@ -1,16 +1,19 @@
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-/** A vote takes two syncs in a row, one at the candidate and one at the voter: longer than an election timeout. */
+/**
+ * A vote needs two syncs in a row, one at the candidate and one at the voter: longer than an
+ * election timeout.
+ */
 const SYNC_MS = 1_200
 const SEEDS = 4
 
-test('a leader is found however long a vote takes to be durable', async () => {
+test('a leader is elected also if votes take long to become durable', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     let stepMs = 0.05
     const cluster = await InlineCluster.start({ seed, diskDelayMs: () => stepMs })
     const voters = (i: number): number =>
-      cluster.node(i).runtime.service.state.confState.voters.length
+      cluster.node(i).server.replica.state.confState.voters.length
     await cluster.until(() => cluster.running().every((i) => voters(i) === 3), 'three voters')
     const dead = await cluster.awaitLeader()
     stepMs = SYNC_MS / 2

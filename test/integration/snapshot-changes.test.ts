@@ -4,7 +4,7 @@ import type { SnapshotProgress } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
-// What a snapshot moves: what changed, once, whatever comes between.
+// A snapshot sends only changed pages, and each of them once, also if it is interrupted.
 
 const LIMITS = {
   checkpointLogBytes: 64 << 10,
@@ -19,7 +19,7 @@ let cluster: InlineCluster
 let client: Client
 let leader: number
 let lagging: number
-/** What the world does to a chunk that arrives. */
+/** Changes a chunk on its way to the receiver. */
 let damage: ((bytes: Uint8Array) => Uint8Array) | undefined
 
 beforeEach(async () => {
@@ -38,8 +38,8 @@ beforeEach(async () => {
   leader = await cluster.awaitLeader()
   lagging = [0, 1, 2].find((i) => i !== leader)!
   await cluster.until(() => sum(lagging) === sum(leader), 'all rows everywhere')
-  await cluster.run(service(lagging).checkpoint())
-  await cluster.run(service(leader).checkpoint())
+  await cluster.run(replica(lagging).checkpoint())
+  await cluster.run(replica(leader).checkpoint())
 })
 
 afterEach(async () => {
@@ -48,16 +48,16 @@ afterEach(async () => {
   await cluster.close()
 })
 
-function service(i: number): ReturnType<InlineCluster['node']>['runtime']['service'] {
-  return cluster.node(i).runtime.service
+function replica(i: number): ReturnType<InlineCluster['node']>['server']['replica'] {
+  return cluster.node(i).server.replica
 }
 
 function sum(i: number): string | undefined {
-  return service(i).state.catalogue.find('main')?.checksum
+  return replica(i).state.databases.find('main')?.checksum
 }
 
 function pages(): number {
-  return service(leader).state.catalogue.find('main')!.pageCount
+  return replica(leader).state.databases.find('main')!.pageCount
 }
 
 function insert(from: number, to: number): Promise<unknown> {
@@ -66,23 +66,23 @@ function insert(from: number, to: number): Promise<unknown> {
   return cluster.run(client.execute(sql, [from, to - 1]))
 }
 
-/** Small writes to a few rows until the log does not reach back any more. */
+/** Writes to a few rows until the log no longer reaches back to the lagging node. */
 async function leaveBehind(): Promise<void> {
-  const behind = service(leader).state.appliedIndex
+  const behind = replica(leader).state.appliedIndex
   cluster.crash(lagging)
-  for (let i = 0; service(leader).gateway.core.status().firstIndex <= behind + 10; i++) {
+  for (let i = 0; replica(leader).raft.status().firstIndex <= behind + 10; i++) {
     await cluster.run(client.execute('update t set b = randomblob(8000) where a = ?', [i % 5]))
   }
 }
 
-/** Looks at the receiver as often as virtual time moves; returns every transfer that was seen, as it was last. */
+/** Polls the receiver while virtual time advances. Returns the last state of every transfer. */
 async function catchUp(disturb: () => void = () => undefined): Promise<SnapshotProgress[]> {
   const seen: SnapshotProgress[] = []
   await cluster.launchNode(lagging)
   await cluster.until(() => {
     disturb()
     const { node } = cluster.machines[lagging]!
-    const progress = node?.runtime.service.gateway?.status().receiving
+    const progress = node?.server.replica.status().receiving
     const last = seen.at(-1)
     if (progress && last?.resumed === progress.resumed) seen[seen.length - 1] = progress
     else if (progress) seen.push(progress)
@@ -91,7 +91,7 @@ async function catchUp(disturb: () => void = () => undefined): Promise<SnapshotP
   return seen
 }
 
-test('a node that was away gets the pages that changed, and no others', async () => {
+test('a returning node gets only the changed pages', async () => {
   await leaveBehind()
   const seen = await catchUp()
   expect(seen).toHaveLength(1)
@@ -101,12 +101,12 @@ test('a node that was away gets the pages that changed, and no others', async ()
   expect(seen[0]?.bytes).toBeLessThan(0.1 * pages() * PAGE_BYTES)
 })
 
-test('a node whose pages turn out to be no base gets all of them', async () => {
+test('a node whose pages cannot be the base of a snapshot gets all pages', async () => {
   await leaveBehind()
   const { disk } = cluster.machines[lagging]!
   let damagedPages = 0
   const seen = await catchUp(() => {
-    const progress = cluster.machines[lagging]!.node?.runtime.service.gateway?.status().receiving
+    const progress = cluster.machines[lagging]!.node?.server.replica.status().receiving
     if (!progress || damagedPages > 0) return
     disk.corrupt((key, value) => {
       if (key.length !== 22 || key[5] !== 3 || damagedPages > 0) return undefined
@@ -120,14 +120,14 @@ test('a node whose pages turn out to be no base gets all of them', async () => {
   expect(bytes).toBeGreaterThan(0.9 * pages() * PAGE_BYTES)
 })
 
-test('what arrived before a break is not sent again', async () => {
+test('pages that arrived before an interruption are not sent again', async () => {
   cluster.crash(lagging)
   const added = cluster.addMachine()
   lagging = added
   let cuts = 0
   let bytesAtCut = 0
   const seen = await catchUp(() => {
-    const progress = cluster.machines[added]!.node?.runtime.service.gateway?.status().receiving
+    const progress = cluster.machines[added]!.node?.server.replica.status().receiving
     if (!progress || cuts >= 6 || progress.pagesDone < (cuts + 1) * 64) return
     bytesAtCut += progress.bytes
     cuts += 1
@@ -143,13 +143,13 @@ test('what arrived before a break is not sent again', async () => {
   expect(bytes).toBeLessThan(1.4 * pages() * PAGE_BYTES)
 })
 
-test('what was staged outlives a restart of the receiver', async () => {
+test('staged pages are kept when the receiver restarts', async () => {
   cluster.crash(lagging)
   const added = cluster.addMachine()
   lagging = added
   await cluster.launchNode(added)
   const receiving = (): SnapshotProgress | undefined =>
-    cluster.machines[added]!.node?.runtime.service.gateway?.status().receiving
+    cluster.machines[added]!.node?.server.replica.status().receiving
   await cluster.until(() => (receiving()?.pagesDone ?? 0) > pages() / 2, 'half of the pages')
   cluster.crash(added, 'all')
   const seen = await catchUp()
@@ -158,7 +158,7 @@ test('what was staged outlives a restart of the receiver', async () => {
   expect(bytes).toBeLessThan(0.6 * pages() * PAGE_BYTES)
 })
 
-test('a chunk that does not arrive as it was sent is noticed and asked for again', async () => {
+test('a corrupted chunk is detected and requested again', async () => {
   await leaveBehind()
   let flipped = 0
   damage = (bytes) => {

@@ -1,5 +1,5 @@
-// What a node has staged of a snapshot when it ends is damaged before it starts again: it goes on with what is good, or
-// asks for everything again. It never installs a page that is not the leader's.
+// Damages the staged pages of an interrupted snapshot before the node starts again. The node
+// continues with the intact pages, or requests all of them again. It never installs a wrong page.
 
 import type { Client } from '@quorumlite/client'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -19,7 +19,7 @@ let cluster: InlineCluster
 let client: Client
 let leader: number
 let lagging: number
-/** The generation of the checkpoint. */
+/** The generation of the current checkpoint. */
 let present: string
 
 beforeEach(async () => {
@@ -36,27 +36,27 @@ afterEach(async () => {
   await cluster.close()
 })
 
-function service(i: number): ReturnType<InlineCluster['node']>['runtime']['service'] {
-  return cluster.node(i).runtime.service
+function replica(i: number): ReturnType<InlineCluster['node']>['server']['replica'] {
+  return cluster.node(i).server.replica
 }
 
-/** Leaves the lagging node down, with a part of a snapshot staged. */
+/** Stops the lagging node while it has staged a part of a snapshot. */
 async function interruptTransfer(): Promise<void> {
   for (let i = 0; i < 20; i++) {
     await cluster.run(client.execute('replace into t values (?, randomblob(3000))', [i % 20]))
   }
-  const behind = service(leader).state.appliedIndex
-  await cluster.until(() => service(lagging).state.appliedIndex >= behind, 'what was written')
-  await cluster.run(service(lagging).checkpoint())
+  const behind = replica(leader).state.appliedIndex
+  await cluster.until(() => replica(lagging).state.appliedIndex >= behind, 'what was written')
+  await cluster.run(replica(lagging).checkpoint())
   cluster.crash(lagging)
-  for (let i = 0; service(leader).gateway.core.status().firstIndex <= behind + 10; i++) {
+  for (let i = 0; replica(leader).raft.status().firstIndex <= behind + 10; i++) {
     await cluster.run(client.execute('replace into t values (?, randomblob(3000))', [i % 300]))
   }
   const { disk } = cluster.machines[lagging]!
   let down = false
   disk.onStep = () => {
     const { node } = cluster.machines[lagging]!
-    const pagesDone = node && service(lagging).gateway.status().receiving?.pagesDone
+    const pagesDone = node && replica(lagging).status().receiving?.pagesDone
     if (down || !pagesDone) return
     down = true
     cluster.crash(lagging, 'none')
@@ -70,7 +70,7 @@ async function interruptTransfer(): Promise<void> {
   expect(keys.filter(isStaged).length).toBeGreaterThan(0)
 }
 
-/** Rows of a generation that is not the present one. */
+/** Whether the row belongs to another generation than the current one. */
 function isStaged(key: string): boolean {
   return key.startsWith(PAGE) && key.slice(12, 20) !== present
 }
@@ -95,8 +95,8 @@ async function expectCaughtUp(): Promise<void> {
   await cluster.run(client.execute('replace into t values (1000, 1)'))
   const states = (): string[] =>
     cluster.running().map((i) => {
-      const { appliedIndex, catalogue } = service(i).state
-      return `${appliedIndex} ${catalogue.find('main')?.checksum}`
+      const { appliedIndex, databases } = replica(i).state
+      return `${appliedIndex} ${databases.find('main')?.checksum}`
     })
   await cluster.until(() => new Set(states()).size === 1, 'equal replicas')
   const { nodeId } = cluster.node(lagging).info
@@ -118,7 +118,7 @@ function flip(isIt: (key: string) => boolean, place: number): number {
   return flipped
 }
 
-test('nothing: the transfer goes on from there', async () => {
+test('no damage: the transfer continues', async () => {
   await cluster.startNode(lagging)
   await expectCaughtUp()
 })
@@ -129,13 +129,13 @@ test.each([0, 0.5, 0.99])('a bit flipped at %d of every staged page', async (pla
   await expectCaughtUp()
 })
 
-test('staged pages that are gone', async () => {
+test('missing staged pages', async () => {
   await rows((key) => key, isStaged)
   await cluster.startNode(lagging)
   await expectCaughtUp()
 })
 
-test('the staging row that is gone', async () => {
+test('a missing staging row', async () => {
   await rows(
     (key) => key,
     (key) => key.startsWith(STAGING),
@@ -144,7 +144,7 @@ test('the staging row that is gone', async () => {
   await expectCaughtUp()
 })
 
-test('a staged page that another one stands in for', async () => {
+test('a staged page that was replaced by another one', async () => {
   let first: Uint8Array | undefined
   cluster.machines[lagging]!.disk.corrupt((key, value) => {
     if (!isStaged(Buffer.from(key).toString('hex'))) return undefined
@@ -156,7 +156,7 @@ test('a staged page that another one stands in for', async () => {
 })
 
 test.each([0, 0.5, 0.99])(
-  'a bit flipped at %d of the staging row stops the start',
+  'a bit flip at %d of the staging row makes the start fail',
   async (place) => {
     expect(flip((key) => key.startsWith(STAGING), place)).toBe(1)
     await expect(cluster.startNode(lagging)).rejects.toMatchObject({

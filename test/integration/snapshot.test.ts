@@ -4,14 +4,15 @@ import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotBegin } from '@q
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineCluster, address } from '../support/inline-cluster.ts'
 
-// A node that lags behind the log gets the state from a peer, whatever happens to either of them meanwhile.
+// A node that lags behind the log gets a snapshot from a peer, although either of them fails
+// meanwhile.
 
 const LIMITS = {
   checkpointLogBytes: 8 << 10,
   trailingEntries: 4,
   keptEntriesMax: 12,
   checkpointPagesPerBatch: 2,
-  partBytesMax: 8 << 10,
+  fragmentBytesMax: 8 << 10,
 }
 
 let cluster: InlineCluster
@@ -26,7 +27,7 @@ beforeEach(async () => {
   leader = await cluster.awaitLeader()
   lagging = [0, 1, 2].find((i) => i !== leader)!
   await cluster.until(
-    () => service(lagging).state.catalogue.find('main')?.sequence === 1,
+    () => replica(lagging).state.databases.find('main')?.sequence === 1,
     'a table',
   )
 })
@@ -36,15 +37,15 @@ afterEach(async () => {
   await cluster.close()
 })
 
-function service(i: number): ReturnType<InlineCluster['node']>['runtime']['service'] {
-  return cluster.node(i).runtime.service
+function replica(i: number): ReturnType<InlineCluster['node']>['server']['replica'] {
+  return cluster.node(i).server.replica
 }
 
-/** Writes until the log no longer reaches back to where the lagging node is. */
+/** Writes until the log no longer reaches back to the lagging node. */
 async function leaveBehind(): Promise<void> {
-  const behind = service(leader).state.appliedIndex
+  const behind = replica(leader).state.appliedIndex
   if (cluster.machines[lagging]!.node) cluster.crash(lagging)
-  for (let i = 0; service(leader).gateway.core.status().firstIndex <= behind + 10; i++) {
+  for (let i = 0; replica(leader).raft.status().firstIndex <= behind + 10; i++) {
     await cluster.run(client.execute('replace into t values (?, randomblob(3000))', [i % 60]))
   }
 }
@@ -53,8 +54,8 @@ async function expectCaughtUp(limitMs?: number): Promise<void> {
   await cluster.run(client.execute('replace into t values (1000, 1)'))
   const states = (): string[] =>
     cluster.running().map((i) => {
-      const { appliedIndex, catalogue } = service(i).state
-      return `${appliedIndex} ${catalogue.find('main')?.checksum}`
+      const { appliedIndex, databases } = replica(i).state
+      return `${appliedIndex} ${databases.find('main')?.checksum}`
     })
   await cluster.until(() => new Set(states()).size === 1, 'equal replicas', limitMs)
   expect(cluster.running()).toHaveLength(3)
@@ -81,7 +82,7 @@ describe('the receiver', () => {
       await cluster.launchNode(lagging)
       const arrived = (): boolean =>
         cluster.machines[lagging]!.node !== undefined &&
-        service(lagging).state.appliedIndex >= service(leader).state.appliedIndex
+        replica(lagging).state.appliedIndex >= replica(leader).state.appliedIndex
       await cluster.until(() => down || arrived(), 'a crash or the state')
       disk.onStep = undefined
       if (!down) {
@@ -92,20 +93,20 @@ describe('the receiver', () => {
     await expectCaughtUp()
   })
 
-  test('makes checkpoints while the snapshot comes, and serves reads of one state or the other', async () => {
+  test('writes checkpoints and serves reads while it receives the snapshot', async () => {
     await leaveBehind()
     await cluster.startNode(lagging)
     const { nodeId } = cluster.node(lagging).info
-    const before = service(lagging).gateway.published.index
+    const before = replica(lagging).published.index
     let reads = 0
-    while (service(lagging).gateway.published.index === before) {
-      void service(lagging).checkpoint()
+    while (replica(lagging).published.index === before) {
+      void replica(lagging).checkpoint()
       const read = client.query('select count(*) as n from t', [], {
         consistency: 'stale',
         readFrom: nodeId,
         timeoutMs: 5_000,
       })
-      // Before the snapshot it may not even know that its last entries are committed.
+      // Before the snapshot, the node may not know that its last entries are committed.
       const none = (cause: unknown): { n: number }[] => {
         expect(String(cause)).toContain('no such table')
         return [{ n: 0 }]
@@ -118,9 +119,9 @@ describe('the receiver', () => {
     await expectCaughtUp()
   })
 
-  test('takes a new stream in place of one that is silent, and none of an older term', async () => {
+  test('accepts a new stream instead of an unresponsive one, but none of an older term', async () => {
     await leaveBehind()
-    const { term } = service(leader).gateway.core
+    const { term } = replica(leader).raft
     for (const other of cluster.machines.keys()) {
       if (other === lagging) continue
       cluster.network.partition(cluster.machines[other]!.peerId, cluster.machines[lagging]!.peerId)
@@ -129,20 +130,17 @@ describe('the receiver', () => {
     const silent = await openSnapshot(term, 'silent')
     const old = await openSnapshot(term - 1, 'old')
     await cluster.until(() => old.answers.length > 0, 'an answer')
-    expect(old.answers[0]).toMatchObject({ kind: 'answer', value: { accepted: false } })
+    expect(old.answers[0]).toMatchObject({ kind: 'response', value: { accepted: false } })
     cluster.network.heal()
-    // Well before the silent one would be given up.
+    // Long before the unresponsive stream would time out.
     await expectCaughtUp(10_000)
     expect(silent.closed()).toBe(true)
   })
 
-  test('ends with its node when the disk fails under a page that comes', async () => {
+  test('fails when its disk fails during the transfer', async () => {
     await leaveBehind()
     await cluster.startNode(lagging)
-    await cluster.until(
-      () => service(lagging).gateway.status().receiving !== undefined,
-      'a transfer',
-    )
+    await cluster.until(() => replica(lagging).status().receiving !== undefined, 'a transfer')
     cluster.machines[lagging]!.disk.failNextSync('EIO')
     await cluster.until(() => cluster.failures.length > 0, 'a failed node', 5_000)
     expect(cluster.failures.splice(0)).toMatchObject([
@@ -153,14 +151,14 @@ describe('the receiver', () => {
     await expectCaughtUp()
   })
 
-  test('gives a silent stream up in the end', async () => {
-    const { term } = service(leader).gateway.core
+  test('closes an unresponsive stream after a timeout', async () => {
+    const { term } = replica(leader).raft
     const silent = await openSnapshot(term, 'silent')
-    await cluster.until(() => silent.closed(), 'the end of its patience', 40_000)
+    await cluster.until(() => silent.closed(), 'a closed stream', 40_000)
   })
 
-  test.each([1, 3])('refuses a state of format %i by name, before its pages', async (format) => {
-    const { term } = service(leader).gateway.core
+  test.each([1, 3])('refuses a state of format %i before it receives pages', async (format) => {
+    const { term } = replica(leader).raft
     const stream = await openSnapshot(term, 'other', (state) => {
       expect([...state.subarray(0, 2)]).toEqual([0x08, 2])
       state[1] = format
@@ -168,7 +166,7 @@ describe('the receiver', () => {
     })
     await cluster.until(() => stream.closed(), 'a closed stream')
     expect(stream.answers.at(-1)).toEqual({
-      kind: 'answer',
+      kind: 'response',
       value: {
         accepted: false,
         reason: `the replicated state has format ${format}; this version reads format 2`,
@@ -178,8 +176,8 @@ describe('the receiver', () => {
     await expectCaughtUp()
   })
 
-  test('refuses a stream that makes no sense, and harms nothing', async () => {
-    const { term } = service(leader).gateway.core
+  test('refuses an invalid stream', async () => {
+    const { term } = replica(leader).raft
     const broken = await openSnapshot(term, 'broken')
     broken.channel.send(new Uint8Array([0xff, 0xff, 0xff]))
     await cluster.until(() => broken.closed(), 'a closed stream')
@@ -191,7 +189,7 @@ describe('the receiver', () => {
 })
 
 describe('the sender', () => {
-  test('may be cut off at any moment: it, or the next leader, begins again', async () => {
+  test('may be disconnected at any time: it or the next leader sends the snapshot again', async () => {
     await leaveBehind()
     await cluster.startNode(lagging)
     for (let round = 0; round < 8; round++) {
@@ -204,13 +202,13 @@ describe('the sender', () => {
     await expectCaughtUp()
   })
 
-  test('tells the operator of a transfer that breaks, once', async () => {
+  test('reports a broken transfer once', async () => {
     await leaveBehind()
     await cluster.startNode(lagging)
     const { nodeId } = cluster.node(lagging).info
     const sending = (): boolean =>
-      service(leader)
-        .gateway.status()
+      replica(leader)
+        .status()
         .peers.some((peer) => peer.nodeId === nodeId && peer.snapshot !== undefined)
     for (let round = 0; round < 3; round++) {
       await cluster.until(sending, 'a transfer')
@@ -229,20 +227,20 @@ describe('the sender', () => {
     await expectCaughtUp()
   })
 
-  test('may lose its leadership in the middle', async () => {
+  test('may lose its leadership during the transfer', async () => {
     await leaveBehind()
     await cluster.startNode(lagging)
-    await cluster.until(() => service(leader).gateway.sql.pending > 0, 'pages being read')
+    await cluster.until(() => replica(leader).sql.pending > 0, 'pages being read')
     cluster.crash(leader)
     await cluster.awaitLeader()
     await cluster.startNode(leader)
     await expectCaughtUp()
   })
 
-  test('does not wait for ever for a peer that went away in silence', async () => {
+  test('ends the transfer to an unresponsive peer after a timeout', async () => {
     await leaveBehind()
     await cluster.startNode(lagging)
-    await cluster.until(() => service(leader).gateway.sql.pending > 0, 'pages being read')
+    await cluster.until(() => replica(leader).sql.pending > 0, 'pages being read')
     cluster.network.freeze(cluster.machines[lagging]!.peerId)
     await cluster.clock.advance(60_000)
     cluster.network.thaw(cluster.machines[lagging]!.peerId)
@@ -256,7 +254,7 @@ interface Stream {
   readonly closed: () => boolean
 }
 
-/** A snapshot stream to the lagging node, as a member opens it, that has said how it begins. */
+/** Opens a snapshot stream to the lagging node as a member, and sends the first frame. */
 async function openSnapshot(
   term: number,
   name: string,
@@ -284,7 +282,7 @@ async function openSnapshot(
   void channel.closed.then(() => {
     closed = true
   })
-  const { state } = service(leader)
+  const { state } = replica(leader)
   const { nodeId: from } = cluster.node(leader).info
   channel.send(encodeSnapshotFrame({ kind: 'offer', value: { group: 1, term, from } }))
   const value: SnapshotBegin = {
@@ -297,34 +295,37 @@ async function openSnapshot(
   return { channel, answers, closed: () => closed }
 }
 
-test('a commit in parts that cannot go on without the peer does not hold up its snapshot', async () => {
+test('a snapshot is sent although a fragmented commit waits for the peer', async () => {
   await leaveBehind()
   const other = [0, 1, 2].find((i) => i !== leader && i !== lagging)!
-  const { parts } = service(leader).state
+  const { fragments } = replica(leader).state
   const writing = client.execute(
     'insert into t with recursive n (k) as (values (2000) union all select k + 1 from n where k < 2100) ' +
       'select k, randomblob(3000) from n',
   )
-  // Lost with a power failure, so that it cannot acknowledge what it was sent.
-  await cluster.until(() => parts.firstIndex < Infinity, 'a part')
+  // Lost in a power failure, so that the node cannot acknowledge it.
+  await cluster.until(() => fragments.firstIndex < Infinity, 'a part')
   cluster.crash(other, 'all')
-  expect(service(leader).state.parts.firstIndex).toBeLessThan(Infinity)
-  const { lastIndex, commit } = service(leader).gateway.core.status()
+  expect(replica(leader).state.fragments.firstIndex).toBeLessThan(Infinity)
+  const { lastIndex, commit } = replica(leader).raft.status()
   expect(lastIndex).toBeGreaterThan(commit)
-  // A quorum is the leader and the one that needs a snapshot.
+  // The leader needs the lagging node for a quorum.
   await cluster.startNode(lagging)
   await cluster.run(writing)
   await cluster.startNode(other)
   await expectCaughtUp()
 })
 
-describe('a leader that loses power during a checkpoint, and comes back with only the peer that lags', () => {
-  /** At every so many steps that its disk makes from `begin` on, until what `begin` returns is over. */
+describe('a leader that loses power during a checkpoint, and restarts with only the lagging peer', () => {
+  /**
+   * Crashes the node at every `stride`-th step that its disk makes between `begin` and the end of
+   * its promise.
+   */
   async function loseAtSteps(stride: number, begin: () => Promise<unknown>): Promise<number> {
     for (let steps = 1; ; steps += stride) {
       await leaveBehind()
       const other = [0, 1, 2].find((i) => i !== leader && i !== lagging)!
-      await cluster.run(service(leader).checkpoint())
+      await cluster.run(replica(leader).checkpoint())
       const { disk } = cluster.machines[leader]!
       let left = steps
       let isDown = false
@@ -351,19 +352,19 @@ describe('a leader that loses power during a checkpoint, and comes back with onl
     }
   }
 
-  test('sends a snapshot where the checkpoint was one of the same state', async () => {
-    const steps = await loseAtSteps(1, () => service(leader).checkpoint())
+  test('sends a snapshot if the checkpoint has the same state as the last one', async () => {
+    const steps = await loseAtSteps(1, () => replica(leader).checkpoint())
     expect(steps).toBeGreaterThan(3)
     await cluster.startNode(lagging)
     await expectCaughtUp()
   })
 
-  test('sends a snapshot where the log ends within a commit in parts', async () => {
+  test('sends a snapshot if the log ends within a fragmented commit', async () => {
     let writing: Promise<unknown> = Promise.resolve()
     const steps = await loseAtSteps(2, async () => {
       await writing
       await client.execute('update t set b = randomblob(3000) where a < 20')
-      const checkpoint = service(leader).checkpoint()
+      const checkpoint = replica(leader).checkpoint()
       writing = client.execute(
         'replace into t with recursive n (k) as (values (2000) union all select k + 1 from n where k < 2020) ' +
           'select k, randomblob(3000) from n',

@@ -2,23 +2,24 @@ import { type Client, StreamError } from '@quorumlite/client'
 import {
   type ClientRequestBody,
   NO_PARAMETERS,
-  PIECES_WINDOW_MAX,
+  CHUNK_CREDIT_MAX,
   type SqlValue,
+  encodeStatement,
 } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
-import { PieceCounter } from '../support/piece-counter.ts'
+import { ChunkCounter } from '../support/chunk-counter.ts'
 import { RawClient } from '../support/raw-client.ts'
 
-// Rows on their way through the whole product, under virtual time: real nodes, real SQLite, real driver.
+// Streams rows from real nodes to a real client, in virtual time.
 
 let cluster: InlineCluster
-let counter: PieceCounter
+let counter: ChunkCounter
 let client: Client
 
 beforeEach(async () => {
   cluster = await InlineCluster.start({ seed: 11 })
-  counter = new PieceCounter(cluster.network.createTransport('reader', { listen: false }))
+  counter = new ChunkCounter(cluster.network.createTransport('reader', { listen: false }))
   client = await cluster.connect({ transport: counter })
   await run(client.execute('create table event (id integer primary key, amount integer)'))
   await run(
@@ -42,7 +43,7 @@ const idOf = (i: number): number => cluster.node(i).info.nodeId
 const totalPins = (): number => cluster.running().reduce((sum, i) => sum + cluster.pins(i), 0)
 const noPins = (): Promise<void> => cluster.until(() => totalPins() === 0, 'end of all reads')
 
-/** Reads a table, so that it keeps a version of it. */
+/** Reads from a table, so that it keeps a version of it. */
 const ENDLESS = `with recursive n(i) as (select id from event where id = 1 union all select i + 1 from n)
   select i from n`
 
@@ -55,7 +56,7 @@ async function streamErrorOf(promise: Promise<unknown>): Promise<StreamError> {
   return error as StreamError
 }
 
-/** Takes the first piece of a stream of events, and leaves the rest. */
+/** Takes the first chunk of a stream, and leaves the rest. */
 async function begin(options: { readFrom?: number; window?: number } = {}): Promise<{
   rows: AsyncIterator<{ id: SqlValue }, undefined>
   machine: number
@@ -74,7 +75,7 @@ async function drain(rows: AsyncIterator<unknown, undefined>): Promise<number> {
 }
 
 describe('a million rows', () => {
-  test('pass a slow consumer in a bounded number of pieces, who holds nobody up', async () => {
+  test('are streamed to a slow consumer in a bounded number of chunks', async () => {
     const numbers = `${ENDLESS} limit 1000000`
     const window = 4
     let rows = 0
@@ -93,14 +94,14 @@ describe('a million rows', () => {
     expect(rows).toBeLessThan(1_000_000)
     await run(reading)
     expect(rows).toBe(1_000_000)
-    expect(counter.underWayMax).toBe(window)
+    expect(counter.inFlightMax).toBe(window)
     expect(counter.received).toBeGreaterThan(900)
     await noPins()
   })
 })
 
 describe('a stream', () => {
-  test('is one snapshot, whatever is written meanwhile', async () => {
+  test('reads one snapshot during writes', async () => {
     let sum = 0
     let count = 0
     let writes = 0
@@ -120,7 +121,7 @@ describe('a stream', () => {
     expect(now!['n']).toBeLessThan(20_000)
   })
 
-  test('comes from the follower that is asked for', async () => {
+  test('comes from the requested follower', async () => {
     const leader = await cluster.awaitLeader()
     const follower = cluster.running().find((i) => i !== leader)!
     const stream = client.stream('select id from event', [], { readFrom: idOf(follower) })
@@ -130,7 +131,7 @@ describe('a stream', () => {
     await noPins()
   })
 
-  test('lets its reader go at the node when the loop is left', async () => {
+  test('releases its connection when the loop ends early', async () => {
     const { rows, machine } = await begin()
     expect(cluster.pins(machine)).toBe(1)
     await run(rows.return!())
@@ -139,7 +140,7 @@ describe('a stream', () => {
     expect(counter.received).toBeLessThan(12)
   })
 
-  test('is cancelled by its signal while its node is at work', async () => {
+  test('can be aborted while its node executes the query', async () => {
     const abort = new AbortController()
     let rows = 0
     const reading = (async () => {
@@ -151,7 +152,7 @@ describe('a stream', () => {
     await noPins()
   })
 
-  test('that is cancelled before its node may answer never runs', async () => {
+  test('that is aborted before its read index is known is never executed', async () => {
     const { position } = await run(client.query('select 1'))
     const ahead = { ...position, index: position.index + 2 }
     const stream = client.stream('select id from event', [], {
@@ -171,7 +172,7 @@ describe('a stream', () => {
     expect(totalPins()).toBe(0)
   })
 
-  test('that nobody reads holds up nothing, and is given up by its node in the end', async () => {
+  test('that is not read blocks nothing, and is closed after a timeout', async () => {
     const { rows, machine } = await begin({ window: 2 })
     await run(client.execute('update event set amount = 2'))
     const [row] = await run(client.query('select sum(amount) as total from event'))
@@ -181,11 +182,11 @@ describe('a stream', () => {
     expect(totalPins()).toBe(0)
     const error = await streamErrorOf(drain(rows))
     expect(error).toMatchObject({ code: 'SNAPSHOT_TOO_OLD', retryable: false })
-    // The piece that was taken, and the window that came after it.
+    // The chunk that was taken, and the following window.
     expect(error.delivered).toBe(3 * 1_024)
   })
 
-  test('goes with its client', async () => {
+  test('ends when its client closes', async () => {
     const { rows, machine } = await begin({ window: 2 })
     expect(cluster.pins(machine)).toBe(1)
     cluster.network.kill('reader')
@@ -193,7 +194,7 @@ describe('a stream', () => {
     expect((await streamErrorOf(drain(rows))).code).toBe('UNAVAILABLE')
   })
 
-  test('ends with its node, and says what was delivered; nothing is started again', async () => {
+  test('fails when its node stops, and the error has the number of delivered rows', async () => {
     const { rows, machine } = await begin({ window: 2 })
     cluster.crash(machine)
     const seen: number[] = [1]
@@ -211,7 +212,7 @@ describe('a stream', () => {
     expect(await run(drain(again[Symbol.asyncIterator]()))).toBe(50_000)
   })
 
-  test('of a statement that fails half way gives the rows before it', async () => {
+  test('of a statement that fails returns the rows before the error', async () => {
     const failing =
       'select abs(case id when 3000 then -9223372036854775808 else id end) as n from event'
     const error = await streamErrorOf(drain(client.stream(failing)[Symbol.asyncIterator]()))
@@ -221,36 +222,36 @@ describe('a stream', () => {
     await noPins()
   })
 
-  test('refuses to write', async () => {
+  test('rejects statements that write', async () => {
     const error = await streamErrorOf(client.stream('delete from event').head())
     expect(error).toMatchObject({ code: 'STATEMENT_REFUSED', delivered: 0 })
   })
 })
 
-describe('a client that asks for more than it may', () => {
+describe('a client that requests too large a window', () => {
   const endless = (window: number): ClientRequestBody => {
-    const statement = { sql: ENDLESS, parameters: NO_PARAMETERS }
+    const statement = encodeStatement({ sql: ENDLESS, parameters: NO_PARAMETERS })
     const value = { database: 'main', statement, consistency: 'stale' as const, stalenessMaxMs: 0 }
     return { kind: 'query', value: { ...value, window } }
   }
 
-  test('is sent the largest window, and more only for what it was sent', async () => {
+  test('gets the maximum window', async () => {
     const raw = await RawClient.open(cluster, await cluster.awaitLeader(), 'greedy')
     const id = 77
     const { bodies } = raw.send(endless(2 ** 32 - 1), { id })
-    const take = (requestId: number, pieces: number): void => {
-      raw.send({ kind: 'takePieces', value: { requestId, pieces } })
+    const take = (requestId: number, chunks: number): void => {
+      raw.send({ kind: 'grantCredit', value: { requestId, chunks } })
     }
     await run(pause(1_000))
-    expect(bodies).toHaveLength(PIECES_WINDOW_MAX)
+    expect(bodies).toHaveLength(CHUNK_CREDIT_MAX)
     take(id, 2 ** 32 - 1)
     take(id, 1)
     take(id + 1, 5)
     await run(pause(1_000))
-    expect(bodies).toHaveLength(2 * PIECES_WINDOW_MAX)
+    expect(bodies).toHaveLength(2 * CHUNK_CREDIT_MAX)
     take(id, 0)
     await run(pause(1_000))
-    expect(bodies).toHaveLength(2 * PIECES_WINDOW_MAX)
+    expect(bodies).toHaveLength(2 * CHUNK_CREDIT_MAX)
     expect(totalPins()).toBe(1)
     raw.channel.abort(new Error('enough'))
     await noPins()

@@ -1,10 +1,10 @@
 import type { Client } from '@quorumlite/client'
-import type { ClientRequestBody, RequestKey } from '@quorumlite/wire'
+import { encodeStatement, type ClientRequestBody, type RequestKey } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient, query, recordedOf, statement, write } from '../support/raw-client.ts'
 
-// Interactive transactions between streams that break, owners that do not come back, and leaders that change.
+// Interactive transactions whose streams break, whose clients disappear, and whose leaders change.
 
 let cluster: InlineCluster
 let driver: Client
@@ -33,7 +33,7 @@ function open(i: number = leader): Promise<RawClient> {
 
 const step = (transaction: number, sql: string): ClientRequestBody => ({
   kind: 'step',
-  value: { transaction, statement: statement(sql) },
+  value: { transaction, statement: encodeStatement(statement(sql)) },
 })
 const commit = (transaction: number, request: RequestKey): ClientRequestBody => ({
   kind: 'commit',
@@ -54,15 +54,15 @@ async function rows(): Promise<unknown[]> {
 }
 
 function owners(): number {
-  return cluster.node(leader).runtime.service.gateway.transactions.count
+  return cluster.node(leader).server.listener.transactions.count
 }
 
-/** In much less time than a transaction may idle. The clock is virtual. */
+/** In less time than a transaction may be idle. The clock is virtual. */
 async function expectFreeWriter(): Promise<void> {
   await cluster.run(driver.execute('delete from t where a = 999'), 500)
 }
 
-/** Another node leads; the old leader is still there. */
+/** Elects another leader. The old one still runs. */
 async function changeLeader(): Promise<void> {
   const before = leader
   for (const { peerId } of cluster.machines) {
@@ -70,18 +70,18 @@ async function changeLeader(): Promise<void> {
     cluster.network.partition(peerId, cluster.machines[before]!.peerId)
   }
   const next = (): number | undefined =>
-    [0, 1, 2].find((i) => i !== before && cluster.node(i).runtime.service.gateway.writes.isOpen)
+    [0, 1, 2].find((i) => i !== before && cluster.node(i).server.replica.writes.isOpen)
   await cluster.until(() => next() !== undefined, 'another leader')
   leader = next()!
   cluster.network.heal()
   await cluster.until(
-    () => cluster.node(before).runtime.service.gateway.core.role === 'follower',
+    () => cluster.node(before).server.replica.raft.role === 'follower',
     'a follower',
   )
 }
 
 describe('a transaction', () => {
-  test('belongs to the stream that began it: nobody else can touch it by its id', async () => {
+  test('can be used only on the stream that began it', async () => {
     const thief = await open()
     await thief.openSession()
     const transaction = await client.begin()
@@ -98,7 +98,7 @@ describe('a transaction', () => {
     expect(owners()).toBe(0)
   })
 
-  test('ends with its stream, and the writer goes to the next', async () => {
+  test('ends with its stream, and releases the writer', async () => {
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
     client.channel.abort(new Error('gone'))
@@ -107,7 +107,7 @@ describe('a transaction', () => {
     expect(owners()).toBe(0)
   })
 
-  test('that waits for the writer when its stream closes never gets it', async () => {
+  test('that waits for the writer ends when its stream closes', async () => {
     const holder = await client.begin()
     const waiter = await open()
     const value = {
@@ -126,7 +126,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([1])
   })
 
-  test('gets the writer within its patience or not at all', async () => {
+  test('gets the writer within its timeout or not at all', async () => {
     const holder = await client.begin()
     const waiter = await open()
     const value = {
@@ -142,7 +142,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([1])
   })
 
-  test('that timed out says so to every request, its commit included, and settles nothing', async () => {
+  test('that timed out fails every request, including its commit', async () => {
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
     await cluster.clock.advance(30_000)
@@ -154,7 +154,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([])
   })
 
-  test('is committed once, however often its commit is sent, on whatever stream', async () => {
+  test('is committed once, although its commit is sent several times on any stream', async () => {
     const other = await open()
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
@@ -172,7 +172,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([1])
   })
 
-  test('cannot be committed by a copy that comes after its outcome was asked for', async () => {
+  test('cannot be committed by a repeated request after its outcome was requested', async () => {
     const other = await open()
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
@@ -183,7 +183,7 @@ describe('a transaction', () => {
     await expectFreeWriter()
   })
 
-  test('whose commit comes first on another stream is settled as not executed', async () => {
+  test('whose commit arrives first on another stream is recorded as not executed', async () => {
     const other = await open()
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
@@ -194,10 +194,10 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([])
   })
 
-  test('whose commit is refused lets go of the writer at once', async () => {
+  test('whose commit is refused releases the writer immediately', async () => {
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
-    const unknown = { session: 999_999, number: 1, acknowledgedFloor: 0 }
+    const unknown = { session: 999_999, sequenceNumber: 1, lowWatermark: 0 }
     expect(await client.codeOf(commit(transaction, unknown))).toBe('SESSION_EXPIRED')
     await expectFreeWriter()
     expect(await rows()).toEqual([])
@@ -216,7 +216,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([])
   })
 
-  test('of one leader is not the one that another leader gave the same id', async () => {
+  test('is not mistaken for one with the same id at another leader', async () => {
     const first = await client.begin()
     const key = client.key()
     await changeLeader()
@@ -236,7 +236,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([7, 8])
   })
 
-  test('in flight at its commit when the leader is cut off is committed once or not at all', async () => {
+  test('is committed once or not at all if its leader is isolated during the commit', async () => {
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
     const key = client.key()
@@ -250,13 +250,13 @@ describe('a transaction', () => {
     expect(recordedOf(await fresh.ask(commit(transaction, key))).kind).toBe(kind)
   })
 
-  test('open while the leadership is handed over may still commit', async () => {
+  test('may commit during a leadership transfer', async () => {
     const transaction = await client.begin()
     await client.ask(step(transaction, 'insert into t values (1)'))
     const waiting = client.send(write(client.key(), 'insert into t values (2)'))
     await cluster.clock.advance(20)
-    const { admin } = cluster.node(leader).runtime.service.gateway
-    const transfer = admin.transferLeadership(0)
+    const { leadership } = cluster.node(leader).server.replica
+    const transfer = leadership.transfer(0)
     await cluster.clock.advance(20)
     expect(recordedOf(await client.ask(commit(transaction, client.key()))).kind).toBe('ok')
     expect(recordedOf(await cluster.run(waiting.answer)).kind).toBe('ok')
@@ -264,7 +264,7 @@ describe('a transaction', () => {
     expect(await rows()).toEqual([1, 2])
   })
 
-  test('that only reads ends with its stream, also if it was still waiting for its state', async () => {
+  test('that is read-only ends with its stream, also if it still waits for its snapshot', async () => {
     const i = [0, 1, 2].find((other) => other !== leader)!
     const reader = await open(i)
     const value = {
@@ -277,7 +277,7 @@ describe('a transaction', () => {
     await cluster.clock.advance(0.9)
     reader.channel.abort(new Error('gone'))
     await cluster.clock.advance(500)
-    expect(cluster.node(i).runtime.service.gateway.transactions.count).toBe(0)
+    expect(cluster.node(i).server.listener.transactions.count).toBe(0)
     expect(await client.codeOf(query('select 1'))).toBe('rows')
   })
 })

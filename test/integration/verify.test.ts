@@ -1,4 +1,4 @@
-// A node's directory with everything that can go wrong in it, and what `verify` says of it.
+// What `verify` reports for a damaged directory.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,14 +10,14 @@ import { crc32 } from 'node:zlib'
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
 import { ClassicLevel } from 'classic-level'
 import { open } from 'quorumlite'
-import { verifyCommand } from '../../packages/quorumlite/src/cli/verify.ts'
+import { verifyCommand } from '../../packages/quorumlite/src/cli/commands/verify.ts'
 import { withRecords } from '../support/node-journal.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 const CLI = fileURLToPath(new URL('../../packages/quorumlite/dist/cli/main.js', import.meta.url))
 
 let root: string
-/** Stopped in order. */
+/** The directory of a node that was stopped normally. */
 let image: string
 let copies = 0
 
@@ -55,7 +55,7 @@ const GROUP = [0x10, 0, 0, 0, 1]
 const KINDS = {
   directory: [0x01],
   'write number': [0x02],
-  head: [...GROUP, 0],
+  superblock: [...GROUP, 0],
   checkpoint: [...GROUP, 1],
   page: [...GROUP, 3],
 }
@@ -72,7 +72,7 @@ function middle<T>(items: readonly T[]): T {
   return items[Math.floor(items.length / 2)]!
 }
 
-/** The row as the node would have written it with this content. */
+/** Updates the checksum of a row, as the node would. */
 function seal(key: Uint8Array, row: Uint8Array): Uint8Array {
   new DataView(row.buffer, row.byteOffset).setUint32(0, crc32(row.subarray(4), crc32(key)), true)
   return row
@@ -106,7 +106,7 @@ async function run(
 }
 
 describe('verify', () => {
-  test('finds a stopped node sound, looks at everything, and changes nothing', async () => {
+  test('reads the whole directory of a stopped node, and changes nothing', async () => {
     const before = await shotOf(image)
     const phases = new Set<string>()
     const found = await verifyDirectory(image, { onProgress: ({ phase }) => phases.add(phase) })
@@ -120,10 +120,10 @@ describe('verify', () => {
     expect(await shotOf(image)).toEqual(before)
     const { code, text } = await run({ data: image })
     expect(code).toBe(0)
-    expect(text).toContain('sound')
+    expect(text).toContain('no damage was found')
   })
 
-  test.each(Object.keys(KINDS) as Kind[])('names a %s with a flipped bit', async (kind) => {
+  test.each(Object.keys(KINDS) as Kind[])('reports a %s with a flipped bit', async (kind) => {
     const copy = await copyOf(image)
     await withRows(copy, async (rows) => {
       const key = middle(await keysOf(rows, kind))
@@ -133,7 +133,7 @@ describe('verify', () => {
     })
     const found = await verifyDirectory(copy)
     expect(found.sound).toBe(false)
-    expect(messages(found)).toMatch(new RegExp(`${kind}.* is damaged`))
+    expect(messages(found)).toMatch(new RegExp(`${kind}.* is corrupt`))
     const { code, text } = await run({ data: copy, json: true })
     expect(code).toBe(1)
     expect(JSON.parse(text)).toMatchObject({
@@ -142,8 +142,8 @@ describe('verify', () => {
     })
   })
 
-  test.each(['directory', 'write number', 'head', 'checkpoint', 'page'] as const)(
-    'notices a %s that is gone',
+  test.each(['directory', 'write number', 'superblock', 'checkpoint', 'page'] as const)(
+    'reports a missing %s',
     async (kind) => {
       const copy = await copyOf(image)
       await withRows(copy, async (rows) => rows.del(middle(await keysOf(rows, kind))))
@@ -153,7 +153,7 @@ describe('verify', () => {
     },
   )
 
-  test('computes the hash of a page anew: its own record may say that all is well', async () => {
+  test('computes page hashes instead of trusting the stored ones', async () => {
     const copy = await copyOf(image)
     await withRows(copy, async (rows) => {
       const key = middle(await keysOf(rows, 'page'))
@@ -162,17 +162,17 @@ describe('verify', () => {
       await rows.put(key, seal(key, row))
     })
     expect(messages(await verifyDirectory(copy))).toMatch(
-      /^database 'main' is damaged: page \d+ does not match its hash$/,
+      /^database 'main' is corrupt: page \d+ does not match its hash$/,
     )
   })
 
-  test('notices an entry that is none, in a record whose checksum is right', async () => {
+  test('detects an invalid entry in a record with a correct checksum', async () => {
     const copy = await copyOf(image)
     await withRecords(copy, (records) => void records.at(-1)!.fill(0xff, 96))
     expect((await verifyDirectory(copy)).sound).toBe(false)
   })
 
-  test('lists every damaged row, not the first one alone', async () => {
+  test('reports every damaged row, not only the first one', async () => {
     const copy = await copyOf(image)
     await withRows(copy, async (rows) => {
       for (const key of await keysOf(rows, 'page')) {
@@ -186,10 +186,10 @@ describe('verify', () => {
     expect(findings.length).toBe(Math.min(100, findingsTotal))
   })
 
-  test('names a key that is none of ours', async () => {
+  test('reports an unknown key', async () => {
     const copy = await copyOf(image)
     await withRows(copy, (rows) => rows.put(Uint8Array.of(0x77, 1), Uint8Array.of(1)))
-    expect(messages(await verifyDirectory(copy))).toMatch(/^the unknown key 7701 is damaged/)
+    expect(messages(await verifyDirectory(copy))).toMatch(/^the unknown key 7701 is corrupt/)
   })
 
   test.each([
@@ -199,7 +199,7 @@ describe('verify', () => {
     ['the MANIFEST that is gone', 'MANIFEST', 'remove'],
     ['a segment of the journal with a flipped bit', '.journal', 'flip'],
     ['a segment of the journal that is gone', '.journal', 'remove'],
-  ] as const)('names %s', async (_what, file, damage) => {
+  ] as const)('reports %s', async (_what, file, damage) => {
     const copy = await copyOf(image)
     await withRows(copy, (rows) => rows.compactRange(Uint8Array.of(0), Uint8Array.of(0xff)))
     const storage = join(copy, 'storage')
@@ -212,7 +212,7 @@ describe('verify', () => {
     }
     const found = await verifyDirectory(copy)
     expect(found.sound).toBe(false)
-    expect(messages(found)).toContain('is damaged')
+    expect(messages(found)).toContain('is corrupt')
     expect(found.findings[0]?.hint).toContain('rejoin from a peer')
   })
 
@@ -229,11 +229,11 @@ describe('verify', () => {
       node.kill('SIGKILL')
       await ended
     }
-    // Killed, not stopped: what it leaves is sound as well, and the lock went with it.
+    // The directory of a killed node is intact, too, and its lock is gone.
     expect(messages(await verifyDirectory(copy))).toBe('')
   })
 
-  test('refuses a directory that this process uses, and does not disturb it', async () => {
+  test('refuses a directory that this process uses', async () => {
     const copy = await copyOf(image)
     const node = await open({ dataDir: copy, threads: 'inline' })
     await expect(verifyDirectory(copy)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
@@ -242,7 +242,7 @@ describe('verify', () => {
     expect((await verifyDirectory(copy)).sound).toBe(true)
   })
 
-  test('refuses a directory that holds no node', async () => {
+  test('refuses a directory without a node', async () => {
     await expect(verifyDirectory(root)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 })

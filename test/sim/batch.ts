@@ -1,4 +1,4 @@
-// Many seeds, on several processes: one that hangs or dies costs no more than its own seeds.
+// Runs many seeds in several processes. If a process hangs or exits, only its current seeds are lost.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import type { Chunk, ChunkResult, Failure } from './chunk.ts'
@@ -10,9 +10,9 @@ export interface BatchOptions {
   readonly first: number
   readonly seeds: number
   readonly jobs: number
-  /** No seed is begun after so much real time. */
+  /** No seed is started after so much real time. */
   readonly limitMs: number
-  /** Ends with the first failure. */
+  /** Stops after the first failure. */
   readonly failFast: boolean
   readonly onProgress: (done: number, failures: readonly Failure[]) => void
 }
@@ -27,8 +27,8 @@ export interface BatchResult {
 
 const CHUNK_MS = 500
 /**
- * Every core has a process of its own: threads beside them only cost. So do the stacks of expected errors, thousands a seed (a seed
- * that failed has them when it is replayed), and a collector that begins with little room, as hardly anything outlives its seed.
+ * Each process has one processor core, so that threads of V8 only cost time. A large young generation avoids garbage collections, since
+ * few objects live longer than a seed. Stack traces of expected errors, thousands in each seed, are left out.
  */
 const NODE_FLAGS = [
   '--min-semi-space-size=64',
@@ -74,7 +74,7 @@ class Batch {
     }
   }
 
-  /** One process after the other, until there is nothing left to do. */
+  /** Runs chunks in a child process, and starts another one if it fails. */
   async work(): Promise<void> {
     while (this.#hasMore()) {
       const child = fork(new URL('./worker.js', import.meta.url), [this.#options.layer.name], {
@@ -102,7 +102,7 @@ class Batch {
     )
   }
 
-  /** False if the process is of no use any more. */
+  /** False if the process failed. */
   async #runOne(child: ChildProcess): Promise<boolean> {
     const { first, seeds, layer } = this.#options
     const count = Math.min(this.#chunkSeeds, first + seeds - this.#next)
@@ -142,7 +142,7 @@ class Batch {
   }
 }
 
-/** The next message of the process. */
+/** Resolves with the next message of the process. */
 function answerOf(child: ChildProcess, limitMs: number): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => finish(new Error(`no answer in ${limitMs / 1000} s`)), limitMs)

@@ -1,25 +1,25 @@
-// Some seeds in a row, and what came of them.
+// Runs consecutive seeds and collects their results.
 
 import { Coverage } from './coverage.ts'
 import type { Layer, SeedResult } from './layer.ts'
 
-/** One seed in so many runs twice, to see whether it does the same again. */
+/** One seed in so many runs twice, to check that a run depends on nothing but its seed. */
 const REPEATED_ONE_IN = 100
 
 export interface Chunk {
   readonly first: number
   readonly seeds: number
-  /** The first seed of the whole batch: that one is always run twice. */
+  /** First seed of the whole batch, which always runs twice. */
   readonly batchFirst: number
 }
 
 export interface ChunkResult {
   readonly seeds: number
-  /** Seeds that were run twice. */
+  /** Number of seeds that ran twice. */
   readonly repeated: number
   readonly failures: readonly Failure[]
   readonly counts: Readonly<Record<string, number>>
-  /** Of each counter that has a floor, the least that a seed came to. */
+  /** For each counter with a minimum: the lowest count of a seed. */
   readonly least: Readonly<Record<string, number>>
 }
 
@@ -50,7 +50,7 @@ export async function runChunk(layer: Layer, chunk: Chunk): Promise<ChunkResult>
   return { seeds: chunk.seeds, repeated, failures, counts: coverage.toRecord(), least }
 }
 
-/** A seed in which too little happened says too little. */
+/** Fails a seed in which too few events happened to test anything. */
 function shortfall(
   { floors }: Layer,
   { counts }: SeedResult,
@@ -59,7 +59,7 @@ function shortfall(
   for (const [name, floor] of Object.entries(floors)) {
     const times = counts[name] ?? 0
     least[name] = Math.min(least[name] ?? Infinity, times)
-    if (times < floor) return `${name}: ${times}, and at least ${floor} are wanted of every seed`
+    if (times < floor) return `${name}: ${times}, but every seed needs at least ${floor}`
   }
   return undefined
 }
@@ -69,7 +69,7 @@ function difference(first: SeedResult, second: SeedResult): string | undefined {
     return undefined
   }
   return (
-    `two runs of one seed differ (trace hashes ${first.hash} and ${second.hash}): something in it depends on more than ` +
+    `two runs of the same seed differ (trace hashes ${first.hash} and ${second.hash}): the run depends on more than ` +
     `the seed${second.failure === undefined ? '' : `, and the second one failed: ${second.failure}`}`
   )
 }

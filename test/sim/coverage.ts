@@ -1,10 +1,9 @@
-// What a batch of seeds has met. A simulator that never meets a case says nothing about it, so a counter that stays at
-// zero fails the batch.
+// Counts the events that a batch of seeds has met. A counter that stays at zero fails the batch, since the simulator has not tested that case.
 
 export class Coverage {
   readonly #counts: Map<string, number>
 
-  /** With every name that has to be met. */
+  /** `names` start at zero; others are added when they are counted. */
   constructor(names: readonly string[] = []) {
     this.#counts = new Map(names.map((name) => [name, 0]))
   }
@@ -27,12 +26,12 @@ export class Coverage {
     return Object.fromEntries(this.#counts)
   }
 
-  /** Of these names, those of what was never met. */
+  /** Those of `names` that were never counted. */
   missing(names: readonly string[]): string[] {
     return names.filter((name) => this.get(name) === 0)
   }
 
-  /** As lines for people, sorted by name. */
+  /** One line for each counter, sorted by name. */
   format(): string[] {
     const rows = [...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1))
     const width = Math.max(...rows.map(([name]) => name.length))

@@ -1,4 +1,4 @@
-// What will happen, ordered by virtual time, then by the order of planning.
+// A priority queue of events, ordered by virtual time. Events of the same time keep the order in which they were added.
 
 interface Planned<T> {
   readonly atMs: number
@@ -35,7 +35,7 @@ export class EventQueue<T> {
     heap[index] = planned
   }
 
-  /** Takes what is next, and moves time there. */
+  /** Removes the next event, and advances the time to it. */
   next(): T | undefined {
     const heap = this.#heap
     const first = heap[0]

@@ -1,8 +1,8 @@
-// What a layer of the simulator is to the command: something that runs one seed.
+// The interface of a layer of the simulator: it runs one seed.
 
 export interface SeedResult {
   readonly seed: number
-  /** What was wrong, with everything known about it; undefined if nothing was. */
+  /** The error, if the seed failed. */
   readonly failure: string | undefined
   readonly hash: string
   readonly counts: Readonly<Record<string, number>>
@@ -10,11 +10,11 @@ export interface SeedResult {
 
 export interface Layer {
   readonly name: 'core' | 'full'
-  /** What a batch of so many seeds has to meet: a counter that stays at zero fails it. */
+  /** A batch of at least `seeds` seeds fails if one of these counters stays at zero. */
   readonly coverage: readonly { readonly seeds: number; readonly counters: readonly string[] }[]
-  /** What every seed has to come to, at least, by the names of counters. */
+  /** Minimum counts for every single seed. */
   readonly floors: Readonly<Record<string, number>>
-  /** A seed that takes longer than this of real time hangs. */
+  /** A seed that takes longer (in real time) is considered to hang. */
   readonly seedLimitMs: number
   run(seed: number, write?: (line: string) => void): Promise<SeedResult>
 }

@@ -35,7 +35,7 @@ async function runOne(layer: Layer, { first, trace }: SimOptions): Promise<numbe
   const coverage = new Coverage()
   coverage.add(result.counts)
   if (result.failure !== undefined) {
-    tell(layer, { seed: first, reason: result.failure })
+    printFailure(layer, { seed: first, reason: result.failure })
     return 1
   }
   console.log(coverage.format().join('\n'))
@@ -55,7 +55,7 @@ async function runMany(layer: Layer, options: SimOptions): Promise<number> {
     ...options,
     layer,
     onProgress: (done, failures) => {
-      failures.forEach((failure) => tell(layer, failure))
+      failures.forEach((failure) => printFailure(layer, failure))
       if (Date.now() - saidMs > 10_000) {
         saidMs = Date.now()
         console.log(`  ${done} of ${seeds} after ${seconds(beganMs)} s`)
@@ -76,7 +76,7 @@ async function runMany(layer: Layer, options: SimOptions): Promise<number> {
   return failures.length === 0 && isCovered ? 0 : 1
 }
 
-/** What was never met fails a batch that is large enough to have met it; of a smaller one it is said. */
+/** Counters that stayed at zero fail a large batch. For a smaller one they are only printed. */
 function judgeCoverage(
   layer: Layer,
   { seeds: run, coverage }: BatchResult,
@@ -87,7 +87,7 @@ function judgeCoverage(
     const missing = coverage.missing(counters).join(', ')
     if (missing === '') continue
     if (run < seeds || failFast) {
-      console.log(`  never met, which is no failure in fewer than ${seeds} seeds: ${missing}`)
+      console.log(`  never met (an error only with ${seeds} seeds or more): ${missing}`)
     } else {
       isCovered = false
       console.error(`FAILED: never met in ${run} seeds: ${missing}`)
@@ -96,7 +96,7 @@ function judgeCoverage(
   return isCovered
 }
 
-function tell(layer: Layer, { seed, reason }: Failure): void {
+function printFailure(layer: Layer, { seed, reason }: Failure): void {
   console.error(`FAILED: ${layer.name} seed ${seed}: ${reason}`)
   console.error(`  replay: npm run sim -- --layer ${layer.name} --seed ${seed} --trace`)
 }

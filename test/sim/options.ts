@@ -38,7 +38,7 @@ export interface SimOptions {
   readonly only: string
 }
 
-/** Throws an Error that a person can act on. */
+/** Throws an `Error` that says which option is wrong. */
 export function readOptions(args: readonly string[]): SimOptions {
   const { values } = parseArgs({
     args: [...args],

@@ -1,4 +1,4 @@
-// A run in one number, and in words if somebody wants to read it. Two runs of one seed must have the same number.
+// A hash over all events of a run, and optionally a log. Two runs of the same seed must have the same hash.
 
 export class Trace {
   readonly #write: ((line: string) => void) | undefined
@@ -8,7 +8,7 @@ export class Trace {
     this.#write = write
   }
 
-  /** Lines cost time: ask before making one. */
+  /** Whether lines are printed. Callers check it before they format an expensive one. */
   get isRead(): boolean {
     return this.#write !== undefined
   }
@@ -17,7 +17,7 @@ export class Trace {
     this.#write?.(`${nowMs.toFixed(3).padStart(12)}  ${text}`)
   }
 
-  /** FNV-1a over 32-bit words. Times go in by their microseconds. */
+  /** FNV-1a over 32-bit words. Times are added in microseconds. */
   mix(value: number): void {
     this.#hash = Math.imul(this.#hash ^ (value | 0), 0x01000193)
     this.#hash ^= this.#hash >>> 15

@@ -1,4 +1,4 @@
-// A process of the command that runs chunks of seeds, one after the other.
+// The child process in which `batch.ts` runs chunks of seeds.
 
 import { type Chunk, runChunk } from './chunk.ts'
 import { type LayerName, loadLayer } from './layers.ts'

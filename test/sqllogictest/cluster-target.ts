@@ -1,5 +1,5 @@
 import type { Client, Database } from '@quorumlite/client'
-import { QuorumliteError, type Position, type SqlValue } from '@quorumlite/wire'
+import { QuorumliteError, type LogPosition, type SqlValue } from '@quorumlite/wire'
 import { resultCodeName } from '../../packages/sqlite/src/result-codes.ts'
 import type { InlineCluster } from '../support/inline-cluster.ts'
 import { Refusal, type Answer, type Target } from './run-script.ts'
@@ -7,12 +7,15 @@ import { Refusal, type Answer, type Target } from './run-script.ts'
 const EXACT = { values: true, integers: 'bigint' } as const
 const WRITES = /^\s*(insert|update|delete|replace)\b|^\s*with\b[^]*\breturning\b/i
 
-/** A database of a cluster: statements go to the leader, queries to the leader and then to every follower. */
+/**
+ * A database of a cluster. Statements are sent to the leader, queries to the leader and then to
+ * every follower.
+ */
 export class ClusterTarget implements Target {
   readonly name = 'quorumlite'
   readonly #cluster: InlineCluster
   readonly #database: Database
-  #position: Position | undefined
+  #position: LogPosition | undefined
 
   constructor(cluster: InlineCluster, client: Client, databaseName: string) {
     this.#cluster = cluster
@@ -39,7 +42,7 @@ export class ClusterTarget implements Target {
     return { place: 'the leader', rows: await this.#database.query(sql, [], options) }
   }
 
-  /** What the last write left must be there, on every node, without asking the leader. */
+  /** The last write has to be visible on every follower, without a request to the leader. */
   #readFollowers(sql: string): Promise<Answer>[] {
     const leader = this.#cluster.leader()
     const followers = this.#cluster.running().filter((i) => i !== leader)

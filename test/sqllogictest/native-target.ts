@@ -1,7 +1,7 @@
 import type { Value } from './result-text.ts'
 import { Refusal, type Answer, type Target } from './run-script.ts'
 
-/** As much of better-sqlite3 as is used here. */
+/** The parts of the API of better-sqlite3 that are used here. */
 export interface NativeDatabase {
   prepare(sql: string): NativeStatement
   pragma(text: string): unknown
@@ -9,7 +9,7 @@ export interface NativeDatabase {
 }
 
 interface NativeStatement {
-  /** True for what gives rows. */
+  /** Whether the statement returns rows. */
   readonly reader: boolean
   run(): { readonly changes: number }
   all(): Value[][]
@@ -17,7 +17,7 @@ interface NativeStatement {
   safeIntegers(): this
 }
 
-/** SQLite as a C compiler built it, without a cluster: what the expected answers come from. */
+/** SQLite compiled to native code, without a cluster. It creates the expected results. */
 export class NativeTarget implements Target {
   readonly name = 'sqlite'
   readonly #database: NativeDatabase

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Writes generated/*.test anew, and the expected answers of all scripts, from a SQLite built natively by gcc in the version
-# that our WebAssembly has. Needs npm and a C++ compiler; nothing of it is left in the repository.
+# Writes generated/*.test and the expected results of all scripts, with a native SQLite of the same version as our WebAssembly build.
+# Needs npm and a C++ compiler, and installs nothing into the repository.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 package=better-sqlite3@12.11.1 # bundles SQLite 3.53.2
@@ -11,7 +11,7 @@ if [ ! -f "$cache/node_modules/better-sqlite3/build/Release/better_sqlite3.node"
   npm_config_build_from_source=true npm install "$package" --prefix "$cache" --no-audit --no-fund
 fi
 
-# The generators run on any Node that the native module was built for, also on one that does not read TypeScript.
+# Compiles the generators, so that they run on versions of Node without support for TypeScript.
 npx --no-install tsc --ignoreConfig --outDir "$cache/scripts" --target es2023 --module nodenext --types node \
   --rewriteRelativeImportExtensions --skipLibCheck "$here/regenerate.ts"
 echo '{ "type": "module" }' >"$cache/scripts/package.json"

@@ -1,5 +1,5 @@
-// Writes the expected answers into the scripts: runs them in a native SQLite. Started by regenerate.sh, which brings it
-// along. Arguments: the directory of this file, and the path of better-sqlite3.
+// Writes the expected results of a native SQLite into the scripts. Started by regenerate.sh, which
+// installs it. Arguments: the directory of this file, and the path of better-sqlite3.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -39,8 +39,8 @@ for (const name of readdirSync(cases).filter((file) => file.endsWith('.test'))) 
 }
 
 /**
- * Puts the reference's answers into the records and writes them. A person who writes `statement ok` means it: there, a
- * statement that fails is a mistake in the script.
+ * Adds the results of native SQLite to the records, and writes the script. A handwritten `statement
+ * ok` is kept: if it fails, the script is wrong.
  */
 async function answer(
   file: string,

@@ -1,4 +1,5 @@
-// Rows of a result as the lines that a script expects: one value per line, or the hash of all of them.
+// Formats the rows of a result as a script has them: one value for each line, or the hash of all
+// values.
 
 import { createHash } from 'node:crypto'
 import type { QueryRecord, SortMode } from './script.ts'
@@ -38,7 +39,7 @@ function compareRows(a: readonly string[], b: readonly string[]): number {
   return 0
 }
 
-/** As strcmp() orders them, whatever the locale. */
+/** Compares like strcmp(), independent of the locale. */
 function compareBytes(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b))
 }
@@ -68,7 +69,7 @@ function toReal(value: Exclude<Value, null>): number {
   return Number(/^\s*([+-]?\d+(\.\d*)?(e[+-]?\d+)?)/i.exec(toText(value))?.[1] ?? 0)
 }
 
-/** The original shows what cannot be printed as @. */
+/** As in the original, unprintable characters become @. */
 function toPlainText(value: Exclude<Value, null>): string {
   return toText(value).replace(/[^ -~]/g, '@') || '(empty)'
 }
@@ -79,7 +80,10 @@ function toText(value: Exclude<Value, null>): string {
   return Number.isInteger(value) && Math.abs(value) < 1e15 ? value.toFixed(1) : String(value)
 }
 
-/** Our extension, type V: the exact value as a literal, so that storage classes and blobs are compared too. */
+/**
+ * Type V, our extension: the exact value as an SQL literal, so that storage classes and blobs are
+ * compared, too.
+ */
 function toLiteral(value: Exclude<Value, null>): string {
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
   if (typeof value === 'bigint') return String(value)

@@ -7,7 +7,7 @@ import {
   type StatementRecord,
 } from './script.ts'
 
-/** A statement that failed, as the database under test says it. */
+/** The error of a failed statement. */
 export class Refusal extends Error {
   readonly code: string
 
@@ -17,24 +17,27 @@ export class Refusal extends Error {
   }
 }
 
-/** The rows of a query as one of several places answered it. */
+/** The rows of a query, as one node returned them. */
 export interface Answer {
-  /** For the report: which node. */
+  /** The name of the node, for the report. */
   readonly place: string
   readonly rows: readonly (readonly Value[])[]
 }
 
-/** What scripts run on. Both methods throw Refusal for what SQL may do wrong; anything else stops the script. */
+/**
+ * The database that runs a script. Both methods throw `Refusal` for an SQL error. Any other error
+ * stops the script.
+ */
 export interface Target {
   /** For skipif and onlyif. */
   readonly name: string
-  /** Returns the number of rows changed. */
+  /** Returns the number of changed rows. */
   execute(sql: string): Promise<number>
-  /** Returns an answer for every place that has one. */
+  /** Returns the result of each node. */
   query(sql: string): Promise<readonly Answer[]>
 }
 
-/** A record that did not go as its script says. */
+/** A record whose result differs from the script. */
 export interface Deviation {
   readonly line: number
   readonly sql: string
@@ -44,21 +47,21 @@ export interface Deviation {
 }
 
 export interface ScriptReport {
-  /** Statements and queries that ran. */
+  /** Number of statements and queries that ran. */
   readonly records: number
-  /** Results that were compared: a query counts once for every place. */
+  /** Number of compared results: a query counts once for each node. */
   readonly answers: number
   readonly deviations: readonly Deviation[]
 }
 
-/** Called for every record that ran, with what it gave instead of what it should. */
+/** Called for each record, with its result if that differs from the expected one. */
 export type RecordListener = (record: StatementRecord | QueryRecord, found: Finding) => void
 
 export type Finding =
   | { readonly kind: 'statement'; readonly outcome: StatementExpectation }
   | { readonly kind: 'query'; readonly lines: readonly string[] }
 
-/** Runs a script to its end or to its `halt`; deviations do not stop it. */
+/** Runs a script to its end, or to `halt`. Differences do not stop it. */
 export async function runScript(
   script: readonly ScriptRecord[],
   target: Target,
@@ -113,7 +116,7 @@ class ScriptRun implements ScriptReport {
     if (record.label !== undefined) this.#compareByLabel(record, record.label, answers[0]!.lines)
   }
 
-  /** What the statement did, told in as much detail as its record asks for. */
+  /** Returns the outcome with the details that the record expects. */
   async #outcome({ sql, expected }: StatementRecord): Promise<StatementExpectation> {
     try {
       const changes = await this.#target.execute(sql)

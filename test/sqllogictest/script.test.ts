@@ -5,7 +5,7 @@ import { Refusal, runScript, type Target } from './run-script.ts'
 import { parseScript, printScript } from './script.ts'
 
 describe('a script', () => {
-  test('is printed as it was written', () => {
+  test('is printed unchanged after parsing', () => {
     const text = `# What it is about.
 
 hash-threshold 8
@@ -68,7 +68,7 @@ statement ok
 four
 `)
 
-  test('skips what is for others, and ends at a halt', async () => {
+  test('skips records for other databases, and ends at halt', async () => {
     const seen: string[] = []
     const target: Target = {
       name: 'here',
@@ -83,7 +83,7 @@ four
     expect(report).toMatchObject({ records: 2, answers: 2, deviations: [] })
   })
 
-  test('stops when the database fails in a way that SQL cannot', async () => {
+  test('stops at an error that is not an SQL error', async () => {
     const target: Target = {
       name: 'here',
       execute: () => Promise.reject(new Error('the node is gone')),
@@ -96,7 +96,7 @@ four
 describe('a result', () => {
   const none = { sort: 'nosort' } as const
 
-  test('is shown by the types of its columns', () => {
+  test('is formatted by the types of its columns', () => {
     const bytes = new Uint8Array([0, 65, 255])
     const rows = [[1n, 2.5, null, '', 'a\tb', bytes]]
     expect(resultLines({ ...none, types: 'TTTTTT' }, rows, 0)).toEqual([
@@ -133,7 +133,7 @@ describe('a result', () => {
     ])
   })
 
-  test('tells 1 from 1.0, and text from what looks like it', () => {
+  test('distinguishes 1, 1.0 and text', () => {
     const rows = [[1n], [1], ['1'], [-0], [9007199254740993n], ["it's"]]
     expect(resultLines({ ...none, types: 'V' }, rows, 0)).toEqual([
       '1',
@@ -157,14 +157,14 @@ describe('a result', () => {
     expect(resultLines({ types, sort: 'valuesort' }, rows, 0).join('')).toBe('Baabcz')
   })
 
-  test('above the threshold is its hash', () => {
+  test('with more values than the threshold is a hash', () => {
     const rows = [[1n], [2n], [3n]]
     const hash = createHash('md5').update('1\n2\n3\n').digest('hex')
     expect(resultLines({ ...none, types: 'I' }, rows, 3)).toEqual(['1', '2', '3'])
     expect(resultLines({ ...none, types: 'I' }, rows, 2)).toEqual([`3 values hashing to ${hash}`])
   })
 
-  test('with other columns than declared is refused', () => {
+  test('with an unexpected number of columns is an error', () => {
     expect(() => resultLines({ ...none, types: 'II' }, [[1n]], 0)).toThrow(RangeError)
   })
 })

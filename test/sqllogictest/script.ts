@@ -2,9 +2,9 @@
 
 export type SortMode = 'nosort' | 'rowsort' | 'valuesort'
 
-/** Lines that run when `skipif` and `onlyif` say so. */
+/** Records that `skipif` and `onlyif` can skip. */
 interface Conditional {
-  /** Of the line that begins with `statement` or `query`, from 1. */
+  /** Line number of `statement` or `query`, from 1. */
   readonly line: number
   readonly skipIf: readonly string[]
   readonly onlyIf: readonly string[]
@@ -18,18 +18,18 @@ export interface StatementRecord extends Conditional {
 
 export type StatementExpectation =
   | { readonly ok: true }
-  /** Our extension: so many rows inserted, changed or deleted. */
+  /** Our extension: the number of inserted, changed or deleted rows. */
   | { readonly ok: true; readonly changes: number }
-  /** `code`, our extension: the symbol of the result code. Without one, any failure will do. */
+  /** Our extension: the name of the result code. Without it, any error is accepted. */
   | { readonly ok: false; readonly code: string | undefined }
 
 export interface QueryRecord extends Conditional {
   readonly kind: 'query'
   readonly sql: string
-  /** One letter per column: T, I, R, and our extension V. */
+  /** One letter for each column: T, I, R, and our extension V. */
   readonly types: string
   readonly sort: SortMode
-  /** Queries of one label have equal results. */
+  /** Queries with the same label have the same result. */
   readonly label: string | undefined
   readonly expected: readonly string[]
 }
@@ -38,7 +38,7 @@ export interface HaltRecord extends Conditional {
   readonly kind: 'halt'
 }
 
-/** From here on, results of more values are written as their hash; 0 never does that. */
+/** From here on, results with more values are written as a hash; 0 disables that. */
 export interface HashThresholdRecord extends Conditional {
   readonly kind: 'hash-threshold'
   readonly values: number
@@ -46,9 +46,9 @@ export interface HashThresholdRecord extends Conditional {
 
 export interface CommentRecord {
   readonly kind: 'comment'
-  /** Its lines, with their #. */
+  /** The lines, including their #. */
   readonly text: string
-  /** Stands right above a record, not by itself. */
+  /** Whether it directly precedes a record. */
   readonly attached: boolean
 }
 
@@ -59,7 +59,7 @@ export type ScriptRecord =
   | HashThresholdRecord
   | CommentRecord
 
-/** @throws SyntaxError naming the line. */
+/** @throws SyntaxError with the line number. */
 export function parseScript(text: string): ScriptRecord[] {
   const lines = text.split(/\r?\n/)
   const records: ScriptRecord[] = []
@@ -83,7 +83,7 @@ export function printScript(records: readonly ScriptRecord[]): string {
   return `${parts.join('').trimEnd()}\n`
 }
 
-/** True if a database of this name runs the record. */
+/** Whether a database with this name runs the record. */
 export function appliesTo(record: Conditional, name: string): boolean {
   const { skipIf, onlyIf } = record
   return !skipIf.includes(name) && (onlyIf.length === 0 || onlyIf.includes(name))
@@ -106,7 +106,7 @@ function parseParagraph(lines: readonly string[], firstLine: number): ScriptReco
   const onlyIf: string[] = []
   for (let i = comments; i < lines.length; i++) {
     const [word = '', ...rest] = lines[i]!.trim().split(/\s+/)
-    // The original writes remarks behind the name.
+    // The original has comments after the name.
     const name = rest[0] ?? ''
     if (word === 'skipif') skipIf.push(name)
     else if (word === 'onlyif') onlyIf.push(name)

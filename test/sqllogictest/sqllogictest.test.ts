@@ -8,8 +8,9 @@ import { ClusterTarget } from './cluster-target.ts'
 import { runScript, type Deviation, type ScriptReport } from './run-script.ts'
 import { parseScript } from './script.ts'
 
-// Every script runs through the driver on three nodes, under virtual time. Its queries are asked on the leader and on both
-// followers; the expected answers come from a SQLite that a C compiler built, without a cluster (see README.md).
+// Runs every script on a cluster of three nodes in virtual time. Queries are sent to the leader and
+// to both followers. The expected results come from a native SQLite without a cluster (see
+// README.md).
 
 const RECORDS_MIN = 5000
 const DEVIATIONS_SHOWN = 10
@@ -33,7 +34,7 @@ afterAll(async () => {
   console.log(`sqllogictest: ${records} records, ${answers} answers compared`)
 })
 
-/** Each of these expects something that SQLite does not answer; the line is that of the record. */
+/** Each record expects a wrong result. The names are the line numbers. */
 const PLANTED = `statement ok
 create table t(a integer, b text)
 
@@ -90,7 +91,7 @@ select a from nowhere
 1
 `
 
-test('finds every wrong answer that was planted, on each node', async () => {
+test('a wrong expected result is detected on each node', async () => {
   const { deviations, records: ran } = await runIn('planted', PLANTED)
   const nodes = ['the leader', 'follower 1', 'follower 2']
   const everywhere = (line: number): string[] => nodes.map((place) => `${line} ${place}`)
@@ -109,7 +110,7 @@ test('finds every wrong answer that was planted, on each node', async () => {
   ])
 })
 
-test.each(SCRIPTS)("%s gives native SQLite's answers on every node", async (file) => {
+test.each(SCRIPTS)('%s has the results of native SQLite on every node', async (file) => {
   const report = await runIn(
     file.replace(/\W/g, '_'),
     readFileSync(new URL(file, import.meta.url), 'utf8'),
@@ -122,13 +123,13 @@ test.each(SCRIPTS)("%s gives native SQLite's answers on every node", async (file
   expect(shown, `${deviations.length} deviations`).toEqual([])
 })
 
-test('that were enough, and no node failed', () => {
+test('enough records were executed, and no node failed', () => {
   expect(records).toBeGreaterThanOrEqual(RECORDS_MIN)
   expect(answers).toBeGreaterThan(2 * records)
   expect(cluster.failures).toEqual([])
 })
 
-/** In a database of its own, which is the same on every node in the end. */
+/** Runs the script in a new database, which must be the same on every node at the end. */
 async function runIn(name: string, text: string): Promise<ScriptReport> {
   await cluster.run(client.createDatabase(name))
   const report = await runScript(parseScript(text), new ClusterTarget(cluster, client, name))
@@ -139,7 +140,7 @@ async function runIn(name: string, text: string): Promise<ScriptReport> {
   return report
 }
 
-/** Of each node, once all of them stand at one place in the log. */
+/** Returns the checksum of each node, when all have the same applied index. */
 async function checksumsOf(name: string): Promise<string[]> {
   for (;;) {
     const { nodes } = await clusterOf(client).status()

@@ -1,7 +1,7 @@
 import type { Client } from '@quorumlite/client'
-import { randomInteger, type Random } from '@quorumlite/transport'
+import { randomInteger, type Random } from '@quorumlite/runtime'
 
-/** A copy, and the numbers that are in its table. */
+/** A copy, and the numbers in its table. */
 interface Copy {
   readonly name: string
   readonly numbers: Set<number>
@@ -10,8 +10,8 @@ interface Copy {
 const LIVING_MAX = 5
 
 /**
- * Copies databases with a table `inserted` again and again, the first one and its copies, writes into the copies, and drops
- * them; one step after another. What is in each copy is known all the time.
+ * Copies databases with a table `inserted`, writes to the copies, and drops them, one step after
+ * another. The expected content of each copy is known at any time.
  */
 export class CopyLoad {
   readonly #client: Client
@@ -25,11 +25,11 @@ export class CopyLoad {
     this.#client = client
     this.#random = random
     this.#work = this.#run(acknowledged)
-    // It is awaited when the load is stopped.
+    // Awaited in `stop`.
     this.#work.catch(() => undefined)
   }
 
-  /** `acknowledged`: how many rows `main` has at least. */
+  /** `acknowledged` returns how many rows `main` has at least. */
   static start(client: Client, random: Random, acknowledged: () => number): CopyLoad {
     return new CopyLoad(client, random, acknowledged)
   }
@@ -38,13 +38,13 @@ export class CopyLoad {
     return this.#made
   }
 
-  /** Rejects with the first thing that was wrong. */
+  /** Rejects with the first error. */
   async stop(): Promise<void> {
     this.#stopping = true
     await this.#work
   }
 
-  /** Names of copies whose content is not what it was, and has to be. */
+  /** Returns the names of copies with unexpected content. */
   async audit(): Promise<string[]> {
     const changed: string[] = []
     for (const { name, numbers } of this.#copies) {

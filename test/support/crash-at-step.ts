@@ -1,8 +1,8 @@
 import type { InlineCluster } from './inline-cluster.ts'
 
 /**
- * Crashes a machine at a step of its disk's next writes, counted from 1: pages, marker, appends, compaction, whatever comes. Of
- * what was not synced any part may be lost. Resolves when it has been started again.
+ * Crashes a machine at the given step of its disk, counted from 1. Any part of the unsynced writes
+ * may be lost. Resolves when the machine runs again.
  */
 export async function crashAtStep(
   cluster: InlineCluster,

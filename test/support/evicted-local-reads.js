@@ -1,5 +1,5 @@
-// A service that reads its own copy of a database that was idle for so long that it is in memory no more: for
-// local-reads.test.ts. Prints what it saw, as JSON.
+// A service that reads its own copy of an evicted database, for local-reads.test.ts. Prints the
+// results as JSON.
 import { open } from 'quorumlite'
 
 const dataDir = process.argv[2]
@@ -23,7 +23,7 @@ const isEvicted = async () => {
   const { databases, evictedDatabases } = await statusOfNode()
   return evictedDatabases.includes(databases.find(({ name }) => name === 'rare').id)
 }
-// While this thread reads, the database is not idle, though no message tells of the reads.
+// Reads in this thread keep the database in memory, although they send no messages.
 const endsMs = performance.now() + 5 * EVICT_IDLE_MS
 let lastMs = performance.now()
 let longestMs = 0
@@ -33,13 +33,14 @@ await until(async () => {
   const nowMs = performance.now()
   longestMs = Math.max(longestMs, nowMs - lastMs)
   lastMs = nowMs
-  // Where the machine stood still, it was idle after all.
+  // If the machine paused for that long, the database was really idle.
   evictedInUse ||= (await isEvicted()) && longestMs < EVICT_IDLE_MS / 2
   return nowMs > endsMs
 })
 await until(isEvicted)
 const loadsBefore = (await statusOfNode()).storage.databaseLoads
-// In one turn: nobody is told of the need for the pages but by this thread, which waits for them.
+// Without a return to the event loop: only this thread can request the pages, and it waits for
+// them.
 const again = rare.local.get('select v from t')
 const { databaseLoads } = (await statusOfNode()).storage
 

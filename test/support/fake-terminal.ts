@@ -3,7 +3,7 @@ import type { CommandStreams } from '../../packages/quorumlite/src/cli/command.t
 import { runShell, type ShellOptions } from '../../packages/quorumlite/src/cli/shell/shell.ts'
 import type { InlineCluster } from './inline-cluster.ts'
 
-/** The streams of a process, with a person (or a script) at the other end of them. */
+/** The streams of a process, controlled by a test. */
 export class FakeTerminal implements CommandStreams {
   readonly input: PassThrough & { isTTY?: boolean }
   readonly output: Writable & { isTTY?: boolean; columns?: number }
@@ -25,18 +25,18 @@ export class FakeTerminal implements CommandStreams {
     this.output.columns = options.columns ?? 80
   }
 
-  /** Keys: a line with its Return, `\x03` for Ctrl-C, `\x04` for Ctrl-D. */
+  /** Sends keys: a line with its Return, `\x03` for Ctrl-C, `\x04` for Ctrl-D. */
   press(keys: string): void {
     this.input.write(keys)
   }
 
-  /** Everything written, without what moves the cursor or echoes keys. */
+  /** The whole output, without control sequences. */
   get text(): string {
     // oxlint-disable-next-line no-control-regex
     return this.#written.replace(/\u001b\[[0-9;]*[A-Za-z]/g, '').replaceAll('\r', '')
   }
 
-  /** What was written since this was last asked. */
+  /** Returns the output since the last call. */
   takeText(): string {
     const { text } = this
     const news = text.slice(this.#seen)
@@ -54,7 +54,7 @@ export interface ShellRun {
   readonly exit: Promise<number>
 }
 
-/** A shell on a simulated cluster. */
+/** Starts a shell on a simulated cluster. */
 export function startShell(
   cluster: InlineCluster,
   terminal: FakeTerminal,

@@ -12,63 +12,64 @@ import {
 } from '@quorumlite/node'
 import type { Engine, PageStore, WebAssemblyMemory } from '@quorumlite/sqlite'
 import {
-  createVolatileDisk,
-  openStorage,
+  createSimulatedDisk,
   type CrashLoss,
-  type NodeStorage,
-  type VolatileDisk,
-} from '@quorumlite/storage'
-import {
-  createMemoryNetwork,
-  createSeededRandom,
+  type SimulatedDisk,
+  createSimulatedNetwork,
   createVirtualClock,
-  type MemoryNetwork,
-  type SeededRandom,
-  type Transport,
+  type SimulatedNetwork,
   type VirtualClock,
-} from '@quorumlite/transport'
+} from '@quorumlite/testing'
+import { openStorage, type NodeStorage } from '@quorumlite/storage'
+import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
+import type { Transport } from '@quorumlite/transport'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
 
-/** Of the journal: so small that simulated nodes begin new ones all the time. */
+/** Size of journal files: small, so that nodes often begin new ones. */
 const SEGMENT_BYTES = 64 * 1024
 
 export interface InlineClusterOptions {
   readonly seed: number
   readonly nodes?: number
   readonly node?: Partial<NodeOptions>
-  /** The true time of this world; of its own by default. */
+  /** False: each node waits until a commit is published before it executes the next one. */
+  readonly pipeline?: boolean
+  /** The clock of the cluster; a new one by default. */
   readonly clock?: VirtualClock
-  /** What a machine takes for time, from each start of its process on; by default the true time. */
+  /**
+   * Creates the clock of a machine at each start of its process. By default it has the time of the
+   * cluster.
+   */
   readonly machineClock?: (clock: VirtualClock, machine: number) => StoppableClock
-  /** What packs the chunks of snapshots; by default the real one, in this thread. */
+  /** Compresses the chunks of snapshots; by default in this thread. */
   readonly compression?: Compression
-  /** For the SQLite of each node that starts. By default what nodes take. */
+  /** Creates the WebAssembly memory for the SQLite of each node. */
   readonly createMemory?: () => WebAssemblyMemory
-  /** How long a machine's disk takes for one step, in milliseconds. */
+  /** Duration of one disk write of a machine, in milliseconds. */
   readonly diskDelayMs?: (machine: number) => number
   readonly observer?: ClusterObserver
 }
 
-/** Who looks at what the nodes do, from the moment at which there is something to see. */
+/** Called as soon as the parts of a node exist. */
 export interface ClusterObserver {
   /** A process of this machine has its network. */
   onTransport(machine: number, transport: Transport): void
-  /** It has opened its disk, and nobody has talked to it yet. */
+  /** It has opened its storage, and is not connected yet. */
   onStorage(machine: number, storage: NodeStorage): void
-  /** A node runs. */
+  /** The node runs. */
   onNode(machine: number, node: InlineNode): void
 }
 
-/** One simulated machine: its disk outlives its processes. */
+/** One simulated machine. Its disk is kept when its process ends. */
 interface Machine {
   readonly peerId: string
-  readonly disk: VolatileDisk
+  readonly disk: SimulatedDisk
   readonly random: SeededRandom
   clock: StoppableClock | undefined
   node: InlineNode | undefined
-  /** Every page store that the running node has made. */
+  /** All page stores that the running node has created. */
   readonly stores: PageStore[]
-  /** Of the node that was started last. */
+  /** The engine of the last node that was started. */
   engine: Engine | undefined
 }
 
@@ -76,12 +77,12 @@ const LIMIT_MS = 120_000
 const IDLE_TURNS_MAX = 10_000
 
 /**
- * A whole cluster in one thread, under a virtual clock: real nodes with real WASM SQLite and the real protocols, over a
- * memory network and disks that lose what was not synced.
+ * A cluster in one thread with a virtual clock. It has real nodes, SQLite and protocols, a
+ * simulated network, and simulated disks that lose unsynced writes in a crash.
  */
 export class InlineCluster {
   readonly clock: VirtualClock
-  readonly network: MemoryNetwork
+  readonly network: SimulatedNetwork
   readonly machines: Machine[] = []
   readonly #random: SeededRandom
   readonly #options: InlineClusterOptions
@@ -93,17 +94,20 @@ export class InlineCluster {
     this.clock = options.clock ?? createVirtualClock()
     this.#random = createSeededRandom(options.seed)
     this.key = this.#random.fork('key').bytes(32)
-    this.network = createMemoryNetwork({ clock: this.clock, random: this.#random.fork('network') })
+    this.network = createSimulatedNetwork({
+      clock: this.clock,
+      random: this.#random.fork('network'),
+    })
     for (let i = 0; i < (options.nodes ?? 3); i++) this.addMachine()
   }
 
-  /** A machine with an empty disk and nothing running; returns its place in `machines`. */
+  /** Adds a machine with an empty disk and no process. Returns its index in `machines`. */
   addMachine(): number {
     const i = this.machines.length
     const random = this.#random.fork(`machine ${i}`)
     const delayMs = (): number => this.#options.diskDelayMs?.(i) ?? 0.05
     const schedule = (resume: () => void): void => void this.clock.setTimer(delayMs(), resume)
-    const disk = createVolatileDisk({ random: random.fork('disk'), schedule })
+    const disk = createSimulatedDisk({ random: random.fork('disk'), schedule })
     this.machines.push({
       peerId: `peer-${i}`,
       disk,
@@ -121,7 +125,7 @@ export class InlineCluster {
     const cluster = new InlineCluster(options)
     await cluster.startNode(0)
     for (let i = 1; i < cluster.machines.length; i++) await cluster.startNode(i)
-    const voters = (): number => cluster.node(0).runtime.service.state.confState.voters.length
+    const voters = (): number => cluster.node(0).server.replica.state.confState.voters.length
     await cluster.until(() => voters() === cluster.machines.length, 'all nodes are voters')
     return cluster
   }
@@ -138,7 +142,7 @@ export class InlineCluster {
 
   /** The machine whose node accepts writes, if there is one. */
   leader(): number | undefined {
-    return this.running().find((i) => this.node(i).runtime.service.gateway.writes.isOpen)
+    return this.running().find((i) => this.node(i).server.replica.writes.isOpen)
   }
 
   async awaitLeader(): Promise<number> {
@@ -152,8 +156,8 @@ export class InlineCluster {
   }
 
   /**
-   * As `startNode`, but lets no time pass: for starts that a crash may cut short. They never end then. What a start fails
-   * with goes to `onFailure`.
+   * As `startNode`, but does not advance the clock, so that a crash may interrupt the start.
+   * `onFailure` gets the error of a failed start.
    */
   async launchNode(
     i: number,
@@ -168,7 +172,7 @@ export class InlineCluster {
     const machine = this.machines[i]!
     const clock = this.#options.machineClock?.(this.clock, i) ?? createStoppableClock(this.clock)
     machine.clock = clock
-    const options = resolveNodeOptions(
+    const resolved = resolveNodeOptions(
       {
         dataDir: `/machine-${i}`,
         bootstrap: i === 0,
@@ -178,8 +182,10 @@ export class InlineCluster {
       },
       `machine-${i}`,
     )
+    const options = { ...resolved, pipeline: this.#options.pipeline ?? true }
     const life = machine.random.fork(`life ${this.clock.nowMs()}`)
-    // Loading modules and compiling WASM take real time, in which virtual time stands still.
+    // Loading modules and compiling WebAssembly take real time, during which the virtual clock
+    // does not advance.
     await loadInlineNode()
     const engine = await createNodeEngine(clock, life, this.#options.createMemory?.())
     machine.engine = engine
@@ -189,7 +195,7 @@ export class InlineCluster {
       machine.stores.push(store)
       return store
     }
-    const world = {
+    const platform = {
       clock,
       engine,
       random: life,
@@ -201,7 +207,7 @@ export class InlineCluster {
           segmentBytes: SEGMENT_BYTES,
           random: life,
         })
-        // Unless a crash cut the start short, and there is another one.
+        // After a crash, this process is gone and must not be observed.
         if (machine.clock === clock) this.#options.observer?.onStorage(i, storage)
         return storage
       },
@@ -215,23 +221,23 @@ export class InlineCluster {
     }
     return async () => {
       const onEvent = (event: NodeEvent): void => void this.events.push({ machine: i, event })
-      const node = await openInlineNode(options, world, { onEvent })
+      const node = await openInlineNode(options, platform, { onEvent })
       machine.node = node
       this.#options.observer?.onNode(i, node)
       void node.failed.then((cause) => {
-        // What a crash leaves of a process is no failure of its own.
+        // A crashed process cannot fail.
         if (machine.node === node) this.failures.push({ machine: i, cause })
       })
     }
   }
 
-  /** Nodes that failed by themselves: a test that expects none looks here at its end. */
+  /** Nodes that failed. A test that expects none checks this list at its end. */
   readonly failures: { machine: number; cause: Error }[] = []
 
-  /** What nodes told their services. */
+  /** Events that nodes reported to their services. */
   readonly events: { machine: number; event: NodeEvent }[] = []
 
-  /** As SIGKILL of the process; with `loss`, as the machine's power failing. */
+  /** Kills the process. With `loss`, the power fails and unsynced writes are lost. */
   crash(i: number, loss?: CrashLoss): void {
     const machine = this.machines[i]!
     machine.clock?.stop()
@@ -248,7 +254,7 @@ export class InlineCluster {
     this.machines[i]!.node = undefined
   }
 
-  /** Versions that reads keep on a machine: 0 when none is open. */
+  /** Number of page versions that readers hold on a machine. */
   pins(i: number): number {
     const open = this.machines[i]!.stores.filter(({ closed }) => !closed)
     return open.reduce((sum, store) => sum + store.info().pinnedVersions, 0)
@@ -258,7 +264,7 @@ export class InlineCluster {
     return this.run(this.connecting(options))
   }
 
-  /** As `connect`, for who moves the clock himself. */
+  /** As `connect`, for tests that advance the clock themselves. */
   connecting(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const name = `client-${this.#clients++}`
     const transport = this.network.createTransport(name, { listen: false })
@@ -272,7 +278,7 @@ export class InlineCluster {
     })
   }
 
-  /** Lets virtual time pass until the promise is settled. */
+  /** Advances the clock until the promise is settled. */
   async run<T>(promise: Promise<T>, limitMs: number = LIMIT_MS): Promise<T> {
     let settled = false
     const settle = (): void => {
@@ -289,7 +295,7 @@ export class InlineCluster {
       const leftMs = deadlineMs - this.clock.nowMs()
       if (leftMs >= 0 && (await this.clock.runUntil(condition, leftMs))) return
       if (this.clock.nowMs() >= deadlineMs) break
-      // Nothing is scheduled: some library is between two turns of the real event loop.
+      // No timer is scheduled: a library waits for the real event loop.
       await new Promise((resolve) => setImmediate(resolve))
       idleTurns++
     }

@@ -1,18 +1,21 @@
 import type { Client } from '@quorumlite/client'
 
-/** What a load of inserts came to: compare it with what is in the table. */
+/** The results of a load. `auditInserts` compares them with the table. */
 export interface InsertOutcome {
   readonly acknowledged: readonly number[]
-  /** Numbers whose insert was rejected, with why. The driver says of none of them that it does not know. */
+  /** Failed inserts. None of them has an unknown outcome. */
   readonly rejected: readonly { readonly number: number; readonly error: unknown }[]
 }
 
-/** Inserts 1, 2, 3, ... on several tracks until told to stop. No constraint guards the table: a double would show. */
+/**
+ * Inserts 1, 2, 3, ... with several concurrent callers until it is stopped. The table has no
+ * constraint, so that a repeated insert is visible.
+ */
 export class InsertLoad {
   readonly #client: Client
   readonly #acknowledged: number[] = []
   readonly #rejected: { number: number; error: unknown }[] = []
-  readonly #tracks: Promise<void>[] = []
+  readonly #callers: Promise<void>[] = []
   #next = 1
   #stopping = false
 
@@ -20,10 +23,10 @@ export class InsertLoad {
     this.#client = client
   }
 
-  static async start(client: Client, tracks: number): Promise<InsertLoad> {
+  static async start(client: Client, callers: number): Promise<InsertLoad> {
     await client.execute('create table if not exists inserted (number integer not null)')
     const load = new InsertLoad(client)
-    for (let i = 0; i < tracks; i++) load.#tracks.push(load.#track())
+    for (let i = 0; i < callers; i++) load.#callers.push(load.#loop())
     return load
   }
 
@@ -33,11 +36,11 @@ export class InsertLoad {
 
   async stop(): Promise<InsertOutcome> {
     this.#stopping = true
-    await Promise.all(this.#tracks)
+    await Promise.all(this.#callers)
     return { acknowledged: this.#acknowledged, rejected: this.#rejected }
   }
 
-  async #track(): Promise<void> {
+  async #loop(): Promise<void> {
     while (!this.#stopping) {
       const number = this.#next++
       try {
@@ -50,7 +53,10 @@ export class InsertLoad {
   }
 }
 
-/** Lost, doubled and unasked-for rows of `inserted`, as the leader sees it. All empty if every insert ran exactly once. */
+/**
+ * Returns the lost, duplicated and unknown rows of `inserted`. All lists are empty if every insert
+ * was executed exactly once.
+ */
 export async function auditInserts(
   client: Client,
   { acknowledged }: InsertOutcome,

@@ -1,9 +1,9 @@
-import { randomInteger, type SeededRandom } from '@quorumlite/transport'
+import { randomInteger, type SeededRandom } from '@quorumlite/runtime'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
 import type { InlineCluster } from './inline-cluster.ts'
 
-/** Takes the leadership from whoever has it; the cluster is whole again when the promise resolves. */
+/** Makes the leader lose its leadership. Resolves when the fault is over and another node leads. */
 export type LeaderFault = (
   cluster: InlineCluster,
   leader: number,
@@ -11,51 +11,51 @@ export type LeaderFault = (
   client: Client,
 ) => Promise<void>
 
-export const LEADER_FAULTS: readonly { readonly name: string; readonly strike: LeaderFault }[] = [
+export const LEADER_FAULTS: readonly { readonly name: string; readonly inject: LeaderFault }[] = [
   {
     name: 'kill',
-    strike: async (cluster, leader) => {
+    inject: async (cluster, leader) => {
       cluster.crash(leader)
-      await anotherLeads(cluster, leader)
+      await waitForNewLeader(cluster, leader)
       await cluster.startNode(leader)
     },
   },
   {
     name: 'power loss',
-    strike: async (cluster, leader) => {
+    inject: async (cluster, leader) => {
       cluster.crash(leader, 'any')
-      await anotherLeads(cluster, leader)
+      await waitForNewLeader(cluster, leader)
       await cluster.startNode(leader)
     },
   },
   {
     name: 'partition',
-    strike: async (cluster, leader) => {
-      cutOff(cluster, leader, 'both')
-      await anotherLeads(cluster, leader)
+    inject: async (cluster, leader) => {
+      isolate(cluster, leader, 'both')
+      await waitForNewLeader(cluster, leader)
       cluster.network.heal()
     },
   },
   {
-    name: 'deafness',
-    strike: async (cluster, leader) => {
-      cutOff(cluster, leader, 'in')
-      await anotherLeads(cluster, leader)
+    name: 'one-way partition',
+    inject: async (cluster, leader) => {
+      isolate(cluster, leader, 'in')
+      await waitForNewLeader(cluster, leader)
       cluster.network.heal()
     },
   },
   {
     name: 'pause',
-    strike: async (cluster, leader) => {
+    inject: async (cluster, leader) => {
       const { peerId } = cluster.machines[leader]!
       cluster.network.freeze(peerId)
-      await anotherLeads(cluster, leader)
+      await waitForNewLeader(cluster, leader)
       cluster.network.thaw(peerId)
     },
   },
   {
     name: 'reset',
-    strike: async (cluster, leader, random) => {
+    inject: async (cluster, leader, random) => {
       const others = [...cluster.machines.keys()].filter((i) => i !== leader)
       for (const i of others) {
         cluster.network.resetConnections(
@@ -68,8 +68,9 @@ export const LEADER_FAULTS: readonly { readonly name: string; readonly strike: L
   },
   {
     name: 'transfer',
-    strike: async (cluster, _leader, _random, client) => {
-      // It may find another leader than the one meant, or come too late: the load must not notice.
+    inject: async (cluster, _leader, _random, client) => {
+      // The transfer may fail, for example if the leader has changed meanwhile. The load must not
+      // be affected.
       await cluster.run(
         clusterOf(client)
           .transferLeadership()
@@ -79,7 +80,7 @@ export const LEADER_FAULTS: readonly { readonly name: string; readonly strike: L
   },
 ]
 
-function cutOff(cluster: InlineCluster, i: number, way: 'in' | 'both'): void {
+function isolate(cluster: InlineCluster, i: number, way: 'in' | 'both'): void {
   const { peerId } = cluster.machines[i]!
   for (const other of cluster.machines) {
     cluster.network.partition(other.peerId, peerId)
@@ -87,10 +88,8 @@ function cutOff(cluster: InlineCluster, i: number, way: 'in' | 'both'): void {
   }
 }
 
-async function anotherLeads(cluster: InlineCluster, before: number): Promise<void> {
+async function waitForNewLeader(cluster: InlineCluster, before: number): Promise<void> {
   const found = (): boolean =>
-    cluster
-      .running()
-      .some((i) => i !== before && cluster.node(i).runtime.service.gateway.writes.isOpen)
+    cluster.running().some((i) => i !== before && cluster.node(i).server.replica.writes.isOpen)
   await cluster.until(found, 'another leader')
 }

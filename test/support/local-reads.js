@@ -1,4 +1,5 @@
-// A service that embeds a node and reads its own copy: for local-reads.test.ts. Prints what it saw, as JSON.
+// A service that embeds a node and reads its own copy, for local-reads.test.ts. Prints the results
+// as JSON.
 import { open } from 'quorumlite'
 
 const dataDir = process.argv[2]
@@ -12,14 +13,14 @@ const { position } = await db.execute(
 await db.local.waitFor(position)
 const afterWaiting = db.local.get('select count(*) as n from account')
 
-// This very node leads, and tells of a write what can be read here.
+// This node is the leader, so an acknowledged write is visible here.
 let unseen = 0
 for (let id = 1001; id <= 1200; id++) {
   await db.execute('insert into account values (?, 0)', [id])
   if (!db.local.get('select 1 from account where id = ?', [id])) unseen++
 }
 
-// Transfers, while this thread reads between any two turns of its loop.
+// Transfers, with reads between any two turns of the event loop.
 const total = db.local.prepare('select sum(balance) as total, max(balance) as most from account')
 let wrong = 0
 let reads = 0

@@ -1,12 +1,12 @@
 import { OutcomeUnknownError, type Client, type Database } from '@quorumlite/client'
-import { randomInteger, type Clock, type SeededRandom } from '@quorumlite/transport'
+import { randomInteger, type Clock, type SeededRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** What its sender knows of one numbered write of a load. */
-interface Told {
+/** A write and its result. */
+interface Write {
   readonly number: number
   readonly database: string
-  /** Rows that it writes: all of them or none. */
+  /** Number of rows that it writes: all of them or none. */
   readonly rows: number
   outcome: 'pending' | 'executed' | 'not executed' | 'unknown'
 }
@@ -15,25 +15,25 @@ export interface MixedLoadOptions {
   readonly client: Client
   readonly clock: Clock
   readonly random: SeededRandom
-  readonly tracks: number
+  readonly callers: number
   /** Node ids that reads may be sent to. */
   readonly nodes: () => readonly number[]
 }
 
 const DATABASES = ['main', 'second'] as const
-/** Comes and goes; nothing in it is audited. */
-const PASSING = 'passing'
+/** A database that is created and dropped all the time. Its content is not checked. */
+const TEMPORARY = 'temporary'
 
 /**
- * A load of everything that clients do: single writes, batches, interactive transactions, commits of many pages, vacuum,
- * databases that come and go, and reads that must see what was acknowledged. No constraint guards the tables: a write
- * that ran twice shows.
+ * Executes all kinds of operations: single writes, batches, interactive transactions, commits of
+ * many pages, VACUUM, and reads that must see acknowledged writes. The tables have no constraint,
+ * so that a repeated write is visible.
  */
 export class MixedLoad {
   readonly #options: MixedLoadOptions
-  readonly #told: Told[] = []
-  readonly #tracks: Promise<void>[] = []
-  /** Reads that did not see an acknowledged write, and errors that nobody should get. */
+  readonly #writes: Write[] = []
+  readonly #callers: Promise<void>[] = []
+  /** Reads that missed an acknowledged write, and unexpected errors. */
   readonly violations: string[] = []
   readonly errorCodes = new Map<string, number>()
   #next = 1
@@ -56,7 +56,7 @@ export class MixedLoad {
         ])
     }
     const load = new MixedLoad(options)
-    for (let i = 0; i < options.tracks; i++) load.#tracks.push(load.#track())
+    for (let i = 0; i < options.callers; i++) load.#callers.push(load.#loop())
     return load
   }
 
@@ -66,10 +66,10 @@ export class MixedLoad {
 
   async stop(): Promise<void> {
     this.#stopping = true
-    await Promise.all(this.#tracks)
+    await Promise.all(this.#callers)
   }
 
-  /** What is wrong in the tables, in words; empty if every write ran exactly as often as its sender was told. */
+  /** Compares the tables with the results of the writes. Returns one text for each difference. */
   async audit(): Promise<string[]> {
     const found = [...this.violations]
     for (const name of DATABASES) {
@@ -82,18 +82,18 @@ export class MixedLoad {
         list[Number(row['row'])] = Number(row['times'])
         times.set(Number(row['number']), list)
       }
-      for (const told of this.#told.filter(({ database }) => database === name)) {
-        const complaint = judge(told, times.get(told.number))
-        if (complaint) found.push(`write ${told.number} to ${name}: ${complaint}`)
-        times.delete(told.number)
+      for (const write of this.#writes.filter(({ database }) => database === name)) {
+        const complaint = compare(write, times.get(write.number))
+        if (complaint) found.push(`write ${write.number} to ${name}: ${complaint}`)
+        times.delete(write.number)
       }
       for (const number of times.keys())
-        found.push(`write ${number} to ${name}: nobody asked for it`)
+        found.push(`write ${number} to ${name}: no client has sent it`)
     }
     return found
   }
 
-  async #track(): Promise<void> {
+  async #loop(): Promise<void> {
     while (!this.#stopping) await this.#one()
   }
 
@@ -126,7 +126,7 @@ export class MixedLoad {
     }
     if (choice < 0.7) return this.#attempt(database.execute('delete from bulk'))
     if (choice < 0.72) return this.#attempt(database.execute('vacuum'))
-    if (choice < 0.76) return this.#attempt(this.#passing())
+    if (choice < 0.76) return this.#attempt(this.#useTemporary())
     return this.#read(database, name)
   }
 
@@ -135,14 +135,14 @@ export class MixedLoad {
     rows: number,
     run: (number: number) => Promise<unknown>,
   ): Promise<void> {
-    const told: Told = { number: this.#next++, database, rows, outcome: 'pending' }
-    this.#told.push(told)
+    const write: Write = { number: this.#next++, database, rows, outcome: 'pending' }
+    this.#writes.push(write)
     try {
-      await run(told.number)
-      told.outcome = 'executed'
+      await run(write.number)
+      write.outcome = 'executed'
       this.#acknowledged++
     } catch (error) {
-      told.outcome = error instanceof OutcomeUnknownError ? 'unknown' : 'not executed'
+      write.outcome = error instanceof OutcomeUnknownError ? 'unknown' : 'not executed'
       await this.#onError(error)
     }
   }
@@ -161,28 +161,29 @@ export class MixedLoad {
     })
   }
 
-  async #passing(): Promise<void> {
+  async #useTemporary(): Promise<void> {
     const { client, random } = this.#options
-    const database = client.database(PASSING)
+    const database = client.database(TEMPORARY)
     if (random.next() < 0.5) {
-      await client.createDatabase(PASSING, { ifNotExists: true })
-      // Somebody else may drop it in between, and yet another one create it again, without the table.
+      await client.createDatabase(TEMPORARY, { ifNotExists: true })
+      // Another caller may drop the database meanwhile, and a third one may create it again without
+      // the table.
       const insert = ['create table if not exists t (a)', 'insert into t values (randomblob(9000))']
       for (let i = 0; i < 3; i++) await database.batch(insert)
-    } else await client.dropDatabase(PASSING, { ifExists: true })
+    } else await client.dropDatabase(TEMPORARY, { ifExists: true })
   }
 
-  /** An acknowledged write must be there, wherever and however it is read. */
+  /** A read from any node, with any consistency, has to see acknowledged writes. */
   async #read(database: Database, name: string): Promise<void> {
     const { random, nodes } = this.#options
-    const written = this.#told.filter(
-      (told) => told.outcome === 'executed' && told.database === name,
+    const written = this.#writes.filter(
+      (write) => write.outcome === 'executed' && write.database === name,
     )
-    const told =
+    const write =
       written[
         randomInteger(random, Math.max(0, written.length - 20), Math.max(0, written.length - 1))
       ]
-    if (!told) return this.#attempt(database.query('select count(*) from written'))
+    if (!write) return this.#attempt(database.query('select count(*) from written'))
     const ids = nodes()
     if (ids.length === 0) return this.#attempt(database.query('select 1'))
     const readFrom = random.next() < 0.3 ? 'any' : ids[randomInteger(random, 0, ids.length - 1)]!
@@ -190,13 +191,13 @@ export class MixedLoad {
     try {
       const rows = await database.query(
         'select count(*) as n from written where number = ?',
-        [told.number],
+        [write.number],
         { readFrom, consistency, timeoutMs: 3_000 },
       )
       const n = Number(rows[0]?.['n'])
-      if (n !== told.rows) {
+      if (n !== write.rows) {
         this.violations.push(
-          `a ${consistency} read on node ${rows.nodeId} at ${rows.position.index} found ${n} of ${told.rows} rows of write ${told.number}`,
+          `a ${consistency} read on node ${rows.nodeId} at ${rows.position.index} found ${n} of ${write.rows} rows of write ${write.number}`,
         )
       }
     } catch (error) {
@@ -214,14 +215,18 @@ export class MixedLoad {
     if (!EXPECTED_CODES.has(code)) {
       this.violations.push(error instanceof Error ? (error.stack ?? String(error)) : String(error))
     }
-    // Something that fails at once must not keep time from passing.
+    // Otherwise a loop of operations that fail immediately would keep the virtual clock from
+    // advancing.
     await new Promise<void>((resolve) => void this.#options.clock.setTimer(5, resolve))
   }
 }
 
 const INSERT = 'insert into written values (?, ?)'
 
-/** What clients may hear while machines fail. Anything else, `INTERNAL` above all, is a finding. */
+/**
+ * Error codes that clients may get while machines fail. Any other code, such as `INTERNAL`, is a
+ * bug.
+ */
 const EXPECTED_CODES: ReadonlySet<string> = new Set([
   'ABORTED',
   'CLOSED',
@@ -240,7 +245,10 @@ const EXPECTED_CODES: ReadonlySet<string> = new Set([
   'UNAVAILABLE',
 ])
 
-function judge({ outcome, rows }: Told, times: readonly number[] | undefined): string | undefined {
+function compare(
+  { outcome, rows }: Write,
+  times: readonly number[] | undefined,
+): string | undefined {
   if (times === undefined) return outcome === 'executed' ? 'acknowledged, and lost' : undefined
   const found = Array.from({ length: rows }, (_, row) => times[row] ?? 0)
   if (found.some((count) => count > 1)) return `ran ${Math.max(...found)} times`

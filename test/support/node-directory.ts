@@ -1,4 +1,5 @@
-// The directory of a stopped node, changed row by row behind its back. Keys and values are as docs/formats.md has them.
+// Changes single rows in the directory of a stopped node. docs/formats.md describes keys and
+// values.
 
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -12,14 +13,14 @@ const GROUP = [0x10, 0, 0, 0, 1]
 export const KINDS = {
   directory: [0x01],
   'write number': [0x02],
-  head: [...GROUP, 0],
+  superblock: [...GROUP, 0],
   checkpoint: [...GROUP, 1],
   page: [...GROUP, 3],
   staging: [...GROUP, 4],
 }
 export type Kind = keyof typeof KINDS
 
-/** Where the directories of a test are. */
+/** A temporary directory for the directories of a test. */
 export class Scratch {
   readonly path: string
   #copies = 0
@@ -68,13 +69,13 @@ export function middle<T>(items: readonly T[]): T {
   return items[Math.floor(items.length / 2)]!
 }
 
-/** The row as the node would have written it with this content. */
+/** Updates the checksum of a row, as the node would. */
 export function seal(key: Uint8Array, row: Uint8Array): Uint8Array {
   viewOf(row).setUint32(0, crc32(row.subarray(4), crc32(key)), true)
   return row
 }
 
-/** The first row of the kind, sealed again as the node would have done it. */
+/** Changes the first row of this kind, and updates its checksum. */
 export async function changeRow(
   rows: Rows,
   kind: Kind,

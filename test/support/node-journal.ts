@@ -1,4 +1,4 @@
-// The journal of a stopped node, changed record by record behind its back. Bytes are as docs/formats.md has them.
+// Changes single records in the journal of a stopped node. docs/formats.md describes them.
 
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,14 +9,14 @@ const FIRST_ENTRY = 80
 const ENTRY_HEADER_BYTES = 16
 const PAGE_BYTES = 4096
 
-/** The segment of a node that has written to one alone. */
+/** The path of the only segment that a young node has written to. */
 export async function segmentOf(dataDir: string): Promise<string> {
   const journal = join(dataDir, 'storage', 'journal')
   const names = (await readdir(journal)).sort()
   return join(journal, names[0]!)
 }
 
-/** Offsets at which records begin. */
+/** Offsets of the records. */
 export function recordOffsets(segment: Uint8Array): number[] {
   const offsets: number[] = []
   const view = viewOf(segment)
@@ -29,7 +29,10 @@ export function recordOffsets(segment: Uint8Array): number[] {
   return offsets
 }
 
-/** `change` gets the records, and may replace, add or remove some. They are sealed as the node would have done it. */
+/**
+ * Passes the records to `change`, which may replace, add or remove some. Updates their checksums,
+ * as the node would.
+ */
 export async function withRecords(
   dataDir: string,
   change: (records: Uint8Array[]) => void,
@@ -60,7 +63,7 @@ async function storageIdOf(dataDir: string): Promise<string> {
   return storageId
 }
 
-/** Makes the last record one of a single entry, as if it had been written so. */
+/** Replaces the last record with one that has a single entry. */
 export async function replaceLastEntry(
   dataDir: string,
   type: number,
@@ -89,11 +92,11 @@ export async function lastEntry(dataDir: string): Promise<Uint8Array> {
   return data
 }
 
-const HEAD_COMMIT = 40
-const HEAD_LAST_INDEX = 64
-const HEAD_JOURNAL_RECORD = 88
+const COMMIT_AT = 40
+const LAST_INDEX_AT = 64
+const JOURNAL_RECORD_AT = 88
 
-/** As if the node had ended before it appended the last record. */
+/** Removes the last record, as if the node had stopped before it was written. */
 export async function dropLastRecord(dataDir: string): Promise<void> {
   let record = 0n
   let lastIndex = 0n
@@ -103,12 +106,12 @@ export async function dropLastRecord(dataDir: string): Promise<void> {
     lastIndex = dropped.getBigUint64(64, true) - 1n
   })
   await withRows(dataDir, async (rows) => {
-    await changeRow(rows, 'head', (head) => {
-      const view = viewOf(head)
-      view.setBigUint64(HEAD_COMMIT, lastIndex, true)
-      view.setBigUint64(HEAD_LAST_INDEX, lastIndex, true)
-      view.setBigUint64(HEAD_JOURNAL_RECORD, record, true)
-      return head
+    await changeRow(rows, 'superblock', (superblock) => {
+      const view = viewOf(superblock)
+      view.setBigUint64(COMMIT_AT, lastIndex, true)
+      view.setBigUint64(LAST_INDEX_AT, lastIndex, true)
+      view.setBigUint64(JOURNAL_RECORD_AT, record, true)
+      return superblock
     })
     await changeRow(rows, 'directory', (directory) => {
       const text = Buffer.from(directory.subarray(16)).toString()

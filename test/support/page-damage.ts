@@ -1,14 +1,14 @@
 import type { PageStore } from '@quorumlite/sqlite'
-import type { VolatileDisk } from '@quorumlite/storage'
+import type { SimulatedDisk } from '@quorumlite/testing'
 
-/** The store of a database among all that an inline node has made. */
+/** Returns the page store of a database. */
 export function storeOf(stores: readonly PageStore[], database = 1): PageStore {
   const found = stores.find(({ closed, name }) => !closed && name.startsWith(`${database}.`))
   if (!found) throw new Error(`there is no store of database ${database}`)
   return found
 }
 
-/** Flips one bit of a page in memory, as a bad cell would. */
+/** Flips one bit of a page in memory. */
 export function flipInMemory(store: PageStore, pgno: number, at = 2_000): void {
   using pin = store.pin()
   const page = pin.page(pgno)
@@ -19,8 +19,8 @@ export function flipInMemory(store: PageStore, pgno: number, at = 2_000): void {
 const PAGE_KEY_BYTES = 22
 const PAGE_KIND = 3
 
-/** Flips one bit in the row of a page on disk; returns how many rows there were. */
-export function flipOnDisk(disk: VolatileDisk, pgno: number, database = 1): number {
+/** Flips one bit of a page on disk. Returns the number of rows that the page had. */
+export function flipOnDisk(disk: SimulatedDisk, pgno: number, database = 1): number {
   let flipped = 0
   disk.corrupt((key, value) => {
     if (key.length !== PAGE_KEY_BYTES || key[5] !== PAGE_KIND) return undefined

@@ -1,4 +1,5 @@
-// A service that embeds a node and reads by key while its SQL worker is busy: for local-reads.test.ts. Prints what it saw, as JSON.
+// A service that embeds a node and reads by key while its SQL worker is busy, for
+// local-reads.test.ts. Prints the results as JSON.
 import { open } from 'quorumlite'
 
 const dataDir = process.argv[2]
@@ -11,7 +12,7 @@ await db.execute(
 )
 const SELECT = 'select version from item where id = ?'
 
-// What was acknowledged is seen, and what was seen is covered by the position that came with it.
+// Reads see acknowledged writes, and their position covers what they saw.
 let wrong = 0
 const positions = [0]
 const newest = Array.from({ length: 10 }, () => 0)
@@ -40,7 +41,7 @@ for (let id = 1; id <= 9; id++) {
 await Promise.all(work)
 const uncovered = seen.filter(([write, index]) => positions[write] > index).length
 
-// Statements that hold the SQL worker up: reads behind them would be one for each.
+// If reads waited for these statements, there would be at most one for each.
 let beside = 0
 for (let statement = 0; statement < 5; statement++) {
   let isBusy = true
@@ -52,7 +53,7 @@ for (let statement = 0; statement < 5; statement++) {
     )
     .finally(() => (isBusy = false))
   while (isBusy) {
-    // With a bound it is for the node to answer, and not for this thread.
+    // A staleness bound has to be checked by the node, and not by this thread.
     await db.query(SELECT, [5], { consistency: 'stale', maxStalenessMs: 60_000 })
     if (isBusy) beside++
   }

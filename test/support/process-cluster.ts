@@ -12,13 +12,15 @@ import {
 const POLL_MS = 50
 const TIMEOUT_MS = 60_000
 
-/** Three (or so) real node processes on loopback, each with a directory of its own, as `quorumlite start` makes them. */
+/**
+ * Real node processes on loopback, each with its own directory, as `quorumlite start` creates them.
+ */
 export class ProcessCluster implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'quorumlite-test-'))
   readonly nodes: NodeProcess[] = []
   readonly #clients: Client[] = []
 
-  /** The first node bootstraps, the others join; resolves when all are voters. */
+  /** The first node bootstraps, the others join. Resolves when all are voters. */
   static async start(
     size = 3,
     options: (i: number) => NodeProcessOptions = () => ({}),
@@ -47,7 +49,7 @@ export class ProcessCluster implements AsyncDisposable {
     return this.nodes.flatMap(({ ready }) => [...ready.addresses])
   }
 
-  /** Starts node i, or starts it again at its old address, or where it is told to listen. */
+  /** Starts node `i`. If it ran before, it listens on its old address, or on `listen`. */
   async startNode(
     i: number,
     options: NodeProcessOptions = {},
@@ -72,19 +74,22 @@ export class ProcessCluster implements AsyncDisposable {
       addresses: this.addresses,
       secret: { file: this.secretFile },
       timeoutMs: 60_000,
+      waitForMajority: true,
       ...options,
     })
     this.#clients.push(client)
     return client
   }
 
-  /** The place in `nodes` of whoever leads. */
+  /** Returns the index of the leader in `nodes`. */
   async leader(client: Client): Promise<number> {
     const leaderId = await clusterOf(client).waitForLeader()
     return this.nodes.findIndex(({ ready }) => ready.nodeId === leaderId)
   }
 
-  /** The checksums of a database on every node, once all of them stand at one index. */
+  /**
+   * Returns the checksum of a database on every node, when all nodes have the same applied index.
+   */
   async checksums(client: Client, database = 'main', timeoutMs = TIMEOUT_MS): Promise<string[]> {
     let found: string[] = []
     await this.until(

@@ -7,6 +7,9 @@ import {
 import {
   QuorumliteError,
   decodeClientResponse,
+  encodeStatement,
+  encodeWrite,
+  type Statement,
   decodeRecordedResult,
   encodeClientRequest,
   failureToError,
@@ -17,18 +20,18 @@ import {
 } from '@quorumlite/wire'
 import { address, type InlineCluster } from './inline-cluster.ts'
 
-const NOBODY: HandshakeSide = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
+const NO_IDENTITY: HandshakeSide = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
 
 export interface Exchange {
-  /** Everything that came back for the request, as it came. */
+  /** All responses to the request. */
   readonly bodies: readonly ClientResponseBody[]
-  /** The last answer; rejects when the stream closes first, or with what the node refused the request with. */
+  /** The last response. Rejects if the stream closes before, or with the error from the node. */
   readonly answer: Promise<ClientResponseBody>
 }
 
 /**
- * A client stream without a driver: sends what a driver never would, and shows every answer. It repeats nothing and
- * follows nobody.
+ * Sends single requests on a client stream, also invalid ones, and returns all responses. It does
+ * not retry, and does not follow the leader.
  */
 export class RawClient {
   readonly channel: Channel
@@ -58,12 +61,12 @@ export class RawClient {
     })
   }
 
-  /** A stream to the node of machine `i`, from a process called `name`. */
+  /** Opens a stream to the node of machine `i`. `name` is the peer id of the client. */
   static async open(
     cluster: InlineCluster,
     i: number,
     name: string,
-    side: HandshakeSide = NOBODY,
+    side: HandshakeSide = NO_IDENTITY,
   ): Promise<RawClient> {
     const transport = cluster.network.createTransport(name, { listen: false })
     const connect = async (): Promise<Channel> => {
@@ -81,7 +84,7 @@ export class RawClient {
     return new RawClient(cluster, await cluster.run(connect()))
   }
 
-  /** Sends a request, under an id of its own unless one is given. */
+  /** Sends a request, with a new id by default. */
   send(
     body: ClientRequestBody,
     options: { timeoutMs?: number; id?: number; group?: number } = {},
@@ -92,7 +95,7 @@ export class RawClient {
     return exchange
   }
 
-  /** The last answer under an id that is not sent by itself: of a request in a series. */
+  /** The last response to a request that was sent within coalesced writes. */
   expect(id: number): Promise<ClientResponseBody> {
     return this.#await(id).answer
   }
@@ -118,7 +121,7 @@ export class RawClient {
     return this.#cluster.run(this.send(body, options).answer)
   }
 
-  /** The code of the failure that a request is answered with, or the kind of its answer. */
+  /** Returns the error code of a failed request, or the kind of its response. */
   async codeOf(
     body: ClientRequestBody,
     options: { timeoutMs?: number; group?: number } = {},
@@ -136,9 +139,9 @@ export class RawClient {
     return this.#session
   }
 
-  /** The next number of the session opened here. */
+  /** Returns the next sequence number of the session. */
   key(): RequestKey {
-    return { session: this.#session, number: this.#nextNumber++, acknowledgedFloor: 0 }
+    return { session: this.#session, sequenceNumber: this.#nextNumber++, lowWatermark: 0 }
   }
 
   async begin(database = 'main', readOnly = false): Promise<number> {
@@ -161,7 +164,7 @@ export class RawClient {
   }
 }
 
-/** One statement as a numbered write. */
+/** One statement as a write with a sequence number. */
 export function write(request: RequestKey, sql: string, database = 'main'): ClientRequestBody {
   return {
     kind: 'write',
@@ -169,16 +172,13 @@ export function write(request: RequestKey, sql: string, database = 'main'): Clie
       request,
       operation: {
         kind: 'execute',
-        value: { database, statements: [statement(sql)], foreignKeysOff: false },
+        value: encodeWrite({ database, statements: [statement(sql)], foreignKeysOff: false }),
       },
     },
   }
 }
 
-export function statement(sql: string): {
-  sql: string
-  parameters: { cells: Uint8Array; names: string[] }
-} {
+export function statement(sql: string): Statement {
   return { sql, parameters: { cells: new Uint8Array([0, 0, 0, 0]), names: [] } }
 }
 
@@ -186,7 +186,7 @@ export function query(sql: string, over: object = {}): ClientRequestBody {
   const consistency = 'linearizable' as const
   const value = {
     database: 'main',
-    statement: statement(sql),
+    statement: encodeStatement(statement(sql)),
     consistency,
     stalenessMaxMs: 0,
     window: 0,
@@ -194,8 +194,8 @@ export function query(sql: string, over: object = {}): ClientRequestBody {
   return { kind: 'query', value: { ...value, ...over } }
 }
 
-/** What the log says about a numbered request. */
+/** Decodes the recorded result of a write. */
 export function recordedOf(answer: ClientResponseBody): RecordedResult {
-  if (answer.kind !== 'recorded') throw new Error(`'${answer.kind}' instead of a record`)
+  if (answer.kind !== 'writeResult') throw new Error(`'${answer.kind}' instead of a record`)
   return decodeRecordedResult(answer.value.result)
 }

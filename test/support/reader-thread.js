@@ -1,4 +1,5 @@
-// A thread that reads somebody's pages without end, and counts snapshots that cannot be. Run by reader-deaths.test.ts.
+// A thread that reads in a loop, and throws if it sees an inconsistent snapshot. Run by
+// reader-deaths.test.ts.
 import { parentPort, workerData } from 'node:worker_threads'
 import { createReaderEngine } from '@quorumlite/sqlite'
 
@@ -12,7 +13,7 @@ const check = connection.cached('PRAGMA quick_check')
 for (let round = 1; ; round++) {
   const [count, total] = scan.get()
   let wrong = count !== rows || total !== 0
-  // Two statements of one transaction see one version.
+  // Two statements of one transaction see the same version.
   connection.begin('deferred')
   wrong ||= scan.get()[1] !== byIndex.get()[0]
   connection.commit()

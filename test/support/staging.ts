@@ -1,6 +1,9 @@
 import type { GroupStorage } from '@quorumlite/storage'
 
-/** Leaves a snapshot staged over the checkpoint, as a transfer does that broke after all pages had come. */
+/**
+ * Stages a complete snapshot over the checkpoint, as a transfer does that was interrupted after its
+ * last page.
+ */
 export async function stageAllPages(group: GroupStorage): Promise<void> {
   const { checkpoint } = group
   if (!checkpoint) throw new Error('there is no checkpoint to stage over')

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '@quorumlite/transport'
+import type { Clock, Timer } from '@quorumlite/runtime'
 
-/** A process's view of the shared clock: when the process dies, nothing that it scheduled happens any more. */
+/** The clock of one process. When the process ends, its timers are dropped. */
 export interface StoppableClock extends Clock {
   stop(): void
 }

@@ -5,38 +5,38 @@ import {
   randomBetween,
   randomInteger,
   type SeededRandom,
-} from '@quorumlite/transport'
+} from '@quorumlite/runtime'
 import { address, InlineCluster } from './inline-cluster.ts'
 import { MixedLoad } from './mixed-load.ts'
 
 export interface SwarmOptions {
   readonly seed: number
-  /** Faults before everything is healed and audited. */
+  /** Number of faults before the cluster recovers and is checked. */
   readonly faults: number
 }
 
-/** So small that parts, checkpoints and snapshots happen all the time. */
+/** Small limits, so that fragmented commits, checkpoints and snapshots happen often. */
 const LIMITS = {
   checkpointLogBytes: 64 << 10,
   trailingEntries: 16,
   keptEntriesMax: 64,
   checkpointPagesPerBatch: 4,
-  partBytesMax: 8 << 10,
+  fragmentBytesMax: 8 << 10,
   uncommittedBytesMax: 64 << 10,
   requestTimeoutMs: 2_000,
 }
 const MACHINES_MAX = 6
 const VOTERS_MIN = 3
 
-/** What went wrong; empty if nothing did. */
+/** The violations, if there are any. */
 export interface SwarmReport {
-  readonly complaints: readonly string[]
+  readonly violations: readonly string[]
   readonly acknowledged: number
   readonly errorCodes: ReadonlyMap<string, number>
   readonly history: readonly string[]
 }
 
-/** One cluster's life under every fault at once, drawn from a seed. */
+/** Runs one cluster with all kinds of random faults. */
 export async function runSwarm({ seed, faults }: SwarmOptions): Promise<SwarmReport> {
   const cluster = await InlineCluster.start({ seed, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 8_000 })
@@ -49,16 +49,16 @@ class Swarm {
   readonly #client: Client
   readonly #random: SeededRandom
   readonly #history: string[] = []
-  /** Machines whose node may fail by itself: their disk was told to. */
-  readonly #excused = new Set<number>()
+  /** Machines with an injected disk error: their node may fail, too. */
+  readonly #mayFail = new Set<number>()
   readonly #removed = new Set<number>()
-  /** Its removal was asked for; whether it happens may show much later. */
+  /** A node whose removal was requested. The result may be known much later. */
   #leaving: number | undefined
   readonly #frozen = new Set<number>()
-  /** Machines that belong to the cluster, so that they start without its help. */
+  /** Machines that are members, and can start without the others. */
   readonly #joined = new Set([0, 1, 2])
   #handledFailures = 0
-  readonly #complaints: string[] = []
+  readonly #violations: string[] = []
 
   constructor(cluster: InlineCluster, client: Client, random: SeededRandom) {
     this.#cluster = cluster
@@ -73,24 +73,24 @@ class Swarm {
         client: this.#client,
         clock: cluster.clock,
         random: this.#random.fork('load'),
-        tracks: 6,
+        callers: 6,
         nodes: () => [...new Set(cluster.running().map((i) => cluster.node(i).info.nodeId))],
       }),
     )
     try {
       for (let i = 0; i < faults; i++) {
         await this.#fault()
-        // Short pauses meet work half done, long ones meet timeouts.
+        // Short pauses interrupt operations, long ones cause timeouts.
         const pauseMs = this.#random.next() < 0.5 ? 10 : 500
         await cluster.clock.advance(randomBetween(this.#random, 0, pauseMs))
-        await this.#attendToFailures()
+        await this.#handleFailures()
       }
       await this.#recover(load)
     } catch (cause) {
-      this.#complaints.push(cause instanceof Error ? (cause.stack ?? cause.message) : String(cause))
+      this.#violations.push(cause instanceof Error ? (cause.stack ?? cause.message) : String(cause))
     }
     return {
-      complaints: this.#complaints,
+      violations: this.#violations,
       acknowledged: load.acknowledgedCount,
       errorCodes: load.errorCodes,
       history: this.#history,
@@ -154,10 +154,10 @@ class Swarm {
     const loss = choice < 0.4 ? undefined : choice < 0.6 ? 'all' : choice < 0.8 ? 'suffix' : 'any'
     this.#note(`crash ${i} ${loss ?? 'process'}`)
     this.#cluster.crash(i, loss)
-    this.#excused.delete(i)
+    this.#mayFail.delete(i)
   }
 
-  /** Within one of its disk's next writes: of entries, pages, markers, a checkpoint, a snapshot, whatever comes. */
+  /** Crashes the machine at one of the next writes of its disk. */
   #crashAtStep(i: number): void {
     const machine = this.#cluster.machines[i]!
     const { node, disk } = machine
@@ -195,10 +195,11 @@ class Swarm {
     } catch (cause) {
       const { code } = cause as { code?: string }
       this.#note(`start ${i} failed: ${String(cause)}`)
-      // A node that has to join may find nobody to take it in; one that was removed meanwhile is told so.
+      // A node that joins may find no leader. If it was removed meanwhile, it gets the error
+      // REMOVED.
       if (code === 'REMOVED' && i === this.#leaving) this.#onRemoved(i)
       else if (!JOIN_CODES.has(code ?? ''))
-        this.#complain(`machine ${i} does not start: ${describe(cause)}`)
+        this.#report(`machine ${i} does not start: ${describe(cause)}`)
       this.#cluster.crash(i)
     }
   }
@@ -213,11 +214,11 @@ class Swarm {
     if (!this.#cluster.machines[i]!.node) return
     const fault = this.#random.next() < 0.5 ? 'EIO' : 'ENOSPC'
     this.#note(`${fault} on ${i}`)
-    this.#excused.add(i)
+    this.#mayFail.add(i)
     this.#cluster.machines[i]!.disk.failNextSync(fault)
   }
 
-  /** In the background: it may take its time, or fail. */
+  /** Not awaited: it may take long, or fail. */
   #transfer(): void {
     this.#note('transfer')
     clusterOf(this.#client)
@@ -236,13 +237,13 @@ class Swarm {
     const { node } = machines[i]!
     const leader = this.#cluster.leader()
     if (!node || leader === undefined) return
-    const { voters } = this.#cluster.node(leader).runtime.service.state.confState
-    // One at a time, so that the others stay enough.
+    const { voters } = this.#cluster.node(leader).server.replica.state.confState
+    // One removal at a time, so that the others stay a quorum.
     if (voters.length <= VOTERS_MIN || this.#leaving !== undefined) return
     this.#note(`remove ${i}`)
     this.#leaving = i
     clusterOf(this.#client)
-      .removeNode(node.info.nodeId, { timeoutMs: 20_000 })
+      .removeNode(node.info.nodeId, { timeoutMs: 20_000, force: true })
       .catch(() => undefined)
   }
 
@@ -251,18 +252,18 @@ class Swarm {
     this.#leaving = undefined
   }
 
-  /** A node fails by itself only if its disk did, or because it was removed. */
-  async #attendToFailures(): Promise<void> {
+  /** A node may fail only after a disk error, or when it was removed. */
+  async #handleFailures(): Promise<void> {
     const { failures } = this.#cluster
     for (; this.#handledFailures < failures.length; this.#handledFailures++) {
       const { machine, cause } = failures[this.#handledFailures]!
       this.#note(`failure of ${machine}: ${String(cause)}`)
       const isRemoval = (cause as { code?: string }).code === 'REMOVED' && machine === this.#leaving
       if (isRemoval) this.#onRemoved(machine)
-      if (!isRemoval && !this.#excused.has(machine)) {
-        this.#complain(`machine ${machine} failed by itself: ${describe(cause)}`)
+      if (!isRemoval && !this.#mayFail.has(machine)) {
+        this.#report(`machine ${machine} failed without a reason: ${describe(cause)}`)
       }
-      this.#excused.delete(machine)
+      this.#mayFail.delete(machine)
       await this.#cluster.stopNode(machine)
       this.#cluster.crash(machine)
     }
@@ -276,42 +277,42 @@ class Swarm {
     this.#thaw()
     for (const { disk } of cluster.machines) disk.onStep = undefined
     await cluster.clock.advance(3_000)
-    await this.#attendToFailures()
+    await this.#handleFailures()
     for (let i = 0; i < 5 && this.#down().length > 0; i++) {
       for (const down of this.#down()) await this.#start(down)
       await cluster.clock.advance(1_000)
-      await this.#attendToFailures()
+      await this.#handleFailures()
     }
     const goal = load.acknowledgedCount + 20
     await cluster.until(() => load.acknowledgedCount >= goal, 'progress after all was healed')
     await cluster.run(load.stop())
-    await this.#attendToFailures()
-    for (const complaint of await cluster.run(load.audit())) this.#complain(complaint)
+    await this.#handleFailures()
+    for (const complaint of await cluster.run(load.audit())) this.#report(complaint)
     await cluster.until(() => new Set(this.#states()).size === 1, `equal replicas`)
     await this.#checkIntegrity()
     await cluster.run(this.#client.close())
     await cluster.close()
-    await this.#attendToFailures()
+    await this.#handleFailures()
   }
 
   #members(): number[] {
     const leader = this.#cluster.leader()
     if (leader === undefined) return []
-    const { membership } = this.#cluster.node(leader).runtime.service.state
+    const { members } = this.#cluster.node(leader).server.replica.state
     return this.#cluster
       .running()
-      .filter((i) => membership.get(this.#cluster.node(i).info.nodeId) !== undefined)
+      .filter((i) => members.get(this.#cluster.node(i).info.nodeId) !== undefined)
   }
 
   #states(): string[] {
     return this.#members().map((i) => {
-      const { appliedIndex, catalogue } = this.#cluster.node(i).runtime.service.state
-      return [appliedIndex, ...[...catalogue.all()].map(({ checksum }) => checksum)].join(' ')
+      const { appliedIndex, databases } = this.#cluster.node(i).server.replica.state
+      return [appliedIndex, ...[...databases.all()].map(({ checksum }) => checksum)].join(' ')
     })
   }
 
   async #checkIntegrity(): Promise<void> {
-    // So that the driver knows of every member.
+    // Makes the client connect to all members.
     await this.#cluster.run(clusterOf(this.#client).status())
     for (const i of this.#members()) {
       const { nodeId } = this.#cluster.node(i).info
@@ -322,13 +323,13 @@ class Swarm {
             .query('pragma integrity_check', [], { values: true, readFrom: nodeId }),
         )
         const found = rows.flat().join()
-        if (found !== 'ok') this.#complain(`integrity of ${name} on machine ${i}: ${found}`)
+        if (found !== 'ok') this.#report(`integrity of ${name} on machine ${i}: ${found}`)
       }
     }
   }
 
-  #complain(what: string): void {
-    this.#complaints.push(what)
+  #report(what: string): void {
+    this.#violations.push(what)
   }
 }
 

@@ -1,4 +1,4 @@
-/* quorumlite.h: everything that quorumlite.wasm offers, and how it is called.
+/* quorumlite.h: the functions of quorumlite.wasm.
 **
 ** A *store* is one database: a multi-version page table. C is its committed version, S >= C its
 ** speculative one. SQLite connections reach a store through the VFS under the store's name.
@@ -6,17 +6,17 @@
 ** Conventions, for every function below
 ** - Pointers are addresses in the module's memory: unsigned 32-bit (JavaScript: `>>> 0`).
 ** - Numbers in buffers are little-endian. Pages are 4096 bytes. Page numbers start at 1.
-** - A version is a store-local integer that is never used twice. It crosses this border as a double
-**   (a safe integer), so that JavaScript needs no BigInt.
+** - A version is a store-local integer that is never reused. It is passed as a double (a safe integer), so that JavaScript
+**   needs no BigInt.
 ** - Unless its comment says otherwise, a function returns a code: 0 (SQLITE_OK), one of SQLite's result
-**   codes, or one of the QL_ codes below. On any code but 0 nothing has changed.
-** - Every call may grow the memory: refresh typed-array views after it.
-** - Buffers that a function hands out (entry, rows) stay valid until the next call of that function
-**   family; copy what must live longer.
+**   codes, or one of the QL_ codes below. If it is not 0, the call had no effect.
+** - Every call may grow the memory, which detaches typed-array views.
+** - Returned buffers (entry, rows) are valid until the next call of a function of the same section.
 **
 ** Imports (module "env"): memory; now() -> f64, milliseconds since 1970; poll() -> i32, not 0 to interrupt
-** the running statement; random(address, bytes), fills with good randomness; and for readers in other threads,
-** remote_pin, remote_unpin and remote_read (below). Nothing else is imported.
+** the running statement; random(address, bytes), fills with good randomness; call_function(id, context, argc, argv), for
+** ql_create_function; and for readers in other threads, remote_pin, remote_unpin and remote_read (below). Nothing else is
+** imported.
 ** Call sqlite3_initialize() once after instantiation.
 */
 #ifndef QUORUMLITE_H
@@ -31,26 +31,26 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 6                    /* changes when a signature or a layout below does */
+#define QL_ABI 7                    /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 20) - 1) /* 4 GiB: no store can be larger than the memory it lives in */
 
-/* Codes of our own. They start above every extended SQLite code. */
-#define QL_MALFORMED 100001         /* entry bytes that no encoder wrote */
-#define QL_CHECKSUM_BEFORE 100002   /* the entry belongs onto another state than this store's */
-#define QL_CHECKSUM_AFTER 100003    /* the pages, or their number, came out different from what the entry promises */
-#define QL_PAGE_DAMAGED 100004      /* a page no longer has the hash stored with it */
-#define QL_SPECULATIVE 100005       /* not while speculative versions exist: publish or abort them first */
+/* Additional result codes, above SQLite's extended codes. */
+#define QL_MALFORMED 100001         /* the bytes are not a valid entry */
+#define QL_CHECKSUM_BEFORE 100002   /* the entry is based on other content than this store's */
+#define QL_CHECKSUM_AFTER 100003    /* checksum or page count differ from the entry's */
+#define QL_PAGE_DAMAGED 100004      /* a page does not match its stored hash */
+#define QL_SPECULATIVE 100005       /* speculative versions exist: publish or abort them first */
 #define QL_EXISTS 100006            /* a store of that name exists */
-#define QL_NOT_EMPTY 100007         /* restore is for stores without pages */
-#define QL_DOOMED 100008            /* the pin's version was thrown away by ql_abort, or its store was dropped */
+#define QL_NOT_EMPTY 100007         /* the store to restore has pages */
+#define QL_DOOMED 100008            /* ql_abort discarded the pin's version, or its store was dropped */
 #define QL_HOLE 100009              /* inside the database's size, but never written: reads as zeros */
 #define QL_OUT_OF_RANGE 100010      /* page number 0, above the page count, or above QL_MAX_PAGES */
 #define QL_NO_VERSION 100011        /* no such speculative version, or none left to encode */
-#define QL_PARAM_COUNT 100012       /* another number of parameters than the statement has */
-#define QL_PARAM_MALFORMED 100013   /* parameter cells that run past their buffer or have no such type */
-#define QL_ROW_TOO_BIG 100014       /* one row is above the limit of ql_set_row_limit */
-#define QL_NOT_A_DATABASE 100015    /* the imported or restored page 1 is not that of a 4096-byte-page database */
+#define QL_PARAM_COUNT 100012       /* wrong number of parameters */
+#define QL_PARAM_MALFORMED 100013   /* invalid parameter cells */
+#define QL_ROW_TOO_BIG 100014       /* a row exceeds the limit of ql_set_row_limit */
+#define QL_NOT_A_DATABASE 100015    /* page 1 does not belong to a database with 4096-byte pages */
 #define QL_NO_IMPORT 100016         /* ql_import_put or _finish without ql_import_begin */
 
 typedef struct ql_store ql_store;
@@ -69,13 +69,12 @@ int QL_EXPORT(ql_store_create)(const char *name, ql_store **out);
 ql_store *QL_EXPORT(ql_store_find)(const char *name);
 
 /* Drops a store: its name is free and its pages are freed at once. Connections and pins that are still
-** open are doomed; the last of them to close frees the rest. The address is dead for the caller. */
+** open are doomed; the last of them to close frees the rest. The address must not be used any more. */
 void QL_EXPORT(ql_store_drop)(ql_store *store);
 
 /* Creates a store under `name` with the pages of `source`'s committed version, as its own first version, and with its limits.
-** Content is shared until one of the two changes it; each then goes its own way, and may be dropped without the other. Costs
-** next to nothing: the page table is shared, too, and copied by 1024 pages at their first change (some 50 ns and 40 bytes a
-** page). Codes as ql_store_create's, and QL_NOT_A_DATABASE if the source has no committed version. */
+** Content is shared until one of the stores changes it. Either store can be dropped first. Chunks of 1024 pages of the page table
+** are also shared, and copied at their first change (50 ns and 40 bytes for each page). Codes as ql_store_create's, and QL_NOT_A_DATABASE if the source has no committed version. */
 int QL_EXPORT(ql_store_fork)(ql_store *source, const char *name, ql_store **out);
 
 /* Limits, 0 = leave as it is. A commit that would make the database larger than `max_pages`, or a
@@ -94,19 +93,19 @@ void QL_EXPORT(ql_store_set_limits)(ql_store *store, uint32_t max_pages, uint32_
 **   72 u32 max_pages                  76 u32 max_transaction_pages
 **   80 f64 oldest version held for readers in other threads, -1 if none
 **   88 u32 pins that such readers have now
-**   92 u32 pins that they ever took, modulo 2^32: whether it was read since somebody looked last     */
+**   92 u32 pins that they ever took, modulo 2^32: it shows whether the store is being read            */
 void QL_EXPORT(ql_store_info)(ql_store *store, uint8_t *out);
 
 /* Writes the page 1 that a new database starts from: empty schema, WAL mode, 4096-byte pages, UTF-8. */
 void QL_EXPORT(ql_blank_page1)(uint8_t *out);
 
 /* Restore: fills an empty store with pages, one by one, in any order; a later page of the same number
-** replaces the earlier one. Nobody sees anything before finish. `kept_hash`: 8 bytes, as ql_page_hash writes them, that the
+** replaces the earlier one. The pages are not visible before ql_restore_finish. `kept_hash`: 8 bytes, as ql_page_hash writes them, that the
 ** page must have (QL_PAGE_DAMAGED, and nothing has changed), or 0. QL_NOT_EMPTY, QL_OUT_OF_RANGE, SQLITE_NOMEM. */
 int QL_EXPORT(ql_restore_put)(ql_store *store, uint32_t pgno, const uint8_t *page, const uint8_t *kept_hash);
 
-/* As ql_restore_put, for a page that `relative` (of whom this store, or a part of it, was once forked, or the other way round)
-** may have, too: shares it. QL_HOLE if its committed page of that number has another content: nothing has changed then. */
+/* As ql_restore_put, but shares the page if `relative`, usually a fork or its source, has the same committed page. Otherwise
+** returns QL_HOLE, and has no effect. */
 int QL_EXPORT(ql_restore_share)(ql_store *store, uint32_t pgno, const uint8_t *page, const uint8_t *kept_hash,
                                ql_store *relative);
 
@@ -119,13 +118,13 @@ int QL_EXPORT(ql_restore_finish)(ql_store *store, uint32_t page_count);
 /* Moves C forward over (at most) the n lowest speculative versions. Returns how many were published. */
 uint32_t QL_EXPORT(ql_publish)(ql_store *store, uint32_t n);
 
-/* Throws away every speculative version, and an open import. Returns how many versions were lost. Every
-** connection that ever saw one of them is doomed for good, as is an open write transaction, because its cached
+/* Discards all speculative versions and an open import. Returns the number of discarded versions. Every
+** connection that has read one of them is doomed, as is an open write transaction, because its cached
 ** schema may carry the cookie of a different one: ql_run, ql_query, ql_step_rows, whatever SQLite has to fetch, and
 ** COMMIT fail with SQLITE_ABORT_ROLLBACK (a write may fail with SQLITE_IOERR_WRITE). Close it and open another. */
 uint32_t QL_EXPORT(ql_abort)(ql_store *store);
 
-/* Pins C (speculative = 0) or S (1) without a connection and returns the pin, 0 for want of memory. The
+/* Pins C (speculative = 0) or S (1) without a connection and returns the pin, or 0 if there is no memory. The
 ** pages of a pinned version stay. Several pins of one version may have one address; each needs its
 ** ql_unpin. */
 ql_pin *QL_EXPORT(ql_pin_take)(ql_store *store, int speculative);
@@ -151,8 +150,8 @@ int QL_EXPORT(ql_pin_page)(ql_pin *pin, uint32_t pgno, const uint8_t **out);
 int QL_EXPORT(ql_pin_changes)(ql_pin *pin, double since, uint32_t from, uint32_t max_scan,
                               uint32_t max_records, uint8_t *out);
 
-/* Forgets which pages went away at or before `version`, since no caller will ask ql_pin_changes for
-** anything that old again (32 bytes of memory each until then). Call it when a checkpoint is durable. */
+/* Stops listing pages in ql_pin_changes that were deleted at or before `version`, and frees 32 bytes for each. Call it when a
+** checkpoint is durable. */
 void QL_EXPORT(ql_forget_gone)(ql_store *store, double version);
 
 /* Hashes at most `max_pages` pages of the pinned version from page `from` on and compares them with
@@ -177,25 +176,24 @@ void QL_EXPORT(ql_page_hash)(uint32_t pgno, const uint8_t *page, uint8_t *out);
 **    remote_pin(store, id, mark) -> pin or code: ql_reader_pin, then copies the 32 bytes of the reader's mark to `mark`
 **    remote_unpin(store, pin): ql_reader_unpin
 **    remote_read(store, id, pin, pgno, within, out, bytes) -> 0, 1 for a hole, or code: ql_reader_find, copies, ql_reader_leave
-** Codes: -1 the store was dropped (SQL fails with SQLITE_ABORT_ROLLBACK for good), -2 the snapshot was given up
+** Codes: -1 the store was dropped (SQL fails with SQLITE_ABORT_ROLLBACK for good), -2 the snapshot was evicted
 ** (SQLITE_ERROR_SNAPSHOT; the next transaction has a new one), -3 too many pins (SQLITE_PROTOCOL).
 ** A reader's record is 64 bytes, ql_share's address + 64 * (1 + reader); its mark begins 32 bytes in. */
 
-/* Writer: from now on stores are shown. Before the first store is created. Returns what ql_reader_ functions call `sharing`. */
+/* Writer: enables readers. Must be called before the first store is created. Returns `sharing` of the ql_reader_ functions. */
 struct ql_sharing *QL_EXPORT(ql_share)(void);
 
-/* Writer: what names a store to readers, together with its address. */
+/* Writer: identifies a store for readers, together with its address. */
 uint32_t QL_EXPORT(ql_store_id)(ql_store *store);
 
-/* Writer: reader number 0..31 may begin; it has ended, perhaps in the middle of a read, and what it pinned is free again.
-** SQLITE_MISUSE. */
+/* Writer: registers a reader, 0..31; releases everything that a reader has pinned, after its thread has ended. SQLITE_MISUSE. */
 int QL_EXPORT(ql_reader_attach)(uint32_t reader);
 void QL_EXPORT(ql_reader_detach)(uint32_t reader);
 
-/* Writer: lets go of versions that readers no longer pin, in all stores. Publishing does so too. */
+/* Writer: releases versions of all stores that readers no longer pin. ql_publish does the same. */
 void QL_EXPORT(ql_readers_collect)(void);
 
-/* Writer: takes from all readers their snapshots of this version and of older ones, but for the committed one. */
+/* Writer: evicts the snapshots of all readers up to this version, except the committed one. */
 void QL_EXPORT(ql_evict_readers)(ql_store *store, double through_version);
 
 /* Reader: a store of the writer under a name of its own. QL_EXISTS, QL_NOT_A_DATABASE, SQLITE_NOMEM, SQLITE_MISUSE,
@@ -215,49 +213,48 @@ int QL_EXPORT(ql_remote_open)(const char *name, uintptr_t address, uint32_t id, 
 **       0 u16 offset    2 u16 length (not 0)    4 bytes
 ** Pages above the page count after are gone without a record. A page that was written but did not change has
 ** no record.
-** Flags: bit 0 = an import: everything is replaced. Bit 1 = parted: the commit is larger than an entry may be. Its records
-** went ahead in parts, each of them whole records that go on where the part before it ended; the entry is a header alone,
-** which counts the records and the bytes of all parts. */
+** Flags: bit 0 = an import: everything is replaced. Bit 1 = fragmented: the commit exceeds the maximum size of an entry. Its
+** records precede the entry in fragments of whole records. The entry is only a header, which counts the records and the bytes of
+** all fragments. */
 #define QL_ENTRY_HEADER 32
 #define QL_ENTRY_IMPORT 1
 #define QL_ENTRY_PARTED 2
 
 /* Encodes speculative version `version`, or the oldest one not yet encoded (0). `flags`: bit 0 = no
-** deltas. Each base page is verified before it is diffed: QL_PAGE_DAMAGED names it. Writes 32 bytes to `out`:
+** deltas. Each base page is verified before it is compared. Writes 32 bytes to `out`:
 **    0 u32 address of the entry    4 u32 its length    8 f64 its version
-**   16 u32 page records           20 u32 damaged page (0 = none)    24 u32 page to go on with (0 = that was all)
-**   28 u32 pages that the version wrote (ql_encode alone)
-** If it would be longer than `max_bytes` (0: 2 GiB), it ends before: the header is then that of a parted commit as far as it
-** goes, what follows it is the first part, and ql_encode_part has the rest. So it does where there is no memory for more, if
-** `max_bytes` is not 0.
-** QL_NO_VERSION, QL_PAGE_DAMAGED, SQLITE_NOMEM, SQLITE_TOOBIG, SQLITE_MISUSE (not even one page fits). */
+**   16 u32 page records           20 u32 damaged page (0 = none)    24 u32 page to continue with (0 = none)
+**   28 u32 pages that the version wrote (only ql_encode)
+** If the entry would exceed `max_bytes` (0: 2 GiB), returns a header with the fragmented flag, followed by the first fragment.
+** ql_encode_part returns the other fragments. If `max_bytes` is not 0, this also happens if there is not enough memory.
+** QL_NO_VERSION, QL_PAGE_DAMAGED, SQLITE_NOMEM, SQLITE_TOOBIG, SQLITE_MISUSE (`max_bytes` is too small for one page). */
 #define QL_ENCODE_RAW 1
 int QL_EXPORT(ql_encode)(ql_store *store, double version, uint32_t flags, uint32_t max_bytes, uint8_t *out);
 
-/* The next part of a version, from page `from` on: records alone, at most `max_bytes`. `out` as above. The version must be
-** neither published nor aborted: QL_NO_VERSION. QL_OUT_OF_RANGE: it has no such page. */
+/* Encodes the next fragment of a version, from page `from` on: only records, at most `max_bytes`. `out` as above. QL_NO_VERSION if
+** the version was published or aborted, QL_OUT_OF_RANGE if it has no such page. */
 int QL_EXPORT(ql_encode_part)(ql_store *store, double version, uint32_t from, uint32_t flags, uint32_t max_bytes, uint8_t *out);
 
-/* Applies an entry to the committed version and publishes the result, under open readers. `flags`:
+/* Applies an entry to the committed version and publishes the result. Open read transactions keep their versions. `flags`:
 ** QL_APPLY_UNVERIFIED = skip both checksums (replay over pages that may be newer: overwriting is idempotent);
-** the store's checksum is then that of the pages as they came out. QL_MALFORMED, QL_CHECKSUM_BEFORE,
+** the store's checksum is then computed from the resulting pages. QL_MALFORMED, QL_CHECKSUM_BEFORE,
 ** QL_CHECKSUM_AFTER, QL_SPECULATIVE, SQLITE_BUSY (a write transaction is open), SQLITE_NOMEM. */
 #define QL_APPLY_UNVERIFIED 1
 int QL_EXPORT(ql_apply)(ql_store *store, const uint8_t *entry, uint32_t length, uint32_t flags);
 
-/* Takes in the next part of a commit from elsewhere: its pages are built upon the committed version, which must not change
-** until ql_stage_apply, and are seen by nobody. On failure what was taken in before stays. QL_MALFORMED, SQLITE_NOMEM. */
+/* Stages the next fragment of a commit of another store. Its pages are based on the committed version, which must not change until
+** ql_stage_apply, and are not visible. If it fails, earlier fragments stay staged. QL_MALFORMED, SQLITE_NOMEM. */
 int QL_EXPORT(ql_stage_part)(ql_store *store, const uint8_t *part, uint32_t length);
-/* Publishes what was taken in, as ql_apply does. `header`: of a parted entry. Afterwards nothing is staged any more, unless it
-** failed with SQLITE_NOMEM, QL_SPECULATIVE or SQLITE_BUSY. */
+/* Publishes the staged fragments, as ql_apply does. `header`: a fragmented entry. Discards the fragments, unless it fails with
+** SQLITE_NOMEM, QL_SPECULATIVE or SQLITE_BUSY. */
 int QL_EXPORT(ql_stage_apply)(ql_store *store, const uint8_t *header, uint32_t length, uint32_t flags);
 void QL_EXPORT(ql_stage_drop)(ql_store *store);
 
-/* Checks an entry's form from first to last byte without a store: 0 or QL_MALFORMED. */
+/* Checks the format of an entry. Returns 0 or QL_MALFORMED. */
 int QL_EXPORT(ql_entry_check)(const uint8_t *entry, uint32_t length);
 
-/* Import: builds ONE speculative version that replaces everything. Takes the writer's place: SQLITE_BUSY
-** while a write transaction or another import is open. Pages that are not put become holes. */
+/* Import: creates one speculative version that replaces all content. SQLITE_BUSY while a write transaction or another import is
+** open. Missing pages become holes. */
 int QL_EXPORT(ql_import_begin)(ql_store *store);
 int QL_EXPORT(ql_import_put)(ql_store *store, uint32_t pgno, const uint8_t *page);
 /* Finishes the import: page 1 is forced to WAL mode (bytes 18 and 19), gets `page_count` as its size, and a
@@ -272,27 +269,27 @@ void QL_EXPORT(ql_import_cancel)(ql_store *store);
 #define QL_OPEN_SPECULATIVE 2       /* reads S instead of C */
 
 /* Opens a connection with extended result codes, foreign keys on, profile QL_PROFILE_INTERNAL. A connection
-** opened with sqlite3_open_v2 under the store's name reads C and cannot write; ql_conn_setup makes
-** it one of ours. QL_NOT_A_DATABASE if the store has no page 1. */
+** opened with sqlite3_open_v2 and the store's name reads C and cannot write; ql_conn_setup applies the
+** same settings to it. QL_NOT_A_DATABASE if the store has no page 1. */
 int QL_EXPORT(ql_open)(ql_store *store, uint32_t flags, sqlite3 **out);
 int QL_EXPORT(ql_conn_setup)(sqlite3 *conn, uint32_t flags);
 
-/* Closes the connection. Finalise its statements first: while one is left, the connection lives on as a zombie
-** (sqlite3_close_v2) that keeps its pin. A transaction that is open is rolled back. */
+/* Closes the connection. Finalise its statements first: otherwise the connection keeps its pin until the last one is finalised
+** (sqlite3_close_v2). An open transaction is rolled back. */
 int QL_EXPORT(ql_close)(sqlite3 *conn);
 
-/* What SQL may do. INTERNAL: everything (PRAGMA cache_size and the like at set-up). READER, WRITER: the
-** allow-list of authorizer.c; READER differs in that nothing may be attached, not even VACUUM's scratch database. */
+/* Restricts SQL. INTERNAL: no restrictions. READER, WRITER: the
+** allow-list of authorizer.c; READER also refuses VACUUM. */
 #define QL_PROFILE_INTERNAL 0
 #define QL_PROFILE_READER 1
 #define QL_PROFILE_WRITER 2
 int QL_EXPORT(ql_conn_profile)(sqlite3 *conn, int profile);
 
-/* Whether BEGIN, COMMIT, ROLLBACK, SAVEPOINT may be prepared from now on (default: not). The host turns it on around
-** the steps of its own BEGIN and COMMIT too: SQLite may compile a statement again when it runs. */
+/* Whether BEGIN, COMMIT, ROLLBACK, SAVEPOINT may be prepared (default: no). The host must also allow them while it runs its own BEGIN
+** and COMMIT, because SQLite may recompile a statement when it runs. */
 void QL_EXPORT(ql_conn_allow_transactions)(sqlite3 *conn, int allow);
 
-/* Why the authoriser refused, since the last ql_prepare: "PRAGMA locking_mode is not allowed"; 0 if it did
+/* The reason why the authoriser refused the last ql_prepare, for example "PRAGMA locking_mode is not allowed"; 0 if it did
 ** not. Valid until the next ql_prepare. */
 const char *QL_EXPORT(ql_denied_reason)(sqlite3 *conn);
 
@@ -302,14 +299,13 @@ int QL_EXPORT(ql_conn_set_view)(sqlite3 *conn, int speculative);
 /* Calls env.poll every `operations` VDBE operations (0: never). */
 void QL_EXPORT(ql_conn_poll_every)(sqlite3 *conn, int operations);
 
-/* Leaves nothing of this request to the next: last_insert_rowid() and changes() are 0, foreign keys on, every
-** setting that the authoriser lets SQL change is back at its default, last error text cleared from
-** ql_denied_reason. Finalises nothing; SQLITE_BUSY inside a transaction. */
+/* Resets the state between requests: last_insert_rowid() and changes() are 0, foreign keys are on, all settings that the authoriser
+** allows SQL to change have their defaults, ql_denied_reason is 0. Does not finalise statements. SQLITE_BUSY inside a transaction. */
 int QL_EXPORT(ql_conn_reset)(sqlite3 *conn);
 
-/* The same inside a transaction that several requests share, each a single INSERT, UPDATE or DELETE: the next one finds
-** last_insert_rowid() and changes() at 0. SQLITE_CONSTRAINT_FOREIGNKEY if a deferred constraint is violated: alone, the request
-** would have failed. SQLITE_MISUSE if there is no transaction any more, or a setting was changed. */
+/* Separates requests that share a transaction, each of which is a single INSERT, UPDATE or DELETE: sets last_insert_rowid() and
+** changes() to 0. SQLITE_CONSTRAINT_FOREIGNKEY if a deferred constraint is violated, so that the request would have failed in its own
+** transaction. SQLITE_MISUSE if the transaction has ended, or a setting was changed. */
 int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 
 /* Writes 48 bytes to `out`:
@@ -318,6 +314,10 @@ int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 **    8 u32 1 if doomed                  32 f64 pinned version, -1 if none
 **   12 u32 extended error code          40 u32 frames in the open write transaction, 44 u32 0 */
 void QL_EXPORT(ql_conn_state)(sqlite3 *conn, uint8_t *out);
+
+/* Registers a scalar SQL function that the host implements, as sqlite3_create_function_v2. SQLite calls
+** env.call_function(id, context, argc, argv), which sets the result or an error on `context`, and must not throw. */
+int QL_EXPORT(ql_create_function)(sqlite3 *conn, const char *name, int argc, int flags, uint32_t id);
 
 /* ---- Statements -------------------------------------------------------------------------------- */
 
@@ -336,7 +336,7 @@ int QL_EXPORT(ql_prepare)(sqlite3 *conn, const char *sql, uint32_t length, uint3
 ** statement first. QL_PARAM_COUNT, QL_PARAM_MALFORMED, or SQLite's code; after those the bindings are cleared. */
 int QL_EXPORT(ql_bind)(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length);
 
-/* The three below return the address of the *output*, never 0:
+/* The next three functions return the address of the *output*, never 0:
 **    0 i32 code: SQLITE_DONE, SQLITE_ROW (more rows to come), or an error; the statement has been reset
 **          unless it is SQLITE_ROW
 **    4 u32 rows n                     16 i64 last_insert_rowid
@@ -354,7 +354,7 @@ uint8_t *QL_EXPORT(ql_run)(sqlite3_stmt *stmt, const uint8_t *params, uint32_t l
 uint8_t *QL_EXPORT(ql_query)(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length, uint32_t max_rows,
                              uint32_t max_bytes);
 
-/* Goes on where ql_query or ql_bind left off. */
+/* Continues after ql_query or ql_bind. */
 uint8_t *QL_EXPORT(ql_step_rows)(sqlite3_stmt *stmt, uint32_t max_rows, uint32_t max_bytes);
 
 /* Limit on the encoded size of one row, default 64 MiB. */

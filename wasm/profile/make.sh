@@ -1,6 +1,6 @@
 #!/bin/bash
-# Makes sqlite.profdata, by which build.sh compiles SQLite: what is hot in it when workload.sql runs. The counts are those of the
-# source's branches, so that a native run serves the module, too. Needed when SQLite, its options or the workload change.
+# Creates sqlite.profdata, the profile of workload.sql with which build.sh compiles SQLite. It counts branches in the source, so a
+# native run is valid for the module, too. Run it after a change of SQLite, its options or the workload.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,15 +17,15 @@ mapfile -t defines < defines.txt
 clang-19 -O1 -fprofile-instr-generate "${defines[@]}" -DSQLITE_USE_MALLOC_H=1 -DSQLITE_USE_MALLOC_USABLE_SIZE=1 -I.cache/sqlite -w \
   -c .cache/sqlite/sqlite3.c -o "$objects/sqlite3.o"
 for source in src/*.c src/page-reader/*.c profile/workload.c; do
-  # Those are for the module's own memory.
+  # These files are only for the memory of the module.
   case "$source" in src/alloc.c | src/memlib.c | src/memory.c) continue ;; esac
   clang-19 -std=c11 -D_GNU_SOURCE -O1 -Wall -Wextra -Werror -Iinclude -I.cache/sqlite -c "$source" -o "$objects/$(basename "$source" .c).o"
 done
 clang-19 -fprofile-instr-generate "$objects"/*.o -lm -ldl -o build/workload
 LLVM_PROFILE_FILE=build/workload.profraw build/workload profile/workload.sql
 
-# What hardly ever runs is compiled as if nothing were known of it. A function is its name, a hash, the number of its counters, and
-# those; an empty line ends it.
+# Removes functions that rarely run from the profile. A function has lines for its name, a hash, the number of counters and the
+# counters, and ends with an empty line.
 llvm-profdata-19 merge --sparse --text build/workload.profraw -o build/workload.proftext
 awk -v RS= -v ORS='\n\n' -v FS='\n' '{
   for (i = 7; i <= NF && $i !~ /^#/; i++) if ($i >= 1000) { print; next }

@@ -1,6 +1,6 @@
-/* Runs workload.sql over the page store, as a node would, so that the compiler learns what is hot in SQLite (profile.sh). Each
-** line is a count and a statement, which runs so many times; ?1 is the number of the turn, ?2 a text. Every commit is encoded and
-** published. The same on every run: time stands still, and randomness is counted. */
+/* Runs workload.sql on the page store, like a node, to find the hot functions of SQLite for the compiler (make.sh). Each line has a
+** count and a statement, which is repeated that many times; ?1 is the number of the repetition, ?2 a text. Each commit is encoded and
+** published. Every run is the same: the clock is constant, and random bytes come from a counter. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +23,9 @@ void ql_import_random(void *out, int bytes) {
   static uint32_t state = 1;
   for (int i = 0; i < bytes; i++) ((uint8_t *)out)[i] = (uint8_t)((state = state * 1664525u + 1013904223u) >> 24);
 }
+void ql_import_call_function(uint32_t id, sqlite3_context *context, int argc, sqlite3_value **argv) {
+  (void)id, (void)context, (void)argc, (void)argv;
+}
 int ql_import_remote_pin(uintptr_t address, uint32_t id, void *mark) { return (void)address, (void)id, (void)mark, SQLITE_ERROR; }
 void ql_import_remote_unpin(uintptr_t address, uint32_t pin) { (void)address, (void)pin; }
 int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes) {
@@ -35,7 +38,7 @@ static void require(int holds, const char *what) {
   exit(1);
 }
 
-/* The turn, and if the statement wants it, the text. */
+/* Binds the number of the repetition, and the text if the statement has a second parameter. */
 static uint32_t put_parameters(sqlite3_stmt *stmt, int turn, uint8_t *params) {
   uint32_t count = (uint32_t)sqlite3_bind_parameter_count(stmt), length = 4;
   ql_put_u32(params, count);

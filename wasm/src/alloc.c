@@ -1,13 +1,14 @@
 /* malloc for the module: two-level segregated fit (Masmano et al., "TLSF: a new dynamic memory allocator for real-time systems",
-** 2004). Constant time, merges free neighbours, so that what one use gave back serves another: linear memory never shrinks,
-** and what is lost to fragmentation is lost for good.
+** 2004). It takes constant time, and merges adjacent free blocks. Linear memory never shrinks, so fragmentation would be
+** permanent.
 **
-** It owns only what it asked memory.grow for, and its state is this instance's own: several instances may live in one shared
-** memory.
+** It uses only memory that it requested with memory.grow. Its state belongs to one instance: several instances may use one
+** shared memory.
 **
-**   block:  size of the block before it (if that is free) | size, flags | payload, 8-byte aligned, ...
-**   A free block's payload begins with its neighbours in the free list. Each region that memory.grow gave ends in a used
-**   block of size 0. */
+**   block:  size of the previous block (if it is free) | size, flags | payload, 8-byte aligned, ...
+**
+** The payload of a free block begins with its neighbours in the free list. Each region of memory.grow ends with a used block of
+** size 0. */
 #include "alloc.h"
 
 #include <stddef.h>
@@ -24,19 +25,19 @@
 #define BEFORE_FREE 2u
 #define FLAGS 7u
 
-/* Sizes below 128 have a list for each multiple of 8; above, 16 lists for each power of two. */
+/* There is a list for each multiple of 8 below 128, and 16 lists for each power of two above. */
 #define SECOND_BITS 4
 #define SECOND (1u << SECOND_BITS)
 #define SMALL 128u
 #define FIRST 26
-/* Of ql_heap_free_in_large_blocks. */
+/* The minimum for ql_heap_free_in_large_blocks. */
 #define LARGE (1u << 20)
 
 typedef struct block block;
 struct block {
-  uint32_t size_before; /* payload size of the block before, valid only if that is free */
+  uint32_t size_before; /* payload size of the previous block, valid only if that block is free */
   uint32_t size_flags;
-  block *next_free; /* in the payload, while free */
+  block *next_free; /* in the payload of a free block */
   block *prev_free;
 };
 
@@ -53,7 +54,7 @@ static inline block *block_of(void *payload) { return (block *)((uint8_t *)paylo
 static inline block *block_after(block *b) { return (block *)((uint8_t *)b + HEADER + size_of(b)); }
 static inline block *block_before(block *b) { return (block *)((uint8_t *)b - HEADER - b->size_before); }
 
-/* The list that a block of this size belongs to. */
+/* The list for blocks of this size. */
 static inline void list_of(uint32_t size, uint32_t *first, uint32_t *second) {
   if (size < SMALL) {
     *first = 0;
@@ -90,7 +91,7 @@ static void list_remove(block *b) {
   if (!second_map[first]) first_map &= ~(1u << first);
 }
 
-/* Marks a block as free, tells its successor, and lists it. */
+/* Marks a block as free, updates the next block, and adds it to its list. */
 static void set_free(block *b, uint32_t size) {
   b->size_flags = size | BLOCK_FREE | (b->size_flags & BEFORE_FREE);
   block *after = block_after(b);
@@ -101,7 +102,7 @@ static void set_free(block *b, uint32_t size) {
 
 static block *find_free(uint32_t size) {
   uint32_t first, second;
-  /* Round up to the next list, all of whose blocks are large enough. */
+  /* Rounds up to the next list, in which all blocks are large enough. */
   if (size >= SMALL) size += (1u << (31 - (uint32_t)__builtin_clz(size) - SECOND_BITS)) - 1;
   list_of(size, &first, &second);
   uint32_t map = second_map[first] & (~0u << second);
@@ -114,7 +115,7 @@ static block *find_free(uint32_t size) {
   return lists[first][__builtin_ctz(map)];
 }
 
-/* Cuts a used block to `size` and frees what is left, if that can be a block. */
+/* Reduces a used block to `size`, and frees the rest if it is large enough for a block. */
 static void trim(block *b, uint32_t size) {
   uint32_t rest = size_of(b) - size;
   if (rest < HEADER + PAYLOAD_MIN) return;
@@ -130,7 +131,7 @@ static void trim(block *b, uint32_t size) {
   set_free(tail, tail_size);
 }
 
-/* Takes a listed block into use, cut to `size`. */
+/* Allocates a block from its list, reduced to `size`. */
 static void *take(block *b, uint32_t size) {
   list_remove(b);
   b->size_flags &= ~BLOCK_FREE;
@@ -140,11 +141,11 @@ static void *take(block *b, uint32_t size) {
   return payload_of(b);
 }
 
-/* Asks for more memory, so that a block of `size` can be found. */
+/* Grows the memory so that a block of `size` can be found. */
 static int grow(uint32_t size) {
   uint64_t need = (uint64_t)size + size / SECOND + 3 * HEADER + WASM_PAGE;
   uint32_t least = (uint32_t)((need + WASM_PAGE - 1) / WASM_PAGE);
-  /* An eighth of what there is, from 1 MiB to 16 MiB, lest every few allocations grow the memory. */
+  /* Grows by an eighth, between 1 MiB and 16 MiB, so that it is rarely necessary. */
   uint32_t step = pages_grown / 8;
   step = step < 16 ? 16 : step > 256 ? 256 : step;
   uint32_t pages = least > step ? least : step;
@@ -158,7 +159,7 @@ static int grow(uint32_t size) {
   uint8_t *start = (uint8_t *)(before * WASM_PAGE), *end = start + (size_t)pages * WASM_PAGE;
   block *b;
   if (start == region_end) {
-    b = block_of(start); /* the end block of the region before becomes the head of the new memory */
+    b = block_of(start); /* the end block of the previous region becomes the header of the new memory */
   } else {
     b = (block *)start;
     b->size_flags = 0;
@@ -182,9 +183,9 @@ static uint32_t round_size(size_t bytes) {
   return bytes < PAYLOAD_MIN ? PAYLOAD_MIN : ((uint32_t)bytes + 7) & ~7u;
 }
 
-/* Calls may nest this deep. WebAssembly cannot survive the end of its stack, nor can SQLite's recursion be counted from
-** outside; but it allocates as it goes down, and a failed allocation is an error that it unwinds from. JavaScript's own
-** stack, of about 1 MB on a main thread, ends at about four times this. */
+/* Limits the depth of calls. A stack overflow would trap, and SQLite's recursion cannot be counted from outside.
+** But it allocates memory on the way, and handles failed allocations. JavaScript's stack, about 1 MB on a main
+** thread, overflows at about four times this depth. */
 #define STACK_BYTES_MAX (192u * 1024)
 
 extern char __stack_high;
@@ -257,7 +258,7 @@ void *aligned_alloc(size_t alignment, size_t bytes) {
   uint32_t size = round_size(bytes);
   if (alignment <= 8) return malloc(bytes);
   if (!size || size > 0xf0000000u - alignment) return 0;
-  /* Room for an aligned payload behind a gap that is nothing, or a block of its own. */
+  /* Space for an aligned payload after a gap, which is empty or large enough for a block. */
   uint32_t room = size + (uint32_t)alignment + HEADER + PAYLOAD_MIN;
   block *b = find_free(room);
   if (!b && grow(room)) b = find_free(room);
@@ -278,7 +279,7 @@ void *aligned_alloc(size_t alignment, size_t bytes) {
   return aligned;
 }
 
-/* What SQLite asks instead of keeping sizes of its own. */
+/* SQLite uses it instead of storing the sizes of allocations. */
 size_t malloc_usable_size(void *payload) { return payload ? size_of(block_of(payload)) : 0; }
 
 double ql_heap_grown(void) { return (double)__builtin_wasm_memory_size(0) * WASM_PAGE; }

@@ -1,18 +1,17 @@
-/* What SQL text may do, as an allow-list: what is not named here is refused, also what a later SQLite may add.
-**
-** One connection runs everybody's writes and few connections everybody's reads. So SQL may change the database, for that
-** travels to every node, but not the connection, for that would leak into the next request; the few settings that are worth
-** an exception are put back by ql_conn_reset. */
+/* Restricts SQL text by an allow-list: everything else is refused, including features of later SQLite versions.
+** Connections are shared by the requests of many clients. SQL may change the database, which is replicated, but
+** not the connection, which would affect later requests. ql_conn_reset restores the few settings that are
+** allowed. */
 #include <stddef.h>
 
 #include "connection.h"
 
 /* How a PRAGMA may be used. */
 enum {
-  QUERY,   /* without an argument only: with one it would set something */
+  QUERY,   /* only without an argument, which would change a setting */
   INSPECT, /* its argument is a name or a limit, and it changes nothing */
-  WRITE,   /* its argument changes the database, and nothing else */
-  SETTING, /* its argument changes the connection; ql_conn_reset undoes it */
+  WRITE,   /* its argument changes only the database */
+  SETTING, /* its argument changes the connection; ql_conn_reset restores the default */
 };
 
 typedef struct {
@@ -22,10 +21,10 @@ typedef struct {
 
 static const pragma_rule pragma_rules[] = {
     {"application_id", WRITE},
-    {"auto_vacuum", SETTING}, /* also what the next VACUUM, anybody's, would do */
+    {"auto_vacuum", SETTING}, /* it also affects the next VACUUM of any client */
     {"collation_list", QUERY},
     {"compile_options", QUERY},
-    {"data_version", QUERY}, /* FTS5 asks for it */
+    {"data_version", QUERY}, /* used by FTS5 */
     {"database_list", QUERY},
     {"defer_foreign_keys", SETTING},
     {"encoding", QUERY},
@@ -55,7 +54,7 @@ static const pragma_rule pragma_rules[] = {
     {"user_version", WRITE},
 };
 
-/* total_changes() counts the changes of earlier requests too; sqlite_log writes to the host's log. */
+/* total_changes() includes the changes of earlier requests. sqlite_log writes to the host's log. */
 static const char *const denied_functions[] = {"total_changes", "load_extension", "sqlite_log"};
 
 static const char *const allowed_modules[] = {"fts5", "fts5vocab", "rtree", "rtree_i32", "dbstat"};
@@ -101,8 +100,8 @@ static int authorize_module(ql_conn *conn, const char *module, const char *schem
   return deny(conn, "virtual tables of module %s are not allowed", module, 0);
 }
 
-/* VACUUM attaches a scratch database without a name and begins a transaction, by statements of its own that it prepares
-** while it runs. The same text from a user goes through ql_prepare. */
+/* VACUUM attaches an unnamed database and begins a transaction, with statements that SQLite prepares while
+** VACUUM runs. The same SQL from a user is prepared by ql_prepare. */
 static int is_vacuum(const ql_conn *conn) { return conn->profile == QL_PROFILE_WRITER && !conn->preparing; }
 
 int ql_authorize(void *context, int action, const char *a, const char *b, const char *schema, const char *trigger) {
@@ -118,7 +117,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
     case SQLITE_INSERT:
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
-      /* ALTER and DROP also look for what they change in the (empty) temporary schema. */
+      /* ALTER and DROP also search the temporary schema, which is empty. */
       if (is_one_of(a, temp_schema_tables, sizeof temp_schema_tables / sizeof *temp_schema_tables)) return SQLITE_OK;
       return is_temp(schema) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;
 
@@ -135,7 +134,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
     case SQLITE_ANALYZE:
       return is_temp(schema) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;
 
-    case SQLITE_ALTER_TABLE: /* here the schema comes first */
+    case SQLITE_ALTER_TABLE: /* the schema is the first argument here */
       return is_temp(a) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;
 
     case SQLITE_CREATE_VTABLE:

@@ -1,4 +1,4 @@
-/* Assertions that stay on in the shipped module: a broken page store must stop, never serve. */
+/* Assertions stay enabled in the shipped module: a corrupt page store must trap instead of serving data. */
 #ifndef QL_CHECK_H
 #define QL_CHECK_H
 

@@ -1,4 +1,4 @@
-/* Connections: opening one on a store, what SQL may do on it, and making it as good as new for the next request. */
+/* Opens connections, applies their profiles, and resets them between requests. */
 #include "connection.h"
 
 #include "bytes.h"
@@ -16,7 +16,7 @@ sqlite3_int64 ql_conn_changes(const ql_conn *conn, sqlite3 *db) {
   return sqlite3_changes64(db);
 }
 
-/* changes() in SQL. SQLite's own would still tell what the request before this one changed. */
+/* Replaces SQLite's changes(), which would include the previous request. */
 static void changes_function(sqlite3_context *context, int argc, sqlite3_value **argv) {
   (void)argc, (void)argv;
   sqlite3_result_int64(context, ql_conn_changes(sqlite3_user_data(context), sqlite3_context_db_handle(context)));
@@ -35,7 +35,7 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
     conn->file = file;
     code = sqlite3_create_function_v2(db, "changes", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, changes_function, 0, 0, 0);
     if (code != SQLITE_OK) return code;
-    /* Once and for all profiles: setting it again would make SQLite compile every statement anew. */
+    /* Set once: setting the authorizer again would make SQLite recompile all statements. */
     code = sqlite3_set_authorizer(db, ql_authorize, conn);
     if (code != SQLITE_OK) return code;
   }
@@ -82,7 +82,7 @@ const char *ql_denied_reason(sqlite3 *db) {
 int ql_conn_set_view(sqlite3 *db, int speculative) {
   ql_conn *conn = ql_conn_of(db);
   if (!conn) return SQLITE_MISUSE;
-  if (speculative && conn->file->store->remote) return SQLITE_MISUSE; /* a reader in another thread only knows C */
+  if (speculative && conn->file->store->remote) return SQLITE_MISUSE; /* remote stores have only C */
   if (conn->file->pin && conn->file->speculative != (speculative != 0)) return SQLITE_BUSY;
   conn->file->speculative = speculative != 0;
   return SQLITE_OK;
@@ -97,7 +97,8 @@ void ql_conn_poll_every(sqlite3 *db, int operations) {
   sqlite3_progress_handler(db, operations, operations > 0 ? poll_host : 0, 0);
 }
 
-/* Compiling the PRAGMA is what makes SQLite remember the mode for the next VACUUM; running it would write. */
+/* SQLite stores the mode for the next VACUUM when it compiles the PRAGMA. Running the PRAGMA would write to the
+** database. */
 static int forget_next_auto_vacuum(const ql_conn *conn) {
   const ql_store *store = conn->file->store;
   const ql_mark *mark = conn->file->speculative ? &store->speculative : &store->committed;

@@ -1,4 +1,4 @@
-/* What we keep of a connection besides what SQLite does. */
+/* State of a connection in addition to SQLite's. */
 #ifndef QL_CONNECTION_H
 #define QL_CONNECTION_H
 
@@ -9,17 +9,17 @@ typedef struct {
   ql_file *file;
   int profile;
   int allow_transactions;
-  int preparing;        /* inside ql_prepare: what is authorised now was written by the user, not by SQLite itself */
-  int settings_changed; /* by a PRAGMA, since the last ql_conn_reset */
+  int preparing;        /* in ql_prepare: the statement was written by the user, not by SQLite itself */
+  int settings_changed; /* by a PRAGMA since the last ql_conn_reset */
   sqlite3_int64 changes_before; /* sqlite3_total_changes64 at the last ql_conn_reset */
   int denied;
   char denied_reason[200];
 } ql_conn;
 
-/* 0 for a connection that was not set up by ql_conn_setup. */
+/* Returns 0 if ql_conn_setup was not called for the connection. */
 ql_conn *ql_conn_of(sqlite3 *db);
 
-/* changes(), as it is for this request. */
+/* The value of changes() for this request. */
 sqlite3_int64 ql_conn_changes(const ql_conn *conn, sqlite3 *db);
 
 /* statement.c: ql_prepare, for callers whose addresses do not fit 32 bits (the native tests). */

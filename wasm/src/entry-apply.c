@@ -1,5 +1,5 @@
-/* From the bytes of an entry to a published version: what a follower does with every commit. Everything is checked and
-** allocated before the store changes. */
+/* Applies an entry as the next committed version. All checks and allocations precede the first change of the
+** store. */
 #include <string.h>
 
 #include "bytes.h"
@@ -8,7 +8,7 @@
 #include "page-hash.h"
 #include "store.h"
 
-/* The page version that a record makes of the store's committed content; 0 for want of memory. */
+/* Applies a record to the committed page, and returns the new page version. 0 if there is no memory. */
 static ql_page_version *build_page(ql_store *store, const ql_record *record) {
   if (ql_slot_reserve(store, record->pgno) != SQLITE_OK) return 0;
   ql_page_version *page = ql_page_version_new(record->pgno, 0);
@@ -25,7 +25,7 @@ static ql_page_version *build_page(ql_store *store, const ql_record *record) {
   return page;
 }
 
-/* The page versions of records, in front of a list linked by `next`. */
+/* Builds the page versions of records, and puts them in front of a list linked by `next`. */
 static int build_pages(ql_store *store, const uint8_t *at, uint32_t length, ql_page_version **list) {
   for (const uint8_t *end = at + length; at < end;) {
     ql_record record;
@@ -42,7 +42,7 @@ static int build_pages(ql_store *store, const uint8_t *at, uint32_t length, ql_p
   return SQLITE_OK;
 }
 
-/* What the entry says without a record: pages above its page count are gone. */
+/* Adds the deletions without a record: pages above the entry's page count. */
 static int build_rest(ql_store *store, const ql_entry *entry, ql_page_version **list) {
   if (entry->page_count >= store->committed.page_count) return SQLITE_OK;
   return ql_gone_list_new(store, entry->page_count + 1, store->committed.page_count, list);
@@ -57,7 +57,7 @@ static uint64_t checksum_with(const ql_store *store, const ql_page_version *list
   return checksum;
 }
 
-/* The page count has no part in the checksum, but page 1 states it (offset 28), and page 1 has. */
+/* The checksum does not include the page count. But it includes page 1, which contains the count at offset 28. */
 static int states_page_count(const ql_store *store, const ql_page_version *list, uint32_t page_count) {
   while (list && list->pgno != 1) list = list->next;
   const ql_slot *slot = list ? 0 : ql_slot_find(store, 1);
@@ -65,7 +65,7 @@ static int states_page_count(const ql_store *store, const ql_page_version *list,
   return first && first->data && ql_get_be32(first->data + 28) == page_count;
 }
 
-/* Makes a complete list of pages the next committed version; otherwise frees the list, and `version`. */
+/* Makes a complete list of pages the next committed version, or frees the list and `version`. */
 static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, int verify) {
   if (verify &&
       (checksum_with(store, pages) != entry->checksum_after || !states_page_count(store, pages, entry->page_count))) {
@@ -84,7 +84,7 @@ static int publish_pages(ql_store *store, ql_version *version, ql_page_version *
   return SQLITE_OK;
 }
 
-/* Whether a commit from elsewhere may be the next version. */
+/* Whether an entry of another store can be applied now. */
 static int may_apply(const ql_store *store, const ql_entry *entry, int verify) {
   if (store->version_count > 0) return QL_SPECULATIVE;
   if (store->transaction.owner || store->import) return SQLITE_BUSY;
@@ -109,7 +109,7 @@ int ql_apply(ql_store *store, const uint8_t *bytes, uint32_t length, uint32_t fl
   return code;
 }
 
-/* ---- Commits in parts */
+/* ---- Commits in fragments */
 
 int ql_stage_part(ql_store *store, const uint8_t *bytes, uint32_t length) {
   if (store->restoring) return QL_NOT_EMPTY;
@@ -127,7 +127,7 @@ int ql_stage_part(ql_store *store, const uint8_t *bytes, uint32_t length) {
     ql_page_list_free(pages);
     return code;
   }
-  /* Ascending, so a part's pages go in front of those that came before it. */
+  /* Page numbers ascend, so the pages of this fragment precede the earlier ones in the list. */
   ql_page_version **end = &pages;
   while (*end) end = &(*end)->next;
   *end = stage->pages;

@@ -1,4 +1,4 @@
-/* From a speculative version to the bytes that travel. */
+/* Encodes speculative versions. */
 #include <string.h>
 
 #include "bytes.h"
@@ -7,9 +7,9 @@
 #include "page-hash.h"
 #include "store.h"
 
-/* A buffer beyond this is given back before the next entry. */
+/* A larger buffer is freed before the next entry. */
 #define ENTRY_BUFFER_KEPT (4u << 20)
-/* The shortest buffer that every commit can leave in, part by part. */
+/* The minimum with which every commit can be encoded in fragments. */
 #define ENTRY_BUFFER_LEAST (QL_ENTRY_HEADER + QL_RECORD_HEADER + QL_PAGE_SIZE)
 
 static ql_buffer entry;
@@ -22,7 +22,7 @@ static ql_version *find_version(const ql_store *store, double wanted) {
   return 0;
 }
 
-/* Appends the page's record, if there is anything to say. */
+/* Appends the record of a page, unless its content has not changed. */
 static int encode_page(const ql_page_version *page, uint32_t page_count, uint32_t flags, uint32_t *records) {
   const ql_page_version *base = page->older && page->older->data ? page->older : 0;
   if (!page->data) {
@@ -39,7 +39,7 @@ static int encode_page(const ql_page_version *page, uint32_t page_count, uint32_
   if (page->data) {
     kind = QL_RECORD_DELTA;
     length = flags & QL_ENCODE_RAW ? QL_DELTA_TOO_LARGE : ql_delta_make(base ? base->data : zeros, page->data, payload);
-    if (base && length == 0) return SQLITE_OK; /* written, but not changed */
+    if (base && length == 0) return SQLITE_OK; /* written without a change */
     if (length == QL_DELTA_TOO_LARGE) {
       kind = QL_RECORD_RAW;
       length = QL_PAGE_SIZE;
@@ -54,13 +54,13 @@ static int encode_page(const ql_page_version *page, uint32_t page_count, uint32_
   return SQLITE_OK;
 }
 
-/* Records of `page` and those after it, until the buffer would hold more than `max_bytes`. Returns where it stopped in *page. */
+/* Encodes `page` and the pages after it, until the buffer would exceed `max_bytes`. Sets *page to the next page. */
 static int encode_pages(const ql_version *version, const ql_page_version **page, uint32_t flags, uint32_t max_bytes, uint8_t *out) {
   uint32_t records = 0;
   for (; *page; *page = (*page)->next) {
     if (entry.used > max_bytes - QL_RECORD_HEADER - QL_PAGE_SIZE) break;
     int code = encode_page(*page, version->mark.page_count, flags, &records);
-    /* The commit is made, and has to leave: where memory is short, a part is as long as the buffer. */
+    /* The commit exists, so encoding must not fail: without free memory, a fragment is as long as the buffer. */
     if (code == SQLITE_NOMEM && records > 0 && max_bytes < INT32_MAX) break;
     if (code == QL_PAGE_DAMAGED) ql_put_u32(out + 20, (*page)->pgno);
     if (code != SQLITE_OK) return code;
@@ -92,7 +92,7 @@ int ql_entry_prepare(void) {
   return ql_buffer_reserve(&entry, ENTRY_BUFFER_LEAST);
 }
 
-/* Room in the buffer, and the limit as it is counted there. */
+/* Reserves the buffer, and converts the limit to an offset in it. */
 static int begin(uint32_t *max_bytes) {
   if (*max_bytes == 0 || *max_bytes > INT32_MAX) *max_bytes = INT32_MAX;
   if (*max_bytes < QL_ENTRY_HEADER + QL_RECORD_HEADER + QL_PAGE_SIZE) return SQLITE_MISUSE;

@@ -1,4 +1,5 @@
-/* Reading an entry's bytes. They come from the network or the disk: all of them are checked before any is believed. */
+/* Checks and reads encoded entries. They come from network or disk, so all bytes are checked before they are
+** used. */
 #include "bytes.h"
 #include "entry.h"
 #include "quorumlite.h"

@@ -1,4 +1,4 @@
-/* The encoded form of a commit; the byte tables are in quorumlite.h. */
+/* The encoded form of a commit. The byte tables are in quorumlite.h. */
 #ifndef QL_ENTRY_H
 #define QL_ENTRY_H
 
@@ -9,7 +9,7 @@
 
 enum { QL_RECORD_RAW = 1, QL_RECORD_DELTA = 2, QL_RECORD_GONE = 3 };
 
-/* A delta larger than this travels as a raw page. */
+/* If the delta is larger, the whole page is encoded. */
 #define QL_DELTA_BYTES_MAX (QL_PAGE_SIZE * 3 / 4)
 #define QL_DELTA_TOO_LARGE 0xffffffffu
 
@@ -31,28 +31,30 @@ typedef struct {
   const uint8_t *payload;
 } ql_record;
 
-/* entry-encode.c: where ql_encode put the entry, for callers whose addresses do not fit 32 bits (the native tests). */
+/* entry-encode.c: the address of the encoded entry, for callers whose addresses do not fit 32 bits (the native
+** tests). */
 const uint8_t *ql_entry_bytes(void);
-/* Empties that place, and sees to it that one page has room there. Whoever has done so while there was memory can encode
-** every commit in parts when there is none. SQLITE_NOMEM. */
+/* Empties the buffer, and reserves space for one page in it. Then every commit can be encoded in fragments, even
+** if no memory is free later. SQLITE_NOMEM. */
 int ql_entry_prepare(void);
 
-/* entry-format.c: whether a header has this form, with `flags` besides QL_ENTRY_IMPORT. 0 or QL_MALFORMED. */
+/* entry-format.c: checks the header. `flags` are allowed in addition to QL_ENTRY_IMPORT. Returns 0 or
+** QL_MALFORMED. */
 int ql_header_check(const uint8_t *bytes, uint32_t length, uint32_t flags);
-/* Whether these bytes are whole records, ascending above *previous and up to `page_count`. Moves *previous on and adds their
-** number to *count. 0 or QL_MALFORMED. */
+/* Checks that the bytes are whole records with ascending page numbers, above *previous and up to `page_count`.
+** Updates *previous and adds the number of records to *count. Returns 0 or QL_MALFORMED. */
 int ql_records_check(const uint8_t *at, uint32_t length, uint32_t *previous, uint32_t page_count, uint32_t *count);
-/* Reads a header. The entry must have passed ql_entry_check. */
+/* Reads a header. The entry was checked with ql_entry_check. */
 void ql_entry_read(const uint8_t *bytes, ql_entry *out);
-/* Reads the record at `at` and returns where the next one begins. */
+/* Reads the record at `at`, and returns the address of the next one. */
 const uint8_t *ql_record_read(const uint8_t *at, ql_record *out);
 
-/* page-delta.c: writes the ranges in which two pages differ (QL_DELTA_BYTES_MAX bytes at most) and returns their length, or
-** QL_DELTA_TOO_LARGE. Pages are 8-byte aligned. */
+/* page-delta.c: writes the ranges in which two pages differ (at most QL_DELTA_BYTES_MAX bytes). Returns their
+** length, or QL_DELTA_TOO_LARGE. Pages are 8-byte aligned. */
 uint32_t ql_delta_make(const uint8_t *base, const uint8_t *page, uint8_t *out);
 /* 1 if the ranges are well-formed: inside the page, ascending, not empty. */
 int ql_delta_check(const uint8_t *delta, uint32_t length);
-/* Overwrites the ranges. The delta must have passed ql_delta_check. */
+/* Overwrites the ranges. The delta was checked with ql_delta_check. */
 void ql_delta_apply(const uint8_t *delta, uint32_t length, uint8_t *page);
 
 #endif

@@ -1,6 +1,7 @@
-/* A fork: a second store with the committed pages of a first one. The two share chunks of the page table, which are frozen by
-** that: whoever changes a page has a copy of its chunk first (ql_slot_reserve). Content is shared beyond that, because it never
-** changes once it has its hash (but for repair, which gives both the same again): a commit makes new page versions. */
+/* A fork is a second store with the committed pages of another one. Both share the chunks of the page table; a
+** store copies a chunk before it changes a page in it (ql_slot_reserve). The copies still share the content of
+** pages, which never changes after it was hashed: a commit creates new page versions. (A repair writes the same
+** content again.) */
 #include <string.h>
 
 #include "heap.h"
@@ -8,7 +9,7 @@
 
 typedef struct {
   uint64_t settled; /* a chunk that did not change after this version has one version of each page */
-  uint8_t reserved[QL_CHUNKS]; /* by chunk: work under way has its slots, and cannot wait for a copy any more */
+  uint8_t reserved[QL_CHUNKS]; /* by chunk: slots are reserved for a running operation, so the chunk cannot be replaced by a copy any more */
 } fork_source;
 
 static void note_reserved(fork_source *source, const ql_page_version *list) {
@@ -65,7 +66,7 @@ int ql_store_fork(ql_store *source, const char *name, ql_store **out) {
     ql_store_drop(fork);
     return SQLITE_NOMEM;
   }
-  /* Its pages have the source's versions, and its own come after them. */
+  /* Its pages have the versions of the source, and its own versions are higher. */
   ql_mark mark = source->committed;
   fork->next_version = mark.version + 1;
   mark.version = fork->next_version++;

@@ -1,5 +1,5 @@
-/* The page store's allocations and its growable buffers. The allocator below them is alloc.c in the module and
-** the C library's in the native tests, which make any allocation fail on demand. */
+/* Allocations and growable buffers of the page store. The allocator is alloc.c in the module, and the C
+** library's in the native tests, which can make any allocation fail. */
 #include "heap.h"
 
 #include <stdlib.h>
@@ -23,7 +23,7 @@ void *ql_alloc_zeroed(size_t bytes) { return REFUSED() ? 0 : calloc(1, bytes); }
 void *ql_alloc_aligned(size_t alignment, size_t bytes) {
   if (REFUSED()) return 0;
 #ifndef __wasm__
-  /* ISO C wants a multiple of the alignment; our own allocator does not. */
+  /* ISO C requires a multiple of the alignment. alloc.c does not. */
   bytes = (bytes + alignment - 1) & ~(alignment - 1);
 #endif
   return aligned_alloc(alignment, bytes);
@@ -50,7 +50,7 @@ int ql_buffer_reserve(ql_buffer *buffer, uint32_t extra) {
 void ql_buffer_clear(ql_buffer *buffer, uint32_t keep) {
   buffer->used = 0;
 #ifdef QL_TEST
-  keep = 0; /* so that the tests see every buffer grow, and every stale use of one */
+  keep = 0; /* so that tests detect the use of outdated buffers */
 #endif
   if (buffer->capacity <= keep) return;
   ql_free(buffer->bytes);

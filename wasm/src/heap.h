@@ -1,4 +1,4 @@
-/* How the page store gets memory. Everything here may fail, and every caller says what happens then. */
+/* Memory for the page store. Every allocation may fail. */
 #ifndef QL_HEAP_H
 #define QL_HEAP_H
 
@@ -7,7 +7,7 @@
 
 void *ql_alloc(size_t bytes);
 void *ql_alloc_zeroed(size_t bytes);
-/* Memory whose address is a multiple of `alignment`, a power of two. */
+/* `alignment` is a power of two. */
 void *ql_alloc_aligned(size_t alignment, size_t bytes);
 void *ql_realloc(void *old, size_t bytes);
 void ql_free(void *memory);
@@ -19,9 +19,9 @@ typedef struct {
   uint32_t capacity;
 } ql_buffer;
 
-/* Makes room for `extra` bytes after `used`. SQLITE_NOMEM, SQLITE_TOOBIG (2 GiB); the content stays. */
+/* Reserves `extra` bytes after `used`, and keeps the content. SQLITE_NOMEM, SQLITE_TOOBIG (2 GiB). */
 int ql_buffer_reserve(ql_buffer *buffer, uint32_t extra);
-/* Empties the buffer, and gives memory back if it grew beyond `keep` bytes. */
+/* Empties the buffer, and frees it if it is larger than `keep` bytes. */
 void ql_buffer_clear(ql_buffer *buffer, uint32_t keep);
 
 #ifdef QL_TEST

@@ -1,4 +1,4 @@
-/* The database file as SQLite sees it: the pages of the pinned version, read-only. Writing goes to the WAL. */
+/* The database file for SQLite: the pages of the pinned version, read-only. SQLite writes only to the WAL. */
 #include <string.h>
 
 #include "heap.h"
@@ -23,7 +23,7 @@ static int main_close(sqlite3_file *base) {
   return SQLITE_OK;
 }
 
-/* A page of a store in another thread. Without a read lock, SQLite looks at the first bytes of page 1 as it opens the file. */
+/* Reads a page of a remote store. When SQLite opens the file, it reads the beginning of page 1 without a lock. */
 static int read_remote(ql_file *file, uint64_t pgno, uint32_t within, void *out, uint32_t bytes) {
   ql_pin *pin = file->pin;
   int code = pin ? SQLITE_OK : ql_remote_pin(file->store, &pin);
@@ -44,7 +44,7 @@ static int main_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 off
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
   uint32_t within = (uint32_t)((uint64_t)offset % QL_PAGE_SIZE);
   if (file->store->remote) return read_remote(file, pgno, within, out, (uint32_t)bytes);
-  /* SQLite reads whole pages, or a part of one. */
+  /* SQLite reads whole pages or parts of one. */
   const ql_mark *mark = mark_of(file);
   if (pgno <= mark->page_count && within + (uint32_t)bytes <= QL_PAGE_SIZE) {
     const ql_page_version *page = ql_page_at(file->store, (uint32_t)pgno, mark->version);
@@ -58,7 +58,7 @@ static int main_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 off
 
 static int main_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int64 offset) {
   (void)base, (void)in, (void)bytes, (void)offset;
-  return SQLITE_IOERR_WRITE; /* only a checkpoint or a rollback journal would, and there is neither */
+  return SQLITE_IOERR_WRITE; /* only checkpoints and rollback journals write here, and neither is used */
 }
 
 static int main_truncate(sqlite3_file *base, sqlite3_int64 size) {
@@ -78,7 +78,8 @@ static int main_file_size(sqlite3_file *base, sqlite3_int64 *out) {
 
 static int main_lock(sqlite3_file *base, int level) {
   (void)base;
-  /* In WAL mode, more than SHARED would be a checkpoint at close or a change of the journal mode. */
+  /* In WAL mode, SQLite requests more than SHARED only for a checkpoint at close or a change of the journal
+  ** mode. */
   return level >= SQLITE_LOCK_RESERVED ? SQLITE_BUSY : SQLITE_OK;
 }
 

@@ -1,11 +1,11 @@
-/* memcpy and its family for the module. clang turns every memcpy into the memory.copy instruction, which is slow in V8 for the
-** short lengths that SQLite copies all the time: below a threshold, a few vector or word moves are several times faster.
-** Compiled with -fno-builtin, lest a loop in memcpy be compiled into a call of memcpy. */
+/* memcpy and related functions of the module. clang compiles memcpy to the memory.copy instruction, which V8
+** executes slowly for short lengths. For these, a few moves of vectors or words are several times faster.
+** Compiled with -fno-builtin, so that a loop in memcpy does not become a call of memcpy. */
 #include <stddef.h>
 #include <stdint.h>
 #include <wasm_simd128.h>
 
-/* From this length on the instruction wins. */
+/* The instruction is faster from this length on. */
 #define COPY_INSTRUCTION_FROM 256
 #define MOVE_INSTRUCTION_FROM 64
 
@@ -28,7 +28,7 @@ static inline void fill_instruction(void *to, int c, size_t n) {
   __asm__("local.get %0\n local.get %1\n local.get %2\n memory.fill 0" ::"r"(to), "r"(c), "r"(n) : "memory");
 }
 
-/* Fewer than 16 bytes, as two words that may overlap; everything is read before anything is written. */
+/* Copies less than 16 bytes as two words that may overlap. Reads both before it writes. */
 static inline void copy_short(unsigned char *d, const unsigned char *s, size_t n) {
   if (n >= 8) {
     uint64_t x = get64(s), y = get64(s + n - 8);
@@ -98,7 +98,7 @@ void *memset(void *to, int c, size_t n) {
   return to;
 }
 
-/* By the first byte that differs, which is the lowest one of little-endian words. */
+/* Compares by the first different byte, which is the lowest one of little-endian words. */
 static inline int order64(uint64_t x, uint64_t y) {
   int shift = __builtin_ctzll(x ^ y) & ~7;
   return (int)(x >> shift & 0xff) - (int)(y >> shift & 0xff);
@@ -118,7 +118,7 @@ int memcmp(const void *left, const void *right, size_t n) {
       return (int)a[at] - (int)b[at];
     }
   }
-  /* Two words that may overlap: what they share was equal in the first. */
+  /* Two words that may overlap: the common bytes are equal. */
   if (n >= 8) {
     uint64_t x = get64(a), y = get64(b);
     if (x == y) x = get64(a + n - 8), y = get64(b + n - 8);

@@ -1,4 +1,4 @@
-/* What the memory is used for. */
+/* Reports the use of memory. */
 #include "alloc.h"
 #include "bytes.h"
 #include "page-slab.h"

@@ -1,5 +1,5 @@
-/* Deltas between two contents of a page: byte ranges to overwrite, never XOR, so that applying one twice, or over a page that
-** is newer already, does no harm. */
+/* Deltas between two contents of a page: byte ranges to overwrite. Unlike XOR, a delta can be applied twice, or
+** to a page that already contains later changes. */
 #include <string.h>
 
 #include "bytes.h"
@@ -13,7 +13,7 @@
 #define WORDS (QL_PAGE_SIZE / 8)
 #define RANGE_HEADER 4
 
-/* The first of the words from..512 that differs. */
+/* The first word in from..512 that differs. */
 static uint32_t skip_equal(const uint8_t *a, const uint8_t *b, uint32_t from) {
 #ifdef __wasm_simd128__
   for (; from + 8 <= WORDS; from += 8) {
@@ -32,7 +32,7 @@ static uint32_t skip_equal(const uint8_t *a, const uint8_t *b, uint32_t from) {
 uint32_t ql_delta_make(const uint8_t *base, const uint8_t *page, uint8_t *out) {
   uint32_t length = 0;
   for (uint32_t word = skip_equal(base, page, 0); word < WORDS; word = skip_equal(base, page, word)) {
-    /* A range ends at the first equal word: its 8 bytes would cost more than the header of another range. */
+    /* A range ends at the first equal word: 8 more bytes are longer than the header of a new range. */
     uint32_t last = word;
     while (last + 1 < WORDS && ql_get_u64(base + (last + 1) * 8) != ql_get_u64(page + (last + 1) * 8)) last++;
     uint32_t from = word * 8, to = (last + 1) * 8;

@@ -1,10 +1,10 @@
-/* XXH3 with 64 bits as published (https://github.com/Cyan4973/xxHash, XXH3_64bits_withSeed) for an input of one page, seeded with
-** the page number: equal pages at different places differ, so that the XOR over all pages, the store's checksum, sees two
-** pages that changed places. Anybody can check a checksum with any XXH3. Its products of 32 by 32 bits suit WebAssembly's vectors:
-** a quarter of the time that XXH64's of 64 by 64 bits take there.
+/* XXH3 with 64 bits (https://github.com/Cyan4973/xxHash, XXH3_64bits_withSeed) of one page, seeded with the page number. The seed
+** makes equal pages have different hashes, so that the XOR over all pages, the store's checksum, detects swapped pages. Any
+** implementation of XXH3 can verify a checksum. XXH3 multiplies 32 by 32 bits, which WebAssembly's vectors support: it takes a
+** quarter of the time of XXH64.
 **
-** A page is 64 stripes of 64 bytes, in blocks of 16; each stripe meets the secret 8 bytes further on, and each block but the
-** last ends with a scramble. */
+** A page has 64 stripes of 64 bytes, in blocks of 16. Each stripe uses the secret 8 bytes further on, and each block except the last
+** ends with a scramble. */
 #include "page-hash.h"
 
 #include "bytes.h"
@@ -57,8 +57,8 @@ static void seed_secret(uint64_t seed, uint8_t *secret) {
 
 #ifdef __wasm_simd128__
 
-/* Four lanes meet 32 bytes of a stripe: their products. Shuffles are what limits it, and an extended product has two in it, so
-** the halves of two vectors are sorted at once. */
+/* Adds the products of four lanes and 32 bytes of a stripe. Shuffles limit the speed, and an extended product
+** needs two. So the halves of two vectors are sorted together. */
 static inline void add_products(v128_t *lanes, const uint8_t *secret, v128_t data0, v128_t data1) {
   v128_t key0 = wasm_v128_xor(data0, wasm_v128_load(secret)), key1 = wasm_v128_xor(data1, wasm_v128_load(secret + 16));
   v128_t low = wasm_i32x4_shuffle(key0, key1, 0, 2, 4, 6), high = wasm_i32x4_shuffle(key0, key1, 1, 3, 5, 7);
@@ -81,7 +81,7 @@ static inline void accumulate(uint64_t *lanes, const uint8_t *stripes, int count
     add_products(products, secret, data[0], data[1]);
     add_products(products + 2, secret + 32, data[2], data[3]);
   }
-  /* Each lane gets its neighbour's data, too: once is enough. */
+  /* Each lane also gets the data of its neighbour. */
   for (int i = 0; i < 4; i++) {
     v128_t neighbours = wasm_i64x2_shuffle(sums[i], sums[i], 1, 0);
     wasm_v128_store(lanes + 2 * i, wasm_i64x2_add(products[i], neighbours));
@@ -109,7 +109,7 @@ static void scramble(uint64_t *lanes, const uint8_t *secret) {
   }
 }
 
-/* Both halves of the 128-bit product, XORed. */
+/* XOR of both halves of the 128-bit product. */
 static uint64_t fold_product(uint64_t a, uint64_t b) {
   uint64_t a0 = a & 0xffffffffu, a1 = a >> 32, b0 = b & 0xffffffffu, b1 = b >> 32;
   uint64_t low = a0 * b0, cross = a1 * b0 + (low >> 32), other = a0 * b1 + (cross & 0xffffffffu);

@@ -1,4 +1,4 @@
-/* The hash that is kept beside every page version. */
+/* The hash that is stored with every page version. */
 #ifndef QL_PAGE_HASH_H
 #define QL_PAGE_HASH_H
 

@@ -1,14 +1,12 @@
-/* Pages come from chunks of 63, aligned so that a page's address leads to its chunk, and chunks from regions of up to 16. A
-** chunk without a page in use goes back to its region, but for a few spare ones, and a region without a chunk in use goes
-** back to the heap, so that the memory of a dropped database can serve a big sort.
+/* Allocates pages in chunks of 63, and chunks in regions of up to 16. Chunks are aligned, so that the address of a page determines
+** its chunk. A region without used pages returns to the heap, so that sorts can use the memory of dropped databases. A few empty
+** chunks are kept.
 **
-**   region:          chunk 0 | chunk 1 | ... | (heap's own header of the next block)
+**   region:          chunk 0 | chunk 1 | ... | (header of the next heap block)
 **   chunk, 256 KiB:  page 0 | page 1 | ... | page 62 | struct chunk
 **
-** Aligned blocks among small ones leave holes before them: one for each chunk, if chunks were blocks of the heap. A region
-** grows with what there is, from one chunk on, so that little memory is enough for little.
-**
-** The bookkeeping is at the end, and a region is 16 bytes short, so that the heap can lay regions without gaps. */
+** Regions reduce fragmentation: an aligned heap block leaves a gap before it. Their size grows with the number of chunks, so that
+** small databases need little memory. A region is 16 bytes shorter than its chunks, which leaves space for the next header. */
 #include "page-slab.h"
 
 #include <stddef.h>
@@ -37,7 +35,7 @@
 #define CHUNK_BLOCK_BYTES (CHUNK_BYTES - 16)
 #define CHUNK_PAGES 63u
 #define REGION_CHUNKS_MAX 16u
-/* A region is a quarter of all that there is, at most. */
+/* Maximum size of a region, as a share of all chunks. */
 #define REGION_SHARE 4u
 
 typedef struct region region;
@@ -56,15 +54,15 @@ struct chunk {
   chunk *next;
   uint32_t used;
   uint32_t free_count;
-  uint8_t free[CHUNK_PAGES]; /* numbers of free pages; links inside the pages would hide use after free */
-  uint32_t shares[CHUNK_PAGES]; /* owners of each page, beyond the first */
+  uint8_t free[CHUNK_PAGES]; /* numbers of free pages. Links inside the pages would hide a use after free */
+  uint32_t shares[CHUNK_PAGES]; /* additional owners of each page */
 };
 
 _Static_assert(CHUNK_PAGES * QL_PAGE_SIZE + sizeof(chunk) <= CHUNK_BLOCK_BYTES, "pages and bookkeeping fit");
 
 static region *open_regions;
 static chunk *open_chunks;
-/* `region_chunks` counts those of all regions, `chunk_count` those that are not free in theirs. */
+/* `region_chunks`: chunks of all regions. `chunk_count`: those of them that are in use. */
 static uint32_t region_chunks, chunk_count, empty_chunk_count, pages_used;
 
 static uint8_t *first_page(chunk *c) { return (uint8_t *)c - CHUNK_PAGES * QL_PAGE_SIZE; }
@@ -116,7 +114,7 @@ static region *region_create(void) {
   r->chunks = region_chunks / REGION_SHARE;
   if (r->chunks < 1) r->chunks = 1;
   if (r->chunks > REGION_CHUNKS_MAX) r->chunks = REGION_CHUNKS_MAX;
-  /* Where memory is short, a small one may still fit. */
+  /* A smaller region may still fit. */
   while (!(r->base = ql_alloc_aligned(CHUNK_BYTES, r->chunks * CHUNK_BYTES - 16)) && r->chunks > 1) r->chunks /= 2;
   if (!r->base) {
     ql_free(r);
@@ -147,7 +145,7 @@ static chunk *chunk_create(void) {
   c->home = r;
   c->used = 0;
   c->free_count = CHUNK_PAGES;
-  /* Low pages are taken first. */
+  /* Low pages are allocated first. */
   for (uint32_t i = 0; i < CHUNK_PAGES; i++) c->free[i] = (uint8_t)(CHUNK_PAGES - 1 - i);
   chunk_count++;
   empty_chunk_count++;
@@ -199,7 +197,7 @@ void ql_page_free(uint8_t *page) {
   pages_used--;
   if (--c->used > 0) return;
   empty_chunk_count++;
-  /* Spare: one chunk in sixteen, at least four, so that a busy store does not ask the heap again and again. */
+  /* Keeps one spare chunk for each sixteen, at least four, to avoid frequent allocations. */
   if (empty_chunk_count > 4 + chunk_count / 16) chunk_destroy(c);
 }
 

@@ -1,16 +1,16 @@
-/* Memory for pages: 4096 bytes each, 16-byte aligned, shared by all stores. */
+/* Memory for pages of all stores: 4096 bytes each, 16-byte aligned. */
 #ifndef QL_PAGE_SLAB_H
 #define QL_PAGE_SLAB_H
 
 #include <stdint.h>
 
-/* A page with undefined content, or 0. */
+/* Returns a page with undefined content, or 0. */
 uint8_t *ql_page_alloc(void);
-/* One owner more: the page is free when as many have freed it. Nobody may change what others own, too. */
+/* Adds an owner. The page is free when all owners have freed it. A shared page must not be changed. */
 void ql_page_share(uint8_t *page);
 void ql_page_free(uint8_t *page);
 
-/* Pages handed out (one that is shared counts once), and pages that the slab holds free. */
+/* Allocated pages (a shared page counts once), and free pages of the slab. */
 uint32_t ql_pages_used(void);
 uint32_t ql_pages_free(void);
 

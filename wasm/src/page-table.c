@@ -1,5 +1,5 @@
-/* The page table: chunks of slots, made as pages appear, and the page versions that hang from the slots. Forks share chunks
-** until they change them. */
+/* The page table: chunks of slots, which are created on demand, and the page versions of each slot. Forks share
+** chunks until they change them. */
 #include "check.h"
 #include "heap.h"
 #include "page-slab.h"
@@ -7,7 +7,7 @@
 
 static uint32_t page_version_count;
 
-/* One store has no more use for a chunk. */
+/* Removes one owner. */
 static void chunk_release(ql_chunk *chunk) {
   if (chunk->owners > 1) {
     chunk->owners--;
@@ -54,7 +54,8 @@ int ql_slot_reserve(ql_store *store, uint32_t pgno) {
   QL_ASSERT(pgno > 0 && index < QL_CHUNKS);
   ql_chunk *before = store->chunks[index];
   if (before && !before->owners) return SQLITE_OK;
-  /* The last owner copies, too: a reader of a former one may still stand on the chunk, and would take the new pages for its own. */
+  /* Copied also by the last owner: a reader of a former owner may still use the chunk, and would read the new
+  ** pages. */
   ql_chunk *chunk = before ? ql_chunk_copy(before) : chunk_new(ql_chunk_slot_count(index));
   if (!chunk) return SQLITE_NOMEM;
   QL_STORE(store->chunks[index], chunk);
@@ -123,12 +124,12 @@ static ql_page_version *merge(ql_page_version *a, ql_page_version *b) {
 }
 
 ql_page_version *ql_page_list_sort(ql_page_version *list) {
-  /* SQLite writes a commit's pages in ascending order, so most lists are sorted already. */
+  /* SQLite writes the pages of a commit in ascending order, so most lists are already sorted. */
   ql_page_version *at = list;
   while (at && at->next && at->pgno <= at->next->pgno) at = at->next;
   if (!at || !at->next) return list;
 
-  /* Bottom-up merge sort: run[i] holds 2^i elements, or nothing. */
+  /* Bottom-up merge sort: run[i] has 2^i elements or is empty. */
   ql_page_version *run[32] = {0};
   int i;
   while (list) {

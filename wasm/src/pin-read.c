@@ -1,4 +1,4 @@
-/* Reading a pinned version page by page: for checkpoints, snapshots to a peer, and verification. */
+/* Reads the pages of a pinned version, for checkpoints, snapshots and verification. */
 #include "bytes.h"
 #include "page-hash.h"
 #include "store.h"

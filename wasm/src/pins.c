@@ -1,4 +1,4 @@
-/* Pins: who holds which version. A store's pins form a list, ascending by version; most have one or two. */
+/* Pinned versions. The pins of a store are a list in ascending order; most stores have one or two. */
 #include "bytes.h"
 #include "check.h"
 #include "heap.h"

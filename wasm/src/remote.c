@@ -1,5 +1,5 @@
-/* A store in a reader: its pages are in the memory of the writer, another instance in another thread (sharing.h). What it has
-** of its own are connections and pins, each of which stands for one in the writer's store. */
+/* Stores of a reader. The pages are in the memory of the writer, an instance in another thread (sharing.h). Such
+** a store has its own connections and pins, and each pin corresponds to one in the writer's store. */
 #include <string.h>
 
 #include "sharing.h"

@@ -1,4 +1,4 @@
-/* Whole contents: filling an empty store, and replacing everything by one speculative version. */
+/* Writes whole databases: fills an empty store, or replaces all content by one speculative version. */
 #include <string.h>
 
 #include "bytes.h"
@@ -35,7 +35,7 @@ void ql_blank_page1(uint8_t *out) {
   out[PAGE_SIZE_AT] = QL_PAGE_SIZE >> 8;
   out[WRITE_FORMAT_AT] = WAL_FORMAT;
   out[READ_FORMAT_AT] = WAL_FORMAT;
-  out[21] = 64; /* payload fractions, fixed by the format */
+  out[21] = 64; /* payload fractions, which the format defines */
   out[22] = 32;
   out[23] = 32;
   ql_put_be32(out + CHANGE_COUNTER_AT, 1);
@@ -45,12 +45,12 @@ void ql_blank_page1(uint8_t *out) {
   ql_put_be32(out + VERSION_VALID_FOR_AT, 1);
   ql_put_be32(out + SQLITE_VERSION_AT, SQLITE_VERSION_NUMBER);
   out[BTREE_AT] = LEAF_TABLE_PAGE;
-  out[BTREE_AT + 5] = QL_PAGE_SIZE >> 8; /* cells begin at the page's end */
+  out[BTREE_AT + 5] = QL_PAGE_SIZE >> 8; /* cells begin at the end of the page */
 }
 
 /* ---- Restore */
 
-/* Puts a page version, or what is to become one, in the place of whatever was put before it. */
+/* Stores a page version, and replaces an earlier one of the same page. */
 static int put(ql_store *store, uint32_t pgno, const ql_page_version *relative, const uint8_t *bytes, uint64_t hash) {
   if (ql_slot_reserve(store, pgno) != SQLITE_OK) return SQLITE_NOMEM;
   ql_page_version *page = relative ? ql_page_version_share(relative) : ql_page_version_new(pgno, 0);
@@ -90,7 +90,7 @@ int ql_restore_share(ql_store *store, uint32_t pgno, const uint8_t *bytes, const
   const ql_slot *slot = ql_slot_find(relative, pgno);
   const ql_page_version *page = slot ? slot->committed : 0;
   if (!page || !page->data || memcmp(page->data, bytes, QL_PAGE_SIZE) != 0) return QL_HOLE;
-  /* Damage in memory would become the new store's, too. */
+  /* A corrupt page must not be copied to the new store. */
   if (ql_hash_page(pgno, bytes) != page->hash) return QL_HOLE;
   return is_kept(page->hash, kept_hash) ? put(store, pgno, page, 0, 0) : QL_PAGE_DAMAGED;
 }
@@ -144,7 +144,7 @@ int ql_import_put(ql_store *store, uint32_t pgno, const uint8_t *bytes) {
   return SQLITE_OK;
 }
 
-/* Makes the imported page 1 the first page of this store's next version. */
+/* Adapts the imported page 1 to be the next version of this store. */
 static void adapt_page1(const ql_store *store, ql_page_version *page, uint32_t page_count) {
   uint8_t *bytes = page->data;
   uint32_t cookie = ql_get_be32(bytes + SCHEMA_COOKIE_AT);
@@ -157,12 +157,12 @@ static void adapt_page1(const ql_store *store, ql_page_version *page, uint32_t p
   bytes[READ_FORMAT_AT] = WAL_FORMAT;
   ql_put_be32(bytes + SCHEMA_COOKIE_AT, cookie + 1);
   ql_put_be32(bytes + PAGE_COUNT_AT, page_count);
-  /* SQLite believes the page count above only if these two agree. */
+  /* SQLite uses the page count only if these two fields are equal. */
   ql_put_be32(bytes + VERSION_VALID_FOR_AT, ql_get_be32(bytes + CHANGE_COUNTER_AT));
   page->hash = ql_hash_page(1, bytes);
 }
 
-/* "Gone" records for every page of S that the (sorted) import does not have. */
+/* Adds deletions of all pages of S that are not in the import, which is sorted. */
 static int list_gone(ql_store *store, const ql_page_version *imported, uint32_t page_count, ql_page_version **gone) {
   uint32_t next = 1;
   for (; imported && imported->pgno <= page_count; imported = imported->next) {
@@ -182,7 +182,7 @@ int ql_import_finish(ql_store *store, uint32_t page_count) {
   import->pages = ql_page_list_sort(import->pages);
   for (import->last = import->pages; import->last && import->last->next;) import->last = import->last->next;
   ql_page_version *first = import->pages;
-  /* Of a page that was put twice the later one counts: it is the last of its equals. */
+  /* If a page was put twice, the later one counts. It is the last one with this number. */
   while (first && first->next && first->next->pgno == 1) first = first->next;
   if (!first || first->pgno != 1 || !ql_is_page1(first->data)) return QL_NOT_A_DATABASE;
   ql_page_version *gone = 0;

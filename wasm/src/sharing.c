@@ -1,4 +1,5 @@
-/* The writer's side of sharing (sharing.h): showing versions, holding what readers pinned, and limbo. */
+/* The writer's part of sharing (sharing.h): publishes versions, pins them for readers, and defers freeing of
+** memory. */
 #include "sharing.h"
 
 #include <stddef.h>
@@ -15,9 +16,9 @@ static int is_shared;
 static uint32_t attached; /* a bit for each reader */
 static uint32_t reader_end;
 static uint32_t last_id;
-/* Every store that was ever shown, dead ones too: readers may have their address for ever. */
+/* All stores that were ever published, including dropped ones: readers may keep their addresses. */
 static ql_store *shown_stores;
-/* Unlinked in this epoch, and before it. */
+/* Memory that was unlinked in this epoch, and before it. */
 static ql_page_version *limbo_pages, *old_pages;
 static ql_chunk *limbo_chunks, *old_chunks;
 
@@ -59,7 +60,7 @@ void ql_readers_collect(void) {
   ql_limbo_collect();
 }
 
-/* The current version is never taken away: that would free nothing, and those who come next would pin it again. */
+/* The current version is never evicted: this would free no memory, and new readers would pin it again. */
 void ql_evict_readers(ql_store *store, double through_version) {
   if (store->committed.version == 0 || through_version < 0) return;
   uint64_t through = store->committed.version - 1;
@@ -81,11 +82,11 @@ void ql_store_show(ql_store *store) {
   QL_STORE(mark->change_id, store->committed.change_id);
   QL_STORE(mark->checksum, store->committed.checksum);
   QL_STORE(mark->page_count, store->committed.page_count);
-  /* A reader that slept through 2^32 versions would be deceived. */
+  /* Only a reader that was suspended for 2^32 versions could confuse two versions. */
   QL_STORE(shown->sequence, next);
 }
 
-/* Marks what is held and still pinned. Returns whether `version` is pinned. */
+/* Marks the pinned versions that readers still use. Returns whether a reader uses `version`. */
 static int look_at_pins(ql_store *store, uint64_t version) {
   ql_shown *shown = &store->shown;
   int is_pinned = 0;
@@ -120,7 +121,7 @@ void ql_store_hold(ql_store *store, const ql_mark *superseded) {
   if (!is_pinned || !superseded) return;
   ql_pin *pin = ql_pin_acquire(store, superseded, 0);
   if (pin) pin->held = QL_HELD;
-  /* Without memory for a pin, the snapshots go: publishing must not fail. */
+  /* Without memory for a pin, the snapshots are evicted, because publishing must not fail. */
   else QL_STORE(store->shown.evicted_through, superseded->version);
 }
 
@@ -143,8 +144,8 @@ ql_store *ql_store_memory(void) {
   ql_store *store = shown_stores;
   while (store && !store->is_dead) store = store->next_shown;
   if (store) {
-    /* Not what readers see: one that knew the last store here may be about to clear its pin, or look for a chunk. There is none:
-    ** that store took them all out. */
+    /* Keeps the fields that readers use: a reader of the previous store at this address may still clear its pin,
+    ** or search for a chunk. That store has removed all chunks. */
     QL_ASSERT(store->chunk_end == 0);
     memset(store, 0, offsetof(ql_store, chunks));
     store->is_dead = 0;
@@ -163,7 +164,7 @@ void ql_store_memory_free(ql_store *store) {
   else ql_free(store);
 }
 
-/* ---- Limbo */
+/* ---- Deferred freeing */
 
 void ql_page_version_forget(ql_page_version *page) {
   if (reader_end == 0) {
@@ -191,7 +192,7 @@ static int some_reader_is_behind(void) {
   return 0;
 }
 
-/* What was unlinked before the epoch began is out of everybody's reach; then a new epoch begins. */
+/* Frees what was unlinked before the current epoch, which no reader can use any more. Then begins a new epoch. */
 static void end_epoch(void) {
   ql_page_list_free(old_pages);
   old_pages = limbo_pages;
@@ -207,7 +208,7 @@ static void end_epoch(void) {
 }
 
 void ql_limbo_collect(void) {
-  /* Two epochs empty it, if nobody walks. */
+  /* Two epochs free everything, if no reader is active. */
   for (int i = 0; i < 2; i++) {
     if (!limbo_pages && !old_pages && !limbo_chunks && !old_chunks) return;
     if (some_reader_is_behind()) return;

@@ -1,28 +1,26 @@
-/* Readers in other threads. The module's memory may be shared (WebAssembly.Memory, shared: true); then the instance that
-** lives in it, the *writer*, is the only one to change it, and readers in other threads look at the committed pages of its
-** stores while it works. A reader's own SQLite lives in a memory of its own and copies the pages that it wants (remote.c):
-** what a reader does can neither damage the store nor use up its memory, and the memory of a dead one goes with it.
+/* Readers in other threads. The module's memory may be shared (WebAssembly.Memory, shared: true). Then its instance, the *writer*,
+** is the only one that allocates and changes pages in it. Reader threads read the committed pages meanwhile. Each reader runs SQLite
+** in a separate memory, and copies pages there (remote.c). So it cannot corrupt the store or use up its memory.
 **
-** What a reader may touch: its own record in ql_sharing, a pin in ql_shown, and, reading, marks, chunks, slots and page
-** versions. It needs neither lock nor stack nor heap (page-reader/page-reader.c). Everything that both sides touch is
-** accessed with the sequentially consistent QL_LOAD and QL_STORE, so the arguments below are about one total order.
+** A reader writes only its own record in ql_sharing and a pin in ql_shown. It reads marks, chunks, slots and page versions. It
+** needs no lock, stack or heap (page-reader/page-reader.c). Both sides use the sequentially consistent QL_LOAD and QL_STORE, so all
+** accesses have one total order.
 **
-** 1. Which version is C. The writer fills the mark that is not current, then moves `sequence` on. A reader takes the current
-**    mark; if `sequence` is the same afterwards, the mark was whole.
+** 1. Reading the committed mark. The writer fills the unused mark, then increments `sequence`. A reader copies the current mark. If
+**    `sequence` has not changed meanwhile, the copy is consistent.
 **
-** 2. A pinned version stays. A reader stores its pin, and then looks at `sequence` again. The writer moves `sequence` on, and
-**    then looks at the pins (ql_store_hold), before it frees what the new version superseded. Of the two one comes later: either
-**    the reader sees that C moved, and tries again, or the writer sees the pin, and holds the version with a ql_pin of its own.
-**    So all that is known about local pins holds for remote ones.
+** 2. Pinning a version. A reader stores its pin, then reads `sequence` again. The writer increments `sequence`, then reads the pins
+**    (ql_store_hold), and only then frees superseded pages. So either the reader sees the new `sequence` and tries again, or the
+**    writer sees the pin and pins the version with its own ql_pin.
 **
-** 3. Walking to a page. The pin guards the page version that it sees, but on the way there, from the slot's committed one
-**    down, a reader steps on newer ones, and those may be freed any time. So nothing that a reader can step on is freed when it
-**    is unlinked; it waits in limbo. A reader writes the epoch into its record (`walking`) before it looks at a slot, and 0 when
-**    it has copied the page. The writer moves the epoch on only when no reader is left of an earlier one, and frees what was
-**    unlinked before the epoch began: a reader that walks in this epoch began after the unlinking, and cannot find it.
+** 3. Finding a page. A pin protects the page version that it sees. But a reader starts at the committed page version of the slot,
+**    and passes newer ones, which may be freed at any time. So unlinked memory is put in a limbo list first (epoch-based
+**    reclamation). A reader writes the epoch to its record (`walking`) before it reads a slot, and 0 when it has copied the page. The
+**    writer begins a new epoch when no reader is in an earlier one, and frees what was unlinked before the current epoch: readers
+**    of this epoch cannot reach it.
 **
-** 4. Taking a snapshot away, or a store. The writer says so first (`evicted_through`, `id`) and unlinks afterwards; a reader
-**    looks whether it was said after it walked. Whatever the unlinking did to its way, it then finds out. */
+** 4. Evicting snapshots and dropping stores. The writer first sets `evicted_through` or `id`, and unlinks pages afterwards. A reader
+**    checks both fields after it has found a page, so it detects that the page may be wrong. */
 #ifndef QL_SHARING_H
 #define QL_SHARING_H
 
@@ -33,11 +31,11 @@
 
 #define QL_READERS_MAX 32u
 
-/* A reader's record, in a cache line of its own. */
+/* The record of a reader, in a separate cache line. */
 typedef struct {
-  uint32_t walking; /* the epoch in which it looks at pages, 0: it does not */
+  uint32_t walking; /* the epoch in which it began to read a page; 0: it is not reading */
   uint32_t unused[7];
-  ql_mark mark; /* for its own use: what it pinned last */
+  ql_mark mark; /* the version that it pinned last */
 } ql_reader;
 
 typedef struct ql_sharing {
@@ -46,42 +44,43 @@ typedef struct ql_sharing {
   ql_reader readers[QL_READERS_MAX];
 } ql_sharing;
 
-/* A pin: the version and whose it is; 0: free. Versions are safe integers, so there is room. */
+/* A pin: version and reader; 0: free. Versions are safe integers, so 8 bits are left for the reader. */
 #define QL_PIN_OF(version, reader) ((version) << 8 | ((reader) + 1))
 #define QL_PIN_VERSION(pin) ((pin) >> 8)
 #define QL_PIN_READER(pin) ((uint32_t)((pin) & 0xff) - 1)
 
-/* What reading can come to, besides success (0, or an address). */
+/* Results of reading besides success (0, or an address). */
 #define QL_READER_HOLE 1
 #define QL_READER_GONE (-1)    /* the store was dropped */
-#define QL_READER_EVICTED (-2) /* the snapshot was given up */
+#define QL_READER_EVICTED (-2) /* the snapshot was evicted */
 #define QL_READER_NO_PIN (-3)  /* too many versions are pinned */
 
-/* ---- sharing.c: the writer's side */
+/* ---- sharing.c: functions of the writer */
 
-/* Makes the committed mark the one that readers take. */
+/* Publishes the committed mark to readers. */
 void ql_store_show(ql_store *store);
-/* Holds `superseded`, which was the committed version until now, if a reader has pinned it, and lets go of what no reader
-** holds any more. 0: nothing was superseded. */
+/* Pins `superseded`, the previously committed version, if a reader uses it, and releases versions that no reader
+** uses. 0: there is no previous version. */
 void ql_store_hold(ql_store *store, const ql_mark *superseded);
-/* Readers learn that the store is gone; pins held for them are released. */
+/* Notifies readers that the store was dropped, and releases the pins that were held for them. */
 void ql_store_hide(ql_store *store);
-/* Memory for a store, or 0: all zero but for what readers see. Its address stays a store's for ever once there may be
-** readers: they look whether it is still the one they knew. */
+/* Allocates a zeroed store, or returns 0. If there may be readers, the memory is only ever used for stores:
+** readers that know an old store at this address detect that its id has changed. */
 ql_store *ql_store_memory(void);
 void ql_store_memory_free(ql_store *store);
 
-/* Free what was unlinked, as soon as no reader can stand on it. */
+/* Frees unlinked memory when no reader can be using it. */
 void ql_page_version_forget(ql_page_version *page);
 void ql_chunk_forget(ql_chunk *chunk);
 void ql_limbo_collect(void);
 
-/* ---- page-reader/page-reader.c: the reader's side */
+/* ---- page-reader/page-reader.c: functions of readers */
 
-/* Pins C. Returns the pin's number, with the mark in the reader's record, or a code. */
+/* Pins C. Returns the number of the pin, and writes the mark to the reader's record; or returns a code. */
 int ql_reader_pin(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_t id);
 void ql_reader_unpin(ql_store *store, uint32_t pin);
-/* The bytes of a page as the pin sees it, 0 for a hole, or a code as an address. Until ql_reader_leave the bytes stay. */
+/* Returns the page as seen by the pin, 0 for a hole, or a code as an address. The bytes are valid until
+** ql_reader_leave. */
 const uint8_t *ql_reader_find(ql_sharing *sharing, uint32_t reader, const ql_store *store, uint32_t id, uint32_t pin,
                               uint32_t pgno);
 void ql_reader_leave(ql_sharing *sharing, uint32_t reader);

@@ -1,4 +1,4 @@
-/* Statements: parameters in, rows out, one call for a whole run. */
+/* Binds parameters, runs statements and encodes rows, in one call. */
 #include <string.h>
 
 #include "bytes.h"
@@ -12,7 +12,7 @@ enum { CELL_NULL, CELL_INT32, CELL_INT64, CELL_DOUBLE, CELL_TEXT, CELL_BLOB };
 #define ROW_LIMIT_DEFAULT (64u << 20)
 
 static ql_buffer output;
-/* For an error that is a want of memory. */
+/* Used if there is no memory for an output. */
 static uint8_t bare_output[QL_OUTPUT_HEADER];
 static uint32_t row_limit = ROW_LIMIT_DEFAULT;
 
@@ -27,7 +27,7 @@ int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t
     conn->denied = 0;
     conn->preparing = 1;
   }
-  /* With the terminating 0 counted in, SQLite compiles the text where it stands. */
+  /* If the length includes the terminating 0, SQLite does not copy the text. */
   int code = length < 0x7fffffff ? sqlite3_prepare_v3(db, sql, (int)length + 1, flags, stmt, &tail) : SQLITE_TOOBIG;
   if (conn) conn->preparing = 0;
   uint32_t offset = (uint32_t)(tail - sql);
@@ -102,7 +102,7 @@ static inline void put_cell(uint32_t tag, const void *payload, uint32_t bytes) {
   uint8_t *at = output.bytes + output.used;
   uint32_t padded = (bytes + 3) & ~3u;
   ql_put_u32(at, tag);
-  /* Zeros first, where the padding will be: rows go to clients as they are, and must not carry what was here before. */
+  /* Fills the padding with zeros: rows are sent to clients unchanged, and must not contain old memory. */
   if (padded != bytes) ql_put_u32(at + padded, 0);
   memcpy(at + 4, payload, bytes);
   output.used += 4 + padded;
@@ -112,7 +112,7 @@ static int put_bytes(sqlite3_stmt *stmt, int column, uint32_t type, uint32_t roo
   const void *bytes = type == CELL_TEXT ? (const void *)sqlite3_column_text(stmt, column) : sqlite3_column_blob(stmt, column);
   uint32_t length = (uint32_t)sqlite3_column_bytes(stmt, column);
   if (!bytes) {
-    /* An empty blob has no address; a text without one could not be converted. */
+    /* An empty blob has no address. A text without an address could not be converted. */
     if (type == CELL_TEXT || length > 0) return SQLITE_NOMEM;
     bytes = "";
   }
@@ -159,7 +159,7 @@ static int put_row(sqlite3_stmt *stmt, int columns) {
 
 static int is_doomed(const ql_conn *conn) { return conn && conn->file->doomed; }
 
-/* Makes room for the header. */
+/* Reserves the header. */
 static int begin_output(void) {
   ql_buffer_clear(&output, OUTPUT_KEPT);
   int code = ql_buffer_reserve(&output, QL_OUTPUT_HEADER);
@@ -180,7 +180,7 @@ static uint8_t *end_output(sqlite3_stmt *stmt, sqlite3 *db, const ql_conn *conn,
   return header;
 }
 
-/* Resets a statement that has ended with `code`, and returns the code to report. */
+/* Resets a statement that has ended with `code`. Returns the code to report. */
 static int end_run(sqlite3_stmt *stmt, int code) {
   int reset = sqlite3_reset(stmt);
   return code == SQLITE_DONE && reset != SQLITE_OK ? reset : code;
@@ -191,7 +191,7 @@ uint8_t *ql_run(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length) {
   const ql_conn *conn = ql_conn_of(db);
   int code = begin_output();
   if (code == SQLITE_OK && is_doomed(conn)) code = QL_FILE_DOOMED;
-  /* The bindings need not outlive this call: no copies. */
+  /* Binds without copies, because the bindings are cleared before this call returns. */
   if (code == SQLITE_OK) code = reset_and_bind(stmt, params, length, SQLITE_STATIC);
   if (code == SQLITE_OK) {
     do {

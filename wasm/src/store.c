@@ -71,7 +71,7 @@ void ql_store_drop(ql_store *store) {
   for (ql_file *file = store->files; file; file = file->next) file->doomed = 1;
   for (ql_pin *pin = store->oldest_pin; pin; pin = pin->newer) {
     pin->doomed = 1;
-    /* What a slot still leads to is freed with the table. */
+    /* The page versions that a slot still references are freed with the page table. */
     for (ql_page_version *page = pin->kept, *next; page; page = next) {
       next = page->next;
       if (!page->pgno) ql_page_version_free(page);

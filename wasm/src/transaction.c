@@ -1,12 +1,13 @@
-/* The write transaction: frames until SQLite releases the WRITE lock, then a version or nothing. The release cannot report an
-** error, so everything that the commit needs is reserved beforehand: the version and the pin at the lock, a page version and
-** its slot with each frame, and with the commit frame the "gone" records of a database that shrinks. */
+/* The write transaction: collects frames until SQLite releases the WRITE lock, and then creates a version or
+** discards them. Releasing the lock cannot report an error, so everything is reserved before: version and pin
+** with the lock, a page version and its slot with each frame, and the deletions of a shrinking database with the
+** commit frame. */
 #include "check.h"
 #include "heap.h"
 #include "page-hash.h"
 #include "store.h"
 
-/* Room for frames that is kept from one transaction to the next. */
+/* Number of frames whose memory is reused by the next transaction. */
 #define FRAMES_KEPT 1024u
 
 int ql_transaction_begin(ql_store *store, ql_file *owner, uint32_t base) {
@@ -44,7 +45,7 @@ void ql_transaction_commit(ql_store *store, uint32_t frame_count, uint32_t page_
   ql_version_begin(store, version);
   for (uint32_t i = 0; i < transaction->frame_count; i++) {
     ql_page_version *page = transaction->frames[i].page;
-    /* Left over: rolled back to a savepoint, or spilled and then cut off by a shrinking database. */
+    /* Unused: rolled back to a savepoint, or spilled and then removed by a shrinking database. */
     if (i >= frame_count || page->pgno > page_count) {
       ql_page_version_free(page);
       continue;

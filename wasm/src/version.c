@@ -1,4 +1,4 @@
-/* Making, publishing and aborting versions, and freeing the page versions that nobody can see any more. */
+/* Creates, publishes and aborts versions, and frees page versions that are not visible any more. */
 #include "check.h"
 #include "heap.h"
 #include "sharing.h"
@@ -18,7 +18,7 @@ void ql_version_link(ql_store *store, ql_version *version, ql_page_version *page
   ql_page_version *below = slot->newest;
   version->mark.checksum ^= page->hash ^ (below ? below->hash : 0);
   if (below && below->version == version->mark.version) {
-    /* Written twice in one transaction, as after a cache spill: the later content is the one that counts. */
+    /* Written twice in one transaction, for example after a cache spill: the later content counts. */
     uint8_t *stale = below->data;
     below->data = page->data;
     below->hash = page->hash;
@@ -60,7 +60,7 @@ static ql_pin *pin_below(const ql_store *store, uint64_t until) {
 static void page_drop(ql_store *store, ql_page_version *page) {
   if (page->pgno) {
     ql_slot *slot = ql_slot_find(store, page->pgno);
-    /* What is retired lies below the committed page version, so the search starts there. */
+    /* Retired page versions are below the committed one, so the search starts there. */
     ql_page_version *newer = slot->committed;
     while (newer->older != page) newer = newer->older;
     QL_STORE(newer->older, page->older);
@@ -87,7 +87,8 @@ static void publish_oldest(ql_store *store) {
   store->version_count--;
   ql_mark superseded = store->committed;
   store->committed = version->mark;
-  /* A reader that takes the new mark must find its pages, and only then one that has the old mark can be too late. */
+  /* The pages are linked before the mark is published, because a reader that uses the new mark must find them.
+  ** Only then are readers with the old mark outdated. */
   for (ql_page_version *page = version->pages; page; page = page->next) {
     QL_STORE(ql_slot_find(store, page->pgno)->committed, page);
   }
@@ -127,7 +128,7 @@ uint32_t ql_abort(ql_store *store) {
       ql_slot *slot = ql_slot_find(store, page->pgno);
       slot->newest = slot->committed;
       if (!page->data) store->chunks[ql_chunk_index(page->pgno)]->gone_count--;
-      /* Nobody finds it any more; but a doomed pin's holder may have its address. */
+      /* Not reachable any more, but the holder of a doomed pin may have its address. */
       page->pgno = 0;
       page->older = 0;
       ql_page_retire(store, page, end);
@@ -136,7 +137,7 @@ uint32_t ql_abort(ql_store *store) {
   }
   store->newest = 0;
   store->version_count = 0;
-  /* A new name for the old state: the next commit's must differ from each that was thrown away. */
+  /* The committed content gets a new change id: the next commit must differ from all aborted ones. */
   store->committed.change_id = store->next_version - 1;
   store->speculative = store->committed;
   ql_store_show(store);
@@ -152,9 +153,9 @@ void ql_forget_gone(ql_store *store, double version) {
       ql_page_version **link = &slot->newest;
       while (*link && (*link)->older) link = &(*link)->older;
       ql_page_version *last = *link;
-      /* With nothing below it, "gone" tells a reader no more than its absence would. */
+      /* A deletion without older versions has no effect for readers. */
       if (!last || last->data || (double)last->version > version || last->version > store->committed.version) continue;
-      /* One that was superseded is in a pin's keep list, and goes with that. */
+      /* If it is superseded, it is in the keep list of a pin, and is freed with it. */
       if (slot->committed != last) continue;
       QL_STORE(slot->committed, 0);
       QL_STORE(*link, 0);

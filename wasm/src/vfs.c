@@ -1,5 +1,5 @@
-/* The VFS: it opens the database files and WALs of stores, and nothing else. There are no temporary files (TEMP_STORE=3,
-** statement journals stay in memory), no rollback journals and no other file. */
+/* The VFS: opens only database files and WALs of stores. Temporary files and rollback journals do not exist
+** (TEMP_STORE=3, statement journals in memory). */
 #include "vfs.h"
 
 #include <string.h>
@@ -30,7 +30,7 @@ static int open_main(const char *name, ql_file *file) {
 }
 
 static int open_wal(const char *name, ql_wal_file *wal) {
-  /* By way of the database file that SQLite has open, not by name: the name may be another store's by now. */
+  /* Finds the store by the open database file, not by name: another store may have the name now. */
   sqlite3_file *main = sqlite3_database_file_object(name);
   if (!main || main->pMethods != &ql_main_methods) return SQLITE_CANTOPEN;
   wal->main = (ql_file *)main;
@@ -55,7 +55,8 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync) {
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out) {
   (void)vfs, (void)flags;
   size_t length = strlen(name);
-  /* Every WAL exists, or SQLite would not open the database in WAL mode; no rollback journal does. */
+  /* Every WAL exists, because SQLite requires it to open the database in WAL mode. Rollback journals do not
+  ** exist. */
   *out = length >= 4 && strcmp(name + length - 4, "-wal") == 0;
   return SQLITE_OK;
 }
@@ -76,7 +77,7 @@ static int vfs_randomness(sqlite3_vfs *vfs, int bytes, char *out) {
 
 static int vfs_sleep(sqlite3_vfs *vfs, int microseconds) {
   (void)vfs;
-  return microseconds; /* One thread: whoever it waits for cannot run meanwhile. */
+  return microseconds; /* There is one thread, so waiting would not help */
 }
 
 static int vfs_current_time_ms(sqlite3_vfs *vfs, sqlite3_int64 *out) {
@@ -100,7 +101,7 @@ static int vfs_last_error(sqlite3_vfs *vfs, int capacity, char *out) {
 static sqlite3_vfs vfs = {
     .iVersion = 2,
     .szOsFile = sizeof(ql_file) > sizeof(ql_wal_file) ? sizeof(ql_file) : sizeof(ql_wal_file),
-    .mxPathname = 272, /* 255 bytes of name, and a suffix */
+    .mxPathname = 272, /* 255 bytes for the name, and a suffix */
     .zName = "quorumlite",
     .xOpen = vfs_open,
     .xDelete = vfs_delete,

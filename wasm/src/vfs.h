@@ -1,4 +1,4 @@
-/* The files that SQLite has open on a store. */
+/* The files of a store that SQLite has opened. */
 #ifndef QL_VFS_H
 #define QL_VFS_H
 
@@ -12,12 +12,12 @@ struct ql_file {
   ql_store *store;
   ql_file *prev; /* neighbours among the store's files */
   ql_file *next;
-  int speculative; /* reads S rather than C */
+  int speculative; /* reads S instead of C */
   int writable;
-  int doomed;      /* saw a version that was thrown away: good for nothing but closing */
-  uint64_t seen;   /* highest version it ever read from */
-  ql_pin *pin;     /* while it holds a read lock, or the WRITE lock */
-  uint64_t change_id; /* of the state that its wal-index header names */
+  int doomed;      /* has read a version that was aborted: it can only be closed */
+  uint64_t seen;   /* the highest version that it has read */
+  ql_pin *pin;     /* set while it holds a read lock or the WRITE lock */
+  uint64_t change_id; /* identifies the content that its wal-index header describes */
   uint16_t shared_locks;
   uint8_t **regions; /* its private wal-index */
   uint32_t region_count;
@@ -32,11 +32,11 @@ typedef struct {
 /* Whether this file holds its store's WRITE lock. */
 static inline int ql_file_writes(const ql_file *file) { return file->store->transaction.owner == file; }
 
-/* Database files open on all stores, and the news that one was closed. */
+/* Number of open database files of all stores, and the function that is called when one is closed. */
 uint32_t ql_file_count(void);
 void ql_file_closed(void);
 
-/* The file behind a connection's main database; 0 if it is not one of ours. */
+/* The file of a connection's main database; 0 if another VFS opened it. */
 ql_file *ql_file_of(sqlite3 *conn);
 
 extern const sqlite3_io_methods ql_main_methods; /* main-file.c */
@@ -48,12 +48,12 @@ int ql_shm_map(sqlite3_file *file, int region, int bytes, int extend, void volat
 int ql_shm_lock(sqlite3_file *file, int offset, int n, int flags);
 void ql_shm_barrier(sqlite3_file *file);
 int ql_shm_unmap(sqlite3_file *file, int delete_flag);
-/* Gives up pin and write transaction: the file is being closed. */
+/* Releases pin and write transaction when the file is closed. */
 void ql_shm_release(ql_file *file);
-/* Which page the wal-index says is in a frame (counted from 1); 0 if it does not say. */
+/* The page of a frame (counted from 1) according to the wal-index; 0 if it is unknown. */
 uint32_t ql_frame_page(const ql_file *file, uint32_t frame);
 
-/* What a file answers once its store is gone or its state was thrown away. */
+/* The result of all operations after the store was dropped or a version that the file has read was aborted. */
 #define QL_FILE_DOOMED SQLITE_ABORT_ROLLBACK
 
 #endif

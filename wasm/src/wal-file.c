@@ -1,7 +1,7 @@
-/* The WAL file as SQLite sees it (https://sqlite.org/fileformat2.html#the_write_ahead_log): 32 bytes of header, then frames of
-** 24 + 4096 bytes. Only the running transaction's frames are held, in the pages that its commit will link into the page
-** table. Frames of the same connection's earlier commits, which it may still read, are page versions by now: what the newest
-** frame of a page holds is what the page table has for the pinned version. */
+/* The WAL file for SQLite (https://sqlite.org/fileformat2.html#the_write_ahead_log): a header of 32 bytes, then
+** frames of 24 + 4096 bytes. Only frames of the running transaction are stored; its commit moves their pages
+** into the page table. Frames of earlier commits of the same connection are read from the page table: the newest
+** frame of a page is equal to the page at the pinned version. */
 #include <string.h>
 
 #include "bytes.h"
@@ -21,7 +21,8 @@ static int wal_close(sqlite3_file *base) {
   return SQLITE_OK;
 }
 
-/* Where byte `within` of frame `index` (from 0) is, and how many bytes follow it there; 0 if there is no such frame. */
+/* The address of byte `within` of frame `index` (from 0), and the number of bytes after it in the frame; 0 if
+** the frame does not exist. */
 static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t within, uint32_t *available) {
   const ql_transaction *transaction = &file->store->transaction;
   int in_header = within < FRAME_HEADER;
@@ -34,7 +35,7 @@ static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t wit
   }
   uint32_t pgno = index < NO_FRAME ? ql_frame_page(file, (uint32_t)index + 1) : 0;
   if (!pgno || !file->pin) return 0;
-  /* The checksums of a committed frame only ever feed those of the next, which nobody reads. */
+  /* Checksums of committed frames are only used for those of later frames, which are never verified. */
   if (in_header) return no_header + within;
   const ql_page_version *page = ql_page_at(file->store, pgno, file->pin->mark.version);
   return (page && page->data ? page->data : no_page) + (within - FRAME_HEADER);
@@ -86,7 +87,8 @@ static int append_frame(ql_store *store) {
   return SQLITE_OK;
 }
 
-/* Reserves what linking this frame's page will need, and for the commit frame, what shrinking the database will. */
+/* Reserves the memory for linking the frame's page, and for deletions if this is the commit frame of a shrinking
+** database. */
 static int prepare_frame(ql_store *store, const ql_frame *frame) {
   uint32_t pgno = ql_get_be32(frame->header), page_count = ql_get_be32(frame->header + 4);
   if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return SQLITE_FULL;
@@ -103,7 +105,7 @@ static int prepare_frame(ql_store *store, const ql_frame *frame) {
 static int write_header(ql_transaction *transaction, const uint8_t *from, uint32_t at, uint32_t n) {
   memcpy(transaction->wal_header + at, from, n);
   if (at > 0) return SQLITE_OK;
-  /* SQLite starts the WAL over. */
+  /* SQLite restarts the WAL. */
   transaction->base = 0;
   for (uint32_t i = 0; i < transaction->frame_count; i++) ql_page_version_free(transaction->frames[i].page);
   transaction->frame_count = 0;

@@ -1,7 +1,7 @@
-/* The wal-index. SQLite keeps it in memory shared by all connections; here each connection has its own, and its header is
-** how we tell SQLite which version it reads.
+/* The wal-index. SQLite shares it between all connections. Here each connection has its own, whose header tells SQLite which
+** version it reads.
 **
-** Header (48 bytes, twice; https://sqlite.org/walformat.html#the_wal_index_file_format), as we write it for a version:
+** Header of a version (48 bytes, twice; https://sqlite.org/walformat.html#the_wal_index_file_format):
 **    0 u32 3007000          16 u32 mxFrame: 0, the WAL is empty     32 u32 salt 1: upper half of the change id
 **    4 u32 0                20 u32 page count                       36 u32 salt 2: 0
 **    8 u32 change id        24 u32 frame checksum: 0                40 u64 checksum of bytes 0..39
@@ -9,15 +9,14 @@
 **   13 u8  0 (little-endian), 14 u16 4096
 ** then 96 u32 nBackfill, 100 u32[5] read marks, 128 u32 nBackfillAttempted.
 **
-** SQLite keeps its page cache and schema as long as these 48 bytes stay equal, so two states must never have equal bytes:
-** the change id is the version number, which is never used twice, and abort() gives C a fresh one. SQLite itself adds one to
-** it at a commit, and a commit makes the next version: the writer's header names the new version without our help, and its
-** cache stays warm.
+** SQLite keeps its page cache and schema while these 48 bytes are equal, so different content must have different bytes. The
+** change id is the version number, which is never reused, and ql_abort assigns a new one to C. At a commit, SQLite increments the
+** change id itself, which gives the number of the new version. So the writer's header stays correct, and its cache valid.
 **
-** After a commit, the same page table answers for the WAL's committed frames (wal-file.c) as for the database file, so there
-** is nothing to copy back. A writer's WAL goes on growing in number, not in memory, until its index has filled most of a
-** region; then the frames are declared checkpointed (nBackfill = mxFrame), and SQLite starts the WAL over with its next
-** transaction. Doing that at every commit would cost clearing 32 KiB of index each time, a seventh of a small commit. */
+** After a commit, frames in the WAL (wal-file.c) are read from the same page table as the database file, so checkpoints have
+** nothing to copy. The frame numbers of a writer grow until its index has nearly filled a region. Then the frames are marked as
+** checkpointed (nBackfill = mxFrame), and SQLite restarts the WAL with its next transaction. Doing this at every commit would
+** clear 32 KiB of index each time, a seventh of the time of a small commit. */
 #include "bytes.h"
 #include "check.h"
 #include "heap.h"
@@ -30,7 +29,7 @@
 #define BACKFILL_AT 96
 #define READ_MARKS_AT 100
 #define BACKFILL_ATTEMPTED_AT 128
-#define FIRST_PAGE_NUMBER_AT 136 /* 34 words, so region 0 numbers 34 frames fewer than the 4096 of the others */
+#define FIRST_PAGE_NUMBER_AT 136 /* after 34 words, so region 0 has 34 frames less than the 4096 of other regions */
 #define FRAMES_PER_REGION 4096u
 #define RESTART_FROM_FRAME 3584u
 
@@ -70,7 +69,7 @@ int ql_shm_map(sqlite3_file *base, int region, int bytes, int extend, void volat
   uint32_t index = (uint32_t)region;
   *out = 0;
   if (index >= file->region_count) {
-    /* Region 0 is there from the start, or SQLite would want to recover it from the WAL. */
+    /* Region 0 always exists. Otherwise SQLite would recover it from the WAL. */
     if (!extend && index > 0) return SQLITE_OK;
     uint8_t **regions = ql_realloc(file->regions, (index + 1) * sizeof *regions);
     if (!regions) return SQLITE_IOERR_NOMEM;
@@ -107,8 +106,8 @@ uint32_t ql_frame_page(const ql_file *file, uint32_t frame) {
   return ql_get_u32(file->regions[region] + word % FRAMES_PER_REGION * 4);
 }
 
-/* A read lock pins the view's version and shows it to SQLite. If that is news, SQLite sees the header change under its
-** lock, lets go and tries again (WAL_RETRY): that is its own protocol. */
+/* A read lock pins the current version, and writes it to the wal-index. If the version has changed, SQLite
+** detects the new header, releases the lock and tries again (WAL_RETRY), as in its own protocol. */
 static int lock_read(ql_file *file, uint16_t locks) {
   if (file->doomed) return QL_FILE_DOOMED;
   QL_ASSERT(file->region_count > 0);
@@ -138,7 +137,7 @@ static void unpin(ql_file *file) {
 
 static void unlock_read(ql_file *file, uint16_t locks) {
   file->shared_locks &= (uint16_t)~locks;
-  /* A writer swaps one read lock for another when it restarts the WAL: it keeps its pin. */
+  /* When a writer restarts the WAL, it replaces its read lock by another one, and keeps its pin. */
   if (!(file->shared_locks & READ_LOCKS) && !ql_file_writes(file)) unpin(file);
 }
 
@@ -148,14 +147,14 @@ static int lock_write(ql_file *file) {
   if (!file->writable || !file->speculative) return SQLITE_READONLY;
   if (store->transaction.owner || store->import) return SQLITE_BUSY;
   QL_ASSERT(file->pin);
-  /* The change id too: SQLite counts on from the one in its header, and abort() gives S a new one. */
+  /* Compares also the change id: SQLite increments the one in its header, and ql_abort assigns a new one to S. */
   if (file->pin->mark.version != store->speculative.version || file->change_id != store->speculative.change_id) {
     return SQLITE_BUSY_SNAPSHOT;
   }
   return ql_transaction_begin(store, file, ql_get_u32(file->regions[0] + MX_FRAME_AT));
 }
 
-/* The WRITE lock is released after a commit as after a rollback. It was a commit if SQLite moved the header on. */
+/* The WRITE lock is released after a commit or a rollback. It was a commit if SQLite has changed the header. */
 static void unlock_write(ql_file *file) {
   ql_store *store = file->store;
   if (ql_file_writes(file)) {
@@ -203,7 +202,7 @@ int ql_shm_lock(sqlite3_file *base, int offset, int n, int flags) {
     unlock_write(file);
     return SQLITE_OK;
   }
-  /* Checkpoint and recovery have nothing to do here. The read marks are private: everybody may set his own. */
+  /* Checkpoints and recovery are not needed. The read marks are private, so each connection may lock them. */
   int refused = (flags & SQLITE_SHM_LOCK) && (offset == CHECKPOINT_LOCK || offset == RECOVER_LOCK);
   return refused ? SQLITE_BUSY : SQLITE_OK;
 }

@@ -1,8 +1,10 @@
-/* What the module asks of its host. The native tests define the same functions. */
+/* Functions that the module imports from its host. The native tests define them, too. */
 #ifndef QL_WASM_IMPORTS_H
 #define QL_WASM_IMPORTS_H
 
 #include <stdint.h>
+
+#include "sqlite3.h"
 
 #ifdef __wasm__
 #define QL_IMPORT(name) __attribute__((import_module("env"), import_name(name)))
@@ -12,12 +14,14 @@
 
 /* Milliseconds since 1970. */
 QL_IMPORT("now") double ql_import_now(void);
-/* Not 0: interrupt the running statement. */
+/* Returns nonzero to interrupt the running statement. */
 QL_IMPORT("poll") int ql_import_poll(void);
-/* Fills a buffer with good randomness. */
+/* Fills a buffer with cryptographically secure random bytes. */
 QL_IMPORT("random") void ql_import_random(void *out, int bytes);
-/* In a reader, how it reaches the store at `address` in the writer's memory: the functions of page-reader.c, and a copy from
-** there. `pin` writes a ql_mark. */
+/* Calls a function that ql_create_function registered. */
+QL_IMPORT("call_function") void ql_import_call_function(uint32_t id, sqlite3_context *context, int argc, sqlite3_value **argv);
+/* For stores of a reader: functions of page-reader.c on the store at `address` in the writer's memory, and a
+** copy from there. `pin` writes a ql_mark. */
 QL_IMPORT("remote_pin") int ql_import_remote_pin(uintptr_t address, uint32_t id, void *mark);
 QL_IMPORT("remote_unpin") void ql_import_remote_unpin(uintptr_t address, uint32_t pin);
 QL_IMPORT("remote_read") int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno,

@@ -1,4 +1,4 @@
-/* What SQL may do under each profile. */
+/* The SQL that each profile allows. */
 #include "harness.h"
 
 static const char *const allowed[] = {
@@ -95,7 +95,7 @@ static const struct {
     {"INSERT INTO sqlite_schema VALUES (1,2,3,4,5)", 0},
 };
 
-/* As a host does it: by ql_prepare, so that the authoriser knows whose text it is. */
+/* Uses ql_prepare like the host, so that the authoriser recognizes SQL of users. */
 static int run(sqlite3 *conn, const char *sql) {
   sqlite3_stmt *stmt;
   uint32_t tail;
@@ -135,7 +135,7 @@ void test_authorizer(void) {
   }
   for (size_t k = 0; k < sizeof refused / sizeof *refused; k++) check_refused(reader, refused[k].sql, refused[k].reason);
   check_refused(reader, "VACUUM", 0);
-  /* sqlite3_prepare of wa-sqlite, not ql_prepare: nothing may look like VACUUM's own. */
+  /* wa-sqlite calls sqlite3_prepare, not ql_prepare: its SQL must not be mistaken for that of VACUUM. */
   CHECK_EQUAL(try_sql(reader, "ATTACH '' AS o"), SQLITE_AUTH);
   CHECK_EQUAL(try_sql(reader, "BEGIN"), SQLITE_AUTH);
   ql_conn_allow_transactions(reader, 1);

@@ -1,4 +1,4 @@
-/* Parameters in, rows out, and what is left for the next request. */
+/* Binding of parameters, encoding of rows, and the state between requests. */
 #include "harness.h"
 
 static uint8_t cells[4096];
@@ -73,7 +73,7 @@ static void broken_parameters_are_refused(sqlite3 *conn) {
   param(4, "abcdefg", 7);
   CHECK_EQUAL(ql_bind(stmt, cells, cells_length), SQLITE_OK);
   for (uint32_t n = 0; n < cells_length; n++) {
-    /* In memory of exactly that size, so that the sanitizer sees a read behind its end. */
+    /* In memory of exactly that size, so that the sanitizer detects a read beyond its end. */
     uint8_t *exact = malloc(n + !n);
     memcpy(exact, cells, n);
     CHECK_EQUAL(ql_bind(stmt, exact, n), QL_PARAM_MALFORMED);
@@ -101,7 +101,7 @@ static void rows_come_in_slices(sqlite3 *conn) {
   const uint8_t *out = ql_query(b, 0, 0, 3, 1 << 20);
   rows_b += (int)ql_get_u32(out + 4);
   while (!done) {
-    /* Two statements take turns with one output. */
+    /* Two statements use the same output alternately. */
     out = ql_step_rows(a, 1000, 500);
     done = ql_get_u32(out) != SQLITE_ROW;
     CHECK(ql_get_u32(out + 4) <= 6);
@@ -151,7 +151,7 @@ static void run_reports_what_it_did(sqlite3 *conn) {
   sqlite3_stmt *update = prepare(conn, "UPDATE w SET v = v || 'x'");
   CHECK_EQUAL(ql_get_u32(ql_run(update, 0, 0) + 24), 3);
   sqlite3_finalize(update);
-  /* OR ROLLBACK ends the transaction: the caller must be able to see it. */
+  /* OR ROLLBACK ends the transaction, and the state of the connection has to show it. */
   SQL(conn, "BEGIN");
   sqlite3_stmt *rollback = prepare(conn, "INSERT OR ROLLBACK INTO w(v) VALUES ('ax')");
   out = ql_run(rollback, 0, 0);
@@ -180,7 +180,7 @@ static void nothing_leaks_into_the_next_request(sqlite3 *conn) {
   CHECK_EQUAL(query_int(conn, "SELECT changes()"), 0);
   SQL(conn, "DELETE FROM w WHERE v = 'leak'");
   CHECK_EQUAL(query_int(conn, "SELECT changes()"), 1);
-  /* The VACUUM of somebody else must not carry out what an earlier request wished for. */
+  /* A VACUUM must not apply the auto_vacuum mode that an earlier request has set. */
   SQL(conn, "VACUUM");
   CHECK_EQUAL(query_int(conn, "PRAGMA auto_vacuum"), 0);
   SQL(conn, "PRAGMA auto_vacuum = 1; VACUUM");
@@ -217,6 +217,13 @@ static void a_poll_interrupts(sqlite3 *conn) {
   ql_conn_poll_every(conn, 0);
 }
 
+static void the_host_implements_functions(sqlite3 *conn) {
+  CHECK_EQUAL(ql_create_function(conn, "of_host", -1, SQLITE_UTF8, 7), SQLITE_OK);
+  CHECK_EQUAL(query_int(conn, "SELECT of_host(1, 2, 3)"), 73);
+  CHECK_EQUAL(ql_create_function(conn, "of_host", -1, SQLITE_UTF8, 8), SQLITE_OK);
+  CHECK_EQUAL(query_int(conn, "SELECT of_host()"), 80);
+}
+
 void test_binding(void) {
   ql_store *store = store_new_blank("binding");
   sqlite3 *conn = conn_open(store, WRITER);
@@ -227,6 +234,7 @@ void test_binding(void) {
   nothing_leaks_into_the_next_request(conn);
   requests_share_a_transaction(conn);
   a_poll_interrupts(conn);
+  the_host_implements_functions(conn);
   conn_close(conn);
   ql_store_drop(store);
 }

@@ -1,9 +1,9 @@
-/* What storage does with a store: it writes the pages that changed, and after a crash restores them and replays entries. */
+/* Checkpoints: changed pages are written, and after a crash they are restored and entries are replayed. */
 #include "harness.h"
 
 #define IMAGE_PAGES 4096
 
-/* Pages as they lie on a disk. */
+/* The pages on disk. */
 typedef struct {
   uint8_t *pages[IMAGE_PAGES];
   uint32_t page_count;
@@ -22,7 +22,7 @@ static void image_free(image *disk) {
   memset(disk, 0, sizeof *disk);
 }
 
-/* Writes what changed since the last checkpoint; stops after `batches`, as a crash would. Returns whether it got through. */
+/* Writes the changes since the last checkpoint. Stops after `batches`, like a crash. Returns whether all were written. */
 static int checkpoint(ql_store *store, image *disk, int batches) {
   ql_pin *pin = ql_pin_take(store, 0);
   uint32_t from = 1, records = 1 + random_below(50);
@@ -57,7 +57,7 @@ static int checkpoint(ql_store *store, image *disk, int batches) {
   return !from;
 }
 
-/* After a whole checkpoint the disk has the store's pages and no other. */
+/* After a complete checkpoint, the disk has exactly the pages of the store. */
 static void check_image(ql_store *store, const image *disk) {
   ql_pin *pin = ql_pin_take(store, 0);
   for (uint32_t pgno = 1; pgno < IMAGE_PAGES; pgno++) {
@@ -119,7 +119,7 @@ static void recover(const image *disk, const entry_copy *log, uint32_t entries, 
   ql_store_drop(store);
 }
 
-/* Pages on the disk may be newer than the position that the disk states: replaying the log over them must come out right. */
+/* Pages on disk may be newer than the log position of the checkpoint. A replay of the log must produce the right content. */
 static void recovery_over_pages_that_run_ahead(int auto_vacuum) {
   enum { LOG = 400, ROUNDS_MIN = 600, ROUNDS_MAX = 6000, CRASHES_MIN = 6 };
   static image disk;

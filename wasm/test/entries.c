@@ -1,4 +1,4 @@
-/* Entries: encoded, applied, and refused when they are not what they should be. */
+/* Entries are encoded and applied, and invalid ones are refused. */
 #include "../src/page-hash.h"
 #include "harness.h"
 
@@ -44,7 +44,7 @@ static void wrong_entries_change_nothing(void) {
   uint64_t before = committed_checksum(follower);
   CHECK_EQUAL(ql_apply(follower, second.bytes, second.length, 0), QL_CHECKSUM_BEFORE);
   CHECK_EQUAL(ql_apply(leader, first.bytes, first.length, 0), QL_SPECULATIVE);
-  /* One flipped bit in the content, which no form check can see. */
+  /* One flipped bit in the content, which the check of the format cannot detect. */
   first.bytes[first.length - 1] ^= 4;
   CHECK_EQUAL(ql_apply(follower, first.bytes, first.length, 0), QL_CHECKSUM_AFTER);
   CHECK(committed_checksum(follower) == before && follower->committed.page_count == 1);
@@ -68,7 +68,7 @@ static void wrong_entries_change_nothing(void) {
   ql_store_drop(follower);
 }
 
-/* A leader whose base page is damaged must not send what it diffed against it. */
+/* A leader must not send a delta that is based on a corrupt page. */
 static void a_damaged_base_is_found(void) {
   ql_store *store = store_new_blank("damaged");
   sqlite3 *conn = conn_open(store, WRITER);
@@ -94,7 +94,7 @@ static void a_damaged_base_is_found(void) {
   ql_store_drop(store);
 }
 
-/* Bytes that no encoder wrote: cut, flipped, overwritten, made up. In memory of exactly their size, for the sanitizer. */
+/* Truncated, flipped, overwritten and random bytes, in memory of exactly their size for the sanitizer. */
 static void malformed_bytes_are_refused(void) {
   ql_store *leader = store_new_blank("leader"), *follower = store_new_blank("follower");
   sqlite3 *conn = conn_open(leader, WRITER);
@@ -114,7 +114,7 @@ static void malformed_bytes_are_refused(void) {
       uint32_t at = random_below(random_below(2) ? length : length < 200 ? length : 200);
       bytes[at] = (uint8_t)(random_below(2) ? random_below(256) : bytes[at] ^ 1u << random_below(8));
     }
-    /* Whether it was an import makes no difference to what an entry does. */
+    /* The import flag does not change the content. */
     if (length > 1) bytes[1] = entry.bytes[1];
     int unverified = random_below(50) == 0;
     int same = length == entry.length && memcmp(bytes, entry.bytes, length) == 0;
@@ -126,7 +126,7 @@ static void malformed_bytes_are_refused(void) {
       CHECK(committed_checksum(follower) == checksum);
       CHECK_EQUAL(ql_pages_used(), pages);
     } else if (unverified) {
-      /* Replay believes the content; its form is checked all the same. */
+      /* A replay does not verify checksums, but the format is always checked. */
       ql_store *scratch = store_new_blank("scratch");
       applied += ql_apply(scratch, bytes, length, QL_APPLY_UNVERIFIED) == SQLITE_OK;
       check_hashes(scratch);
@@ -143,7 +143,7 @@ static void malformed_bytes_are_refused(void) {
   ql_store_drop(follower);
 }
 
-/* Parts are nobody's business until the header has come, and a header that does not fit them changes nothing. */
+/* Staged fragments are not visible before the header is applied. A header that does not match them has no effect. */
 static void parts_are_seen_when_they_are_whole(void) {
   ql_store *leader = store_new_blank("leader"), *follower = store_new_blank("follower");
   sqlite3 *conn = conn_open(leader, WRITER);
@@ -166,7 +166,7 @@ static void parts_are_seen_when_they_are_whole(void) {
   CHECK_EQUAL(ql_stage_part(follower, ql_entry_bytes() + 32, length - 33), QL_MALFORMED);
   CHECK(!follower->stage);
   CHECK_EQUAL(ql_stage_part(follower, ql_entry_bytes() + 32, length - 32), SQLITE_OK);
-  /* Once more: its pages do not ascend. */
+  /* The same fragment again: its pages are not in ascending order. */
   CHECK_EQUAL(ql_stage_part(follower, ql_entry_bytes() + 32, length - 32), QL_MALFORMED);
   CHECK(committed_checksum(follower) == before);
   ql_put_u32(header + 8, records + 1);
@@ -203,7 +203,7 @@ static void parts_are_seen_when_they_are_whole(void) {
   ql_store_drop(follower);
 }
 
-/* ql_encode, or ql_encode_part from `next` on, with memory for the least buffer and nothing beyond. */
+/* ql_encode, or ql_encode_part from page `next` on, with memory for the smallest buffer only. */
 static int encode_without_memory(ql_store *store, double version, uint32_t next, uint32_t max_bytes, uint8_t *out) {
   fail_allocation_after(1, 1);
   int code = next ? ql_encode_part(store, version, next, 0, max_bytes, out) : ql_encode(store, 0, 0, max_bytes, out);
@@ -211,7 +211,7 @@ static int encode_without_memory(ql_store *store, double version, uint32_t next,
   return code;
 }
 
-/* It is made by then: without memory for the whole, it leaves in parts that are as long as there is room for. */
+/* The commit exists already, so without memory for the whole entry it is encoded in fragments that fit. */
 static void a_commit_leaves_without_memory(void) {
   ql_store *leader = store_new_blank("leader"), *follower = store_new_blank("follower");
   sqlite3 *conn = conn_open(leader, WRITER);
@@ -220,7 +220,7 @@ static void a_commit_leaves_without_memory(void) {
   SQL(conn, "INSERT INTO t(b) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<60) "
             "SELECT randomblob(2000) FROM n");
   uint8_t out[32], header[QL_ENTRY_HEADER];
-  /* Whoever wants it whole has to have the memory. */
+  /* An entry without fragments needs the memory. */
   CHECK_EQUAL(encode_without_memory(leader, 0, 0, 0, out), SQLITE_NOMEM);
   CHECK_EQUAL(encode_without_memory(leader, 0, 0, 1 << 20, out), SQLITE_OK);
   memcpy(header, ql_entry_bytes(), sizeof header);

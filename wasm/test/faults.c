@@ -1,5 +1,5 @@
-/* Every allocation fails once, or all do from some point on: whatever was going on reports it, nothing is half done, nothing
-** leaks, and leader and follower agree once there is memory again. */
+/* Each allocation fails once, or all fail from some point on. The running operation reports the error and has no partial effect,
+** no memory leaks, and leader and follower have the same content when there is memory again. */
 #include "harness.h"
 
 typedef struct {
@@ -15,7 +15,7 @@ static int is_memory_error(int code) {
 
 static void attempt(sqlite3 *conn, const char *sql) {
   int code = try_sql(conn, "%s", sql);
-  /* A statement that depends on an earlier one that failed may fail otherwise; what must not happen is damage. */
+  /* A statement can fail with another error if it depends on one that failed. The database must stay intact. */
   if ((code & 0xff) == SQLITE_CORRUPT || (code & 0xff) == SQLITE_NOTADB) fail(__FILE__, __LINE__, "%s: %d", sql, code);
   if (code != SQLITE_OK && !sqlite3_get_autocommit(conn)) try_sql(conn, "ROLLBACK");
 }
@@ -143,7 +143,7 @@ static void check_world(world *w) {
   check_hashes(w->leader);
   check_structure(w->leader);
   check_structure(w->follower);
-  /* It works on as if nothing had happened. */
+  /* The store can still be used. */
   SQL(w->writer, "CREATE TABLE IF NOT EXISTS more(x); INSERT INTO more VALUES (1)");
   take_entries(w);
   apply_entries(w);

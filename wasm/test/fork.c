@@ -1,4 +1,4 @@
-/* Forks: pages are shared until one of the two changes them, and neither ever hears of what the other does. */
+/* Forks share pages until one of the stores changes them. Changes of one store are not visible in the other. */
 #include "harness.h"
 
 static uint64_t digest_of(ql_store *store) {
@@ -36,7 +36,7 @@ static void pages_are_shared_until_they_change(void) {
   uint64_t before = digest_of(source);
   ql_store *fork = fork_new(source, "fork");
   CHECK_EQUAL(ql_pages_used(), used);
-  /* However many pages there are. */
+  /* The cost does not depend on the number of pages. */
   CHECK_EQUAL(ql_page_version_count(), records);
 
   forked = conn_open(fork, WRITER);
@@ -87,7 +87,7 @@ static void a_fork_has_what_is_committed_and_nothing_else(void) {
   ql_store_drop(later);
 }
 
-/* What has reserved its slots cannot fail any more, so these stay the source's own. */
+/* An operation that has reserved its slots must not fail, so their chunks are not shared with the fork. */
 static void work_under_way_in_the_source_goes_on(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer), *follower = fork_new(source, "follower");
@@ -130,7 +130,7 @@ static void work_under_way_in_the_source_goes_on(void) {
   }
 }
 
-/* Old versions of the source, kept for its readers, go when those go; the fork keeps what it shares. */
+/* Old versions of the source are freed with its readers. The fork keeps the pages that it shares. */
 static void readers_of_the_source_keep_their_snapshots(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer);
@@ -156,7 +156,7 @@ static void readers_of_the_source_keep_their_snapshots(void) {
 static void a_refused_allocation_leaves_no_fork(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer);
-  /* What changes just now is not shared by chunks, but page by page. */
+  /* Chunks with a running change are not shared as a whole, but page by page. */
   SQL(writer, "UPDATE t SET b = 1 WHERE a = 5");
   uint32_t pages = ql_pages_used(), records = ql_page_version_count(), stores = ql_store_count();
   uint32_t refusals = 0;
@@ -215,7 +215,7 @@ static void restored_relatives_share_what_they_have_in_common(void) {
     else put++;
   }
   CHECK(put > 40 && shared > 200);
-  /* What is put again takes the place of what was shared. */
+  /* A page that is put again replaces the shared one. */
   uint8_t page[QL_PAGE_SIZE];
   memset(page, 1, sizeof page);
   CHECK_EQUAL(ql_restore_put(restored, 5, page, 0), SQLITE_OK);
@@ -237,7 +237,7 @@ static void restored_relatives_share_what_they_have_in_common(void) {
   ql_store_drop(restored);
 }
 
-/* ---- A family at random: each member must be what its own commits made of it. */
+/* ---- Random forks: each store must have the content that results from its own commits. */
 
 #define FAMILY 6
 
@@ -249,7 +249,7 @@ typedef struct {
 
 static void member_drop(member *one) {
   if (!one->store) return;
-  /* In either order. */
+  /* Drops the stores in either order. */
   if (random_below(2)) conn_close(one->writer);
   else {
     ql_store_drop(one->store);
@@ -325,7 +325,7 @@ static void a_family_at_random(void) {
   for (int k = 0; k < FAMILY; k++) member_drop(&family[k]);
 }
 
-/* ---- What checkpoints ask of a family: changes since the last one, put over what is on disk, are the pinned version. */
+/* ---- Checkpoints of forks: the pages on disk with the changes since the last checkpoint must equal the pinned version. */
 
 #define MIRROR_PAGES 8192
 
@@ -350,7 +350,7 @@ static void kept_checkpoint(kept *one) {
       one->disk[ql_get_u32(record)] = ql_get_u32(record + 4) == 1 ? ql_get_u64(record + 8) : 0;
     }
     from = ql_get_u32(out);
-    /* Others write meanwhile. */
+    /* Other stores change meanwhile. */
     if (random_below(4) == 0) {
       SQL(one->is.writer, "UPDATE t SET b = randomblob(length(b)) WHERE a %% 31 = %u", random_below(31));
       ql_publish(store, 100);
@@ -380,7 +380,7 @@ static void checkpoints_of_a_family(void) {
   memset(family, 0, sizeof family);
   forgets = 0;
   family[0].is.store = filled("kept0", &family[0].is.writer);
-  /* Beyond the small chunks, too. */
+  /* Also with more pages than the small chunks have. */
   SQL(family[0].is.writer, "INSERT INTO t(b) SELECT randomblob(4000) FROM t, (SELECT 1 UNION ALL SELECT 2 UNION ALL SELECT 3)");
   ql_publish(family[0].is.store, 100);
   family[0].is.committed = digest_of(family[0].is.store);

@@ -46,7 +46,13 @@ void ql_import_random(void *out, int bytes) {
   for (int i = 0; i < bytes; i++) ((uint8_t *)out)[i] = (uint8_t)(xorshift(&import_state) >> 24);
 }
 
-/* As page-reader.wasm and the host do it, for reader 0. */
+/* Returns the id of the function and the number of its arguments as a result. */
+void ql_import_call_function(uint32_t id, sqlite3_context *context, int argc, sqlite3_value **argv) {
+  (void)argv;
+  sqlite3_result_int(context, (int)id * 10 + argc);
+}
+
+/* The same as page-reader.wasm and the host, for reader 0. */
 int ql_import_remote_pin(uintptr_t address, uint32_t id, void *mark) {
   int answer = ql_reader_pin(ql_share(), 0, (ql_store *)address, id);
   if (answer >= 0) memcpy(mark, &ql_share()->readers[0].mark, sizeof(ql_mark));
@@ -70,7 +76,7 @@ double ql_heap_free_in_large_blocks(void) { return 0; }
 double ql_heap_limit(void) { return 0; }
 void ql_heap_set_limit(double bytes) { (void)bytes; }
 
-/* ---- Allocation failure. SQLite's own allocations pass through the same gate (see main.c). */
+/* ---- Allocation failures, which also affect the allocations of SQLite (see main.c). */
 
 static int64_t allocations_left = -1;
 static int keep_refusing, refused;
@@ -206,7 +212,7 @@ uint64_t digest(sqlite3 *conn) {
   return hash;
 }
 
-/* ---- The store from inside */
+/* ---- Internal consistency of a store */
 
 uint64_t committed_checksum(ql_store *store) { return store->committed.checksum; }
 
@@ -244,7 +250,7 @@ void check_structure(ql_store *store) {
     CHECK(!pin->newer || pin->newer->older == pin);
     for (const ql_page_version *page = pin->kept; page; page = page->next) {
       kept++;
-      /* It is visible to this pin, which is the point of keeping it. */
+      /* The page version is visible to this pin. Otherwise it would have been freed. */
       CHECK(page->version <= pin->mark.version);
       if (page->pgno && !pin->doomed) {
         const ql_page_version *seen = ql_page_at(store, page->pgno, pin->mark.version);
@@ -274,7 +280,7 @@ void check_structure(ql_store *store) {
     if (chunk) CHECK_EQUAL(gone, chunk->gone_count);
   }
   CHECK(checksum == store->committed.checksum);
-  /* What lies below a committed page version is in exactly one keep list; a doomed pin keeps pages without a slot as well. */
+  /* Page versions below a committed one are in exactly one keep list. Doomed pins also keep page versions without a slot. */
   CHECK(superseded <= kept);
 }
 
@@ -292,7 +298,7 @@ entry_copy entry_take(ql_store *store, uint32_t flags) {
   return copy;
 }
 
-/* As a large commit travels: records ahead, in parts, and then a header that counts them. Returns 0 if there is no version. */
+/* Replicates a large commit: fragments with the records, then a header that counts them. Returns 0 if there is no version. */
 int ship_in_parts(ql_store *leader, ql_store *follower, uint32_t part_bytes) {
   uint8_t out[32], header[QL_ENTRY_HEADER];
   int code = ql_encode(leader, 0, 0, part_bytes, out);

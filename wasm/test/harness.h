@@ -1,4 +1,4 @@
-/* What every native test needs: checks that name the seed, deterministic randomness, stores and connections. */
+/* Shared functions of the native tests: checks that print the seed, deterministic randomness, stores and connections. */
 #ifndef QL_TEST_HARNESS_H
 #define QL_TEST_HARNESS_H
 
@@ -16,7 +16,7 @@
 #include "../src/store.h"
 #include "../src/vfs.h"
 
-/* Prints where, the seed and how to replay, and exits. */
+/* Prints the location, the seed and the command that replays the test, and exits. */
 void fail(const char *file, int line, const char *format, ...) __attribute__((noreturn, format(printf, 3, 4)));
 
 #define CHECK(condition)                                              \
@@ -31,7 +31,7 @@ void fail(const char *file, int line, const char *format, ...) __attribute__((no
 
 extern uint64_t test_seed;
 void random_reset(uint64_t seed);
-/* 0..n-1 */
+/* Returns a number from 0 to n-1. */
 uint32_t random_below(uint32_t n);
 
 /* Allocations fail (once, or from then on) after `count` more have succeeded. -1: never. */
@@ -47,7 +47,7 @@ ql_store *store_new(const char *name);
 ql_store *store_new_blank(const char *name);
 sqlite3 *conn_open(ql_store *store, uint32_t flags);
 #define WRITER (QL_OPEN_WRITABLE | QL_OPEN_SPECULATIVE)
-/* Closes for good: there must be no statement left. */
+/* Closes the connection, which must not have any open statements. */
 void conn_close(sqlite3 *conn);
 
 /* Runs SQL and returns SQLite's code. */
@@ -55,16 +55,16 @@ int try_sql(sqlite3 *conn, const char *sql, ...) __attribute__((format(printf, 2
 #define SQL(conn, ...) CHECK_EQUAL(try_sql(conn, __VA_ARGS__), SQLITE_OK)
 /* The first column of the first row. */
 sqlite3_int64 query_int(sqlite3 *conn, const char *sql);
-/* "ok", unless the database is damaged; checked. */
+/* Checks that PRAGMA integrity_check returns "ok". */
 void check_integrity(sqlite3 *conn);
 /* A hash of everything that the connection sees: schema and all rows. 0 and *code on failure. */
 uint64_t try_digest(sqlite3 *conn, int *code);
 uint64_t digest(sqlite3 *conn);
 
 uint64_t committed_checksum(ql_store *store);
-/* Re-hashes the committed version: stored hashes and rolling checksum must match. */
+/* Hashes the committed version again: the stored hashes and the checksum must match. */
 void check_hashes(ql_store *store);
-/* Every chain, list and counter of the store must agree. */
+/* Checks that all lists and counters of the store are consistent. */
 void check_structure(ql_store *store);
 
 /* An encoded entry, copied. */
@@ -74,7 +74,7 @@ typedef struct {
 } entry_copy;
 /* Encodes the oldest version not yet encoded; length 0 if there is none. */
 entry_copy entry_take(ql_store *store, uint32_t flags);
-/* Encodes all, publishes all, applies all to `follower` (if any) and frees them. Returns how many. */
+/* Encodes and publishes all speculative versions, and applies them to `follower` (if any). Returns their number. */
 int ship_in_parts(ql_store *leader, ql_store *follower, uint32_t part_bytes);
 uint32_t ship(ql_store *leader, ql_store *follower);
 

@@ -1,7 +1,7 @@
-/* Replacing the whole content, as one speculative version. */
+/* Imports, which replace the whole content in one speculative version. */
 #include "harness.h"
 
-/* A database of its own, in a store, as a source of pages: its file format is that of a file. */
+/* A separate store as the source of pages, which have the format of a database file. */
 static ql_store *make_source(const char *name, int rows) {
   ql_store *store = store_new_blank(name);
   sqlite3 *conn = conn_open(store, WRITER);
@@ -17,12 +17,12 @@ static void put_all(ql_store *to, ql_store *from, int with_stray) {
   ql_pin *pin = ql_pin_take(from, 0);
   uint32_t count = pin->mark.page_count;
   const uint8_t *page;
-  /* Backwards, one page twice, and one that is not part of it. */
+  /* In descending order, with one page twice and one beyond the page count. */
   for (uint32_t pgno = count; pgno > 0; pgno--) {
     CHECK_EQUAL(ql_pin_page(pin, pgno, &page), SQLITE_OK);
     uint8_t copy[QL_PAGE_SIZE];
     memcpy(copy, page, sizeof copy);
-    if (pgno == 1) copy[18] = copy[19] = 1; /* as of a database in rollback-journal mode */
+    if (pgno == 1) copy[18] = copy[19] = 1; /* like a database in rollback-journal mode */
     if (pgno == 2 || pgno == 1) {
       uint8_t wrong[QL_PAGE_SIZE] = {0};
       CHECK_EQUAL(ql_import_put(to, pgno, wrong), SQLITE_OK);
@@ -37,7 +37,7 @@ static void put_all(ql_store *to, ql_store *from, int with_stray) {
 static void import_replaces_everything(int old_rows, int new_rows) {
   ql_store *source = make_source("source", new_rows), *store = store_new_blank("store"), *follower = store_new_blank("follower");
   sqlite3 *writer = conn_open(store, WRITER), *reader = conn_open(store, 0), *far = conn_open(follower, 0);
-  /* As many changes of the schema as the source had: the cookies are equal before the import. */
+  /* The same number of schema changes as in the source, so that the schema cookies are equal before the import. */
   SQL(writer, "CREATE TABLE old(a, b); CREATE INDEX oi ON old(a)");
   for (int i = 0; i < old_rows; i++) SQL(writer, "INSERT INTO old VALUES (%d, randomblob(2000))", i);
   ship(store, follower);
@@ -60,7 +60,7 @@ static void import_replaces_everything(int old_rows, int new_rows) {
   CHECK(committed_checksum(follower) == committed_checksum(store));
   CHECK_EQUAL(query_int(reader, "SELECT count(*) FROM old"), old_rows);
   SQL(reader, "COMMIT");
-  /* Both had cached the old schema; the cookie tells them. */
+  /* Both connections have cached the old schema, and detect the import by the new cookie. */
   CHECK_EQUAL(try_sql(reader, "SELECT count(*) FROM old"), SQLITE_ERROR);
   CHECK_EQUAL(query_int(reader, "PRAGMA user_version"), new_rows);
   CHECK_EQUAL(query_int(far, "SELECT count(*) FROM imported"), new_rows);
@@ -100,7 +100,7 @@ static void an_import_can_be_lost(void) {
   ql_store_drop(store);
 }
 
-/* A database may come into being by an import into an empty store, on leader and follower alike. */
+/* An import can create a database in an empty store, on the leader and on followers. */
 static void an_import_creates(void) {
   ql_store *source = make_source("source", 10), *store = store_new("new"), *follower = store_new("new-f");
   CHECK_EQUAL(ql_import_begin(store), SQLITE_OK);
@@ -115,8 +115,8 @@ static void an_import_creates(void) {
   ql_store_drop(follower);
 }
 
-/* Pages that an import leaves out become holes: they read as zeros, have no part in the checksum, and a follower loses
-** what it had there. */
+/* Pages that are missing in an import become holes: they read as zeros and are not part of the checksum. Followers delete their
+** old content. */
 static void an_import_can_have_holes(void) {
   ql_store *store = store_new_blank("holes"), *follower = store_new_blank("holes-f");
   sqlite3 *writer = conn_open(store, WRITER);

@@ -1,9 +1,9 @@
-/* Runs the native tests: all of them, or those named. Arguments: --seed N, --rounds N, names. */
+/* Runs all native tests, or those with the given names. Arguments: --seed N, --rounds N, names. */
 #include "harness.h"
 
 #include <time.h>
 
-/* SQLite's allocations, refused on demand like the page store's. */
+/* Allocations of SQLite, which can fail on demand like those of the page store. */
 static sqlite3_mem_methods libc_methods;
 
 static void *gated_malloc(int bytes) {

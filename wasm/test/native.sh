@@ -1,7 +1,7 @@
 #!/bin/bash
-# Compiles the page store natively under the address and undefined-behaviour sanitizers, and runs the tests of this folder.
+# Compiles the page store natively with the address and undefined-behaviour sanitizers, and runs the tests in this folder.
 # Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries imports checkpoints fork faults stress sharing threads]
-#        native.sh --races [--seed N] [--rounds N]: the test of threads, under the thread sanitizer instead
+#        native.sh --races [--seed N] [--rounds N]: only the test of threads, with the thread sanitizer
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,7 +17,7 @@ fi
 bash fetch-sqlite.sh
 
 sanitize=(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -g)
-# SQLite is not what is under test, but a page buffer that it overruns would be ours.
+# SQLite itself is not tested, but the address sanitizer must detect if it writes beyond a page buffer of ours.
 sanitize_sqlite=(-fsanitize=address -g1)
 binary=build/native-test
 if [ "${1:-}" = --races ]; then

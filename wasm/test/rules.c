@@ -1,4 +1,4 @@
-/* Who may write when, limits, and what happens to connections whose state was thrown away. */
+/* Write locks, limits, and connections that have read an aborted version. */
 #include "harness.h"
 
 static void only_speculative_writers_write(void) {
@@ -15,7 +15,7 @@ static void only_speculative_writers_write(void) {
   CHECK_EQUAL(query_int(committed, "SELECT count(*) FROM sqlite_schema"), 0);
   CHECK_EQUAL(ql_publish(store, 10), 1);
   CHECK_EQUAL(query_int(committed, "SELECT count(*) FROM sqlite_schema"), 1);
-  /* Modes that would leave our VFS's ground are refused even to the unrestricted. */
+  /* Journal modes that the VFS does not support are refused even without restrictions of SQL. */
   try_sql(writer, "PRAGMA journal_mode = DELETE");
   try_sql(writer, "PRAGMA wal_checkpoint(TRUNCATE)");
   sqlite3 *exclusive = conn_open(store, WRITER);
@@ -39,7 +39,7 @@ static void one_writer_at_a_time(void) {
   CHECK_EQUAL(ql_import_begin(store), SQLITE_BUSY);
   SQL(a, "COMMIT");
   SQL(b, "INSERT INTO t VALUES (2)");
-  /* A snapshot that is no longer the newest cannot become a write transaction. */
+  /* A transaction with an old snapshot cannot begin to write. */
   SQL(a, "BEGIN; SELECT * FROM t");
   SQL(b, "INSERT INTO t VALUES (3)");
   CHECK_EQUAL(try_sql(a, "INSERT INTO t VALUES (4)"), SQLITE_BUSY_SNAPSHOT);
@@ -55,7 +55,7 @@ static void one_writer_at_a_time(void) {
   ql_store_drop(store);
 }
 
-/* abort() names C anew; a writer that was pinned at C through it must not commit under the old name. */
+/* ql_abort assigns a new change id to C. A writer that has pinned C before must not commit with the old id. */
 static void abort_refuses_the_old_name(void) {
   ql_store *store = store_new_blank("name");
   sqlite3 *a = conn_open(store, WRITER);
@@ -148,7 +148,7 @@ static void a_drop_leaves_nothing(void) {
   const uint8_t *page;
   CHECK_EQUAL(ql_pin_page(pin, 1, &page), QL_DOOMED);
   CHECK_EQUAL(try_sql(writer, "INSERT INTO t VALUES (3)"), SQLITE_ABORT_ROLLBACK);
-  /* In an open transaction SQLite would answer from its page cache; the binding does not let it. */
+  /* In an open transaction, SQLite could still read from its page cache. ql_query prevents it. */
   sqlite3_stmt *cached;
   CHECK_EQUAL(sqlite3_prepare_v2(reader, "SELECT * FROM t", -1, &cached, 0), SQLITE_OK);
   const uint8_t *output = ql_query(cached, 0, 0, 10, 1000);
@@ -185,8 +185,8 @@ static void names_are_checked(void) {
   ql_store_drop(store);
 }
 
-/* A connection with an open cursor commits again and again without restarting its WAL, and reads back what it wrote even
-** when its page cache has forgotten it. */
+/* A connection with an open cursor commits repeatedly without restarting its WAL. It can read its changes after they were
+** evicted from its page cache. */
 static void a_cursor_stays_open_over_commits(void) {
   ql_store *store = store_new_blank("cursor"), *follower = store_new_blank("cursor-f");
   sqlite3 *conn = conn_open(store, WRITER);
@@ -222,7 +222,7 @@ static void insert_many(sqlite3 *conn, int rows) {
       rows);
 }
 
-/* The wal-index has regions of 4096 frames. Transactions that begin, spill, roll back and commit in any of them. */
+/* The wal-index has regions of 4096 frames. Transactions begin, spill, roll back and commit in each of them. */
 static void transactions_cross_regions_of_the_index(void) {
   ql_store *store = store_new_blank("regions"), *follower = store_new_blank("regions-f");
   sqlite3 *conn = conn_open(store, WRITER);

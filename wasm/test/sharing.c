@@ -1,4 +1,4 @@
-/* A reader's SQLite over the writer's store, in one thread: what it sees, how long, and how it ends. threads.c has the races. */
+/* A reader of the writer's store in the same thread: visibility, snapshots and eviction. threads.c tests concurrent access. */
 #include "harness.h"
 
 static ql_store *remote_of(ql_store *store, const char *name) {
@@ -75,9 +75,9 @@ static void gives_snapshots_up(void) {
   ql_publish(store, 2);
   SQL(reader, "BEGIN; SELECT a FROM t");
   ql_evict_readers(store, 1e9);
-  CHECK_EQUAL(query_int(reader, "SELECT length(b) FROM t"), 100000); /* of the current version: nothing to be gained */
+  CHECK_EQUAL(query_int(reader, "SELECT length(b) FROM t"), 100000); /* the snapshot of the current version is not evicted */
   SQL(reader, "COMMIT; BEGIN; SELECT count(*) FROM sqlite_schema");
-  /* The first update leaves the old pages alone, as free ones; the second writes them. */
+  /* The first update frees the old pages, and the second one overwrites them. */
   SQL(writer, "UPDATE t SET b = randomblob(100000); UPDATE t SET a = 2, b = randomblob(100001)");
   ql_publish(store, 2);
   CHECK(store->kept_count > 20);
@@ -95,7 +95,7 @@ static void gives_snapshots_up(void) {
   ql_store_drop(store);
   sqlite3_db_release_memory(reader);
   CHECK_EQUAL(try_sql(reader, "SELECT length(b) FROM t"), SQLITE_ABORT_ROLLBACK);
-  /* The next store lives in the same memory, and is another. */
+  /* The next store reuses the memory, but has another id. */
   newer = store_new_blank("main");
   CHECK(newer == store && ql_store_id(newer) != id);
   try_sql(reader, "ROLLBACK");
@@ -125,7 +125,7 @@ static void bounds_pins(void) {
   for (uint32_t i = 0; i < QL_SHOWN_PINS; i++) CHECK_EQUAL(query_int(readers[i], "SELECT count(*) FROM t"), i);
   CHECK_EQUAL(store->pin_count, QL_SHOWN_PINS);
   CHECK_EQUAL(ql_reader_attach(0), SQLITE_MISUSE);
-  ql_reader_detach(0); /* it died */
+  ql_reader_detach(0); /* its thread has ended */
   CHECK_EQUAL(store->pin_count, 0);
   CHECK_EQUAL(ql_reader_attach(0), SQLITE_OK);
   for (uint32_t i = 0; i <= QL_SHOWN_PINS; i++) conn_close(readers[i]);
@@ -134,7 +134,7 @@ static void bounds_pins(void) {
   ql_store_drop(store);
 }
 
-/* Publishing cannot fail: without memory for what a reader holds, its snapshot goes. */
+/* Publishing cannot fail: without memory for the pin of a reader, its snapshot is evicted. */
 static void publishes_without_memory(void) {
   ql_store *store = store_new_blank("main");
   sqlite3 *writer = conn_open(store, WRITER);
@@ -155,7 +155,7 @@ static void publishes_without_memory(void) {
   ql_store_drop(store);
 }
 
-/* A local and a remote connection that begin together see the same, for as long as they want. */
+/* A local and a remote connection that begin at the same version see the same content until their transactions end. */
 static void agrees_with_local_snapshots(void) {
   ql_store *store = store_new_blank("main");
   ql_store *remote = remote_of(store, "remote");

@@ -1,4 +1,4 @@
-// What only the module itself can show: its imports, its allocator, and how large its memory grows. Run: node wasm/test/smoke.mjs [seed]
+// Tests the compiled module: its imports, its allocator, and the growth of its memory. Run: node wasm/test/smoke.mjs [seed]
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 
@@ -18,7 +18,7 @@ const random = (at, n) => {
 const unused = () => assert.fail('there is no remote store')
 const remote = { remote_pin: unused, remote_unpin: unused, remote_read: unused }
 const instance = new WebAssembly.Instance(module, {
-  env: { memory, now: () => Date.now(), poll: () => 0, random, ...remote },
+  env: { memory, now: () => Date.now(), poll: () => 0, random, call_function: unused, ...remote },
 })
 const x = instance.exports
 x._initialize?.()
@@ -26,6 +26,7 @@ assert.equal(x.sqlite3_initialize(), 0)
 
 const imports = WebAssembly.Module.imports(module).map((i) => `${i.module}.${i.name}`)
 assert.deepEqual(imports.sort(), [
+  'env.call_function',
   'env.memory',
   'env.now',
   'env.poll',
@@ -76,7 +77,7 @@ function allocator() {
   for (let i = 1; i < live.length; i++) assert(live[i - 1].at + live[i - 1].size <= live[i].at)
   for (const block of live) x.free(block.at)
   assert.equal(heapUsed(), before)
-  // Everything merged again: what all of them took together can be had in one piece.
+  // All free blocks are merged, so the whole memory can be allocated as one block.
   const grown = memory.buffer.byteLength
   const large = x.malloc(20 << 20)
   assert(large !== 0)
@@ -131,7 +132,7 @@ const pageCount = (store) => {
   return view().getUint32(out + 36, true)
 }
 
-/** Commits, aborts, VACUUM and a reader that comes and goes: the memory stays within twice the live pages and 64 MiB. */
+/** Commits, aborts and VACUUM, with and without a reader. The memory stays below twice the pages in use plus 64 MiB. */
 function memoryStaysBounded() {
   const store = createStore('bounded')
   let writer = open(store, 3)
@@ -179,7 +180,7 @@ function memoryStaysBounded() {
   x.ql_store_drop(store)
 }
 
-// The vector code of the module against libxxhash's XXH3_64bits_withSeed; the native tests hold the scalar code to the same.
+// Compares the vector code of the module with XXH3_64bits_withSeed of libxxhash. The native tests do the same for the scalar code.
 function hashesPages() {
   const page = x.malloc(4096)
   const cases = [
@@ -195,7 +196,7 @@ function hashesPages() {
   x.free(page)
 }
 
-// What is kept to be used again is there after the first time; a second one leaves nothing more.
+// Buffers for reuse are allocated in the first round. A second round must not use more memory.
 memoryStaysBounded()
 const before = heapUsed()
 hashesPages()

@@ -1,4 +1,4 @@
-/* What pins see, what they cost, and when it is given back. */
+/* The visibility and the memory of pinned versions. */
 #include "harness.h"
 
 static uint64_t reader_version(sqlite3 *conn) {
@@ -7,7 +7,7 @@ static uint64_t reader_version(sqlite3 *conn) {
   return (uint64_t)ql_get_f64(state + 32);
 }
 
-/* One old reader through 20,000 updates of one row: it may keep the pages it sees, and nothing of what came after. */
+/* During 20,000 updates of one row, an old reader keeps only the pages that it sees. */
 static void an_old_snapshot_costs_what_it_sees(void) {
   ql_store *store = store_new_blank("old");
   sqlite3 *writer = conn_open(store, WRITER), *reader = conn_open(store, 0);
@@ -28,7 +28,7 @@ static void an_old_snapshot_costs_what_it_sees(void) {
     if (ql_pages_used() > most) most = ql_pages_used();
   }
   sqlite3_finalize(update);
-  /* The WAL was started over now and then: its index did not grow with every commit. */
+  /* The WAL was restarted, so its index did not grow with every commit. */
   CHECK(ql_file_of(writer)->region_count <= 2);
   uint8_t out[8 + 16 * 512];
   ql_pin *now = ql_pin_take(store, 0);
@@ -49,7 +49,7 @@ static void an_old_snapshot_costs_what_it_sees(void) {
   ql_store_drop(store);
 }
 
-/* Random pins at C and S, held for random times, each checked against what it showed when it was taken. */
+/* Random pins of C and S are kept for random times. Each must always show the same content. */
 static void pins_see_one_version_and_keep_no_more(void) {
   enum { PINS = 12 };
   ql_store *store = store_new_blank("pins");
@@ -69,7 +69,7 @@ static void pins_see_one_version_and_keep_no_more(void) {
       CHECK_EQUAL(ql_get_u32(info + 20), held[k].doomed);
       int code = ql_pin_verify(held[k].pin, 1, QL_MAX_PAGES, out);
       CHECK_EQUAL(code, held[k].doomed ? QL_DOOMED : SQLITE_OK);
-      /* The XOR over what the pin shows is the checksum that its version had. */
+      /* The XOR of the page hashes is the checksum of the pinned version. */
       if (!held[k].doomed) CHECK(ql_get_u64(out + 8) == ql_get_u64(info + 8));
       if (random_below(3) == 0) {
         ql_pin_release(held[k].pin);
@@ -109,7 +109,7 @@ static void pins_see_one_version_and_keep_no_more(void) {
   ql_publish(store, 1000);
   CHECK_EQUAL(store->kept_count, 0);
   CHECK_EQUAL(store->pin_count, 0);
-  /* Without pins, each page has one version; only "gone" says so in another. */
+  /* Without pins, each page has one version, and deleted pages have a page version without content. */
   ql_forget_gone(store, 1e15);
   CHECK(ql_pages_used() <= store->committed.page_count);
   CHECK_EQUAL(ql_pages_used(), ql_page_version_count());
@@ -119,7 +119,7 @@ static void pins_see_one_version_and_keep_no_more(void) {
   ql_store_drop(store);
 }
 
-/* The holder of a pin may have a page's address; abort() must not free it underneath. */
+/* The owner of a pin may use the address of a page, so ql_abort must not free the page. */
 static void a_doomed_pin_keeps_its_pages(void) {
   ql_store *store = store_new_blank("parked");
   sqlite3 *writer = conn_open(store, WRITER);

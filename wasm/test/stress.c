@@ -1,5 +1,5 @@
-/* A leader with two writers, readers in both views, pins; commits, aborts, publishing in any rhythm; a follower that applies
-** every published entry; and plain SQLite in memory as the oracle, which runs what was published and nothing else. */
+/* Random operations on a leader with two writers, readers in both views and pins. A follower applies all published entries. An
+** in-memory database of plain SQLite executes the published statements, and must have the same content. */
 #include "harness.h"
 
 #define LOST_MAX 4096
@@ -13,13 +13,13 @@ typedef struct {
   sqlite3 *oracle;
   uint64_t reader_saw, far_saw; /* digests of their open transactions */
   int reader_open, far_open, speculative_open;
-  char *pending[LOST_MAX]; /* SQL of each speculative version, for the oracle */
+  char *pending[LOST_MAX]; /* SQL of each speculative version, for plain SQLite */
   uint32_t pending_count;
-  int half_published; /* C is between two versions of one text */
+  int half_published; /* C is between two versions of one script */
   uint32_t commits, aborts, lost, doomed_reads, vacuums, full;
 } world;
 
-/* Content that the oracle can make as well. */
+/* Content that plain SQLite can produce, too. */
 static void noise(sqlite3_context *context, int argc, sqlite3_value **argv) {
   (void)argc;
   int bytes = sqlite3_value_int(argv[0]);
@@ -43,7 +43,7 @@ static sqlite3 *open_writer(world *w, int spilling) {
   return conn;
 }
 
-/* One transaction's worth of SQL. What it does must not depend on the page layout, so that the oracle does the same. */
+/* Returns the SQL of one transaction. Its effect must not depend on the page layout, which differs in plain SQLite. */
 static void make_sql(uint32_t i, char *out, size_t capacity) {
 #define S(...) snprintf(out, capacity, __VA_ARGS__)
   uint32_t r = random_below(1000000);
@@ -97,7 +97,7 @@ static void make_sql(uint32_t i, char *out, size_t capacity) {
 #undef S
 }
 
-/* Runs SQL in a writer, statement by statement as SQLite does, and remembers it with each version that it made. */
+/* Runs the statements in a writer, and records the SQL of each version that they create. */
 static void write_something(world *w, uint32_t i) {
   char sql[2048];
   make_sql(i, sql, sizeof sql);
@@ -110,7 +110,7 @@ static void write_something(world *w, uint32_t i) {
   uint32_t made = w->leader->version_count - before;
   if (strcmp(sql, "VACUUM") == 0) w->vacuums++;
   w->commits += made;
-  /* A text of several statements made several versions; the oracle runs all of it at the last. */
+  /* A script can create several versions. Plain SQLite runs the whole script when the last one is published. */
   for (uint32_t k = 0; k < made; k++) {
     CHECK(w->pending_count < LOST_MAX);
     w->pending[w->pending_count++] = k + 1 == made ? strdup(sql) : 0;
@@ -137,7 +137,7 @@ static void publish_some(world *w, uint32_t n) {
 }
 
 static void abort_everything(world *w) {
-  /* The oracle runs whole texts, so one that is half published must be published to its end. */
+  /* Plain SQLite runs whole scripts, so the remaining versions of a script are published first. */
   while (w->half_published) {
     CHECK(w->pending_count > 0);
     publish_some(w, 1);
@@ -219,7 +219,7 @@ static void open_world(world *w) {
   SQL(w->oracle, "%s", schema);
   while (w->pending_count < w->leader->version_count) w->pending[w->pending_count++] = 0;
   publish_some(w, 1000);
-  w->half_published = 0; /* the oracle has the whole schema */
+  w->half_published = 0; /* plain SQLite has the whole schema */
 }
 
 static void close_world(world *w) {

@@ -1,5 +1,5 @@
-/* Readers in threads of their own against a writer that commits, publishes, aborts, evicts and drops: every snapshot's pages must
-** make up the checksum of its mark. Also run under the thread sanitizer (native.sh --threads). */
+/* Readers in separate threads, while a writer commits, publishes, aborts, evicts and drops. The pages of each snapshot must match
+** the checksum of its mark. Also runs with the thread sanitizer (native.sh --races). */
 #include <pthread.h>
 
 #include "../src/page-hash.h"
@@ -15,12 +15,12 @@ typedef struct {
   int is_running;
 } reader;
 
-/* The store of the moment; both change together under the lock. */
+/* The current store and its id, protected by the lock. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static ql_store *current;
 static uint32_t current_id;
 static uint32_t is_over;
-/* The writer's call hands it out; readers only use it. */
+/* Set by the writer, read by readers. */
 static ql_sharing *sharing;
 
 static uint32_t below(reader *self, uint32_t n) {
@@ -28,7 +28,7 @@ static uint32_t below(reader *self, uint32_t n) {
   return (uint32_t)(self->random >> 33) % n;
 }
 
-/* Reads every page under the pin. Returns 0 to die on the spot, with the pin held, in the middle of a page. */
+/* Reads all pages of the pinned version. Returns 0 if the thread should exit while it reads a page and has a pin. */
 static int read_snapshot(reader *self, ql_store *store, uint32_t id, uint32_t pin) {
   ql_mark mark = sharing->readers[self->number].mark;
   uint64_t checksum = 0;
@@ -82,7 +82,7 @@ static void end(reader *self) {
   ql_reader_detach(self->number);
 }
 
-/* A new one, or a fork. */
+/* Creates an empty store or a fork. */
 static sqlite3 *begin_store(uint32_t i, ql_store *source) {
   char name[20];
   snprintf(name, sizeof name, "store%u", i);

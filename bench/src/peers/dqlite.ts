@@ -1,17 +1,20 @@
-// dqlite by the HTTP API of go-dqlite's dqlite-demo: PUT /key with the value, one INSERT OR REPLACE each.
-// https://github.com/canonical/go-dqlite/blob/v1/cmd/dqlite-demo/dqlite-demo.go
+// Client for dqlite, by the HTTP API of go-dqlite's dqlite-demo: each PUT /key is one INSERT OR
+// REPLACE. https://github.com/canonical/go-dqlite/blob/v1/cmd/dqlite-demo/dqlite-demo.go
 
 import { Agent, request } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { PeerClient } from './peer.ts'
 
-/** Its status is 200 whatever happens: what happened is in the text. */
+/** The HTTP status is always 200: the text has the result. */
 const DONE = 'done'
-/** One write at a time is dqlite's rule, and by default it refuses the others at once: its clients try again. */
+/**
+ * dqlite executes one write at a time, and refuses others immediately by default. Its clients have
+ * to retry.
+ */
 const BUSY = 'database is locked'
 const BUSY_PAUSE_MS = 1
 
-/** A key that is not there is an answer, too. */
+/** The response for a missing key is fine, too. */
 export async function assertDqlite(origin: string): Promise<void> {
   const text = await (await fetch(`${origin}/quorumlite-bench`)).text()
   if (text.startsWith('Error: ') && !text.includes('no rows')) {
@@ -48,7 +51,7 @@ export class DqliteClient implements PeerClient {
       sent.on('response', (response) => {
         let text = ''
         response.setEncoding('utf8')
-        response.on('data', (piece: string) => (text += piece))
+        response.on('data', (chunk: string) => (text += chunk))
         response.on('error', reject)
         response.on('end', () => resolve(text.trim()))
       })

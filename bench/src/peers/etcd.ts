@@ -1,5 +1,5 @@
-// As much of etcd's client as a write takes: gRPC by hand, over one HTTP/2 connection, so that nothing but etcd is measured.
-// https://etcd.io/docs/v3.4/dev-guide/api_reference_v3/
+// A minimal gRPC client for puts to etcd, over one HTTP/2 connection, so that the client adds
+// little to the result. https://etcd.io/docs/v3.4/dev-guide/api_reference_v3/
 
 import { connect, type ClientHttp2Session } from 'node:http2'
 import protobuf from 'protobufjs/minimal.js'
@@ -14,7 +14,7 @@ export interface EtcdStatus {
   readonly isLeader: boolean
 }
 
-/** By the JSON gateway, which every etcd has. */
+/** Uses the JSON gateway, which every etcd has. */
 export async function etcdStatus(origin: string): Promise<EtcdStatus> {
   const response = await fetch(`${origin}/v3/maintenance/status`, { method: 'POST', body: '{}' })
   if (!response.ok) throw new Error(`its status was answered with HTTP ${response.status}`)
@@ -31,7 +31,7 @@ export class EtcdClient implements PeerClient {
 
   constructor(origin: string) {
     this.#session = connect(origin)
-    // Each request that it takes along says so, too.
+    // The error is reported by each request, too.
     this.#session.on('error', () => undefined)
   }
 

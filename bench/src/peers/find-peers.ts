@@ -1,18 +1,18 @@
-// Peers run already: this finds them, and puts a load on them.
+// Finds the peers that are running, and puts a load on them.
 
 import { fileURLToPath } from 'node:url'
-import { runForked, type LoadSummary } from '../load.ts'
+import { runForked, type LoadSummary } from '../load/load.ts'
 import type { SuiteOptions } from '../suite.ts'
 import { assertDqlite } from './dqlite.ts'
 import { etcdStatus } from './etcd.ts'
 import type { PeerSettings } from './peer.ts'
 
-/** What runs at an address that was given. */
+/** A running peer. */
 export type Peer = Pick<PeerSettings, 'kind' | 'origin'>
 
 type Addresses = Pick<SuiteOptions, 'etcd' | 'dqlite' | 'addVersion'>
 
-/** The peers that were named; throws if one of them does not answer. */
+/** Returns the peers at the given addresses. Throws if one does not answer. */
 export async function findPeers(options: Addresses): Promise<Peer[]> {
   const { etcd, dqlite } = options
   const peers: Peer[] = []
@@ -24,7 +24,7 @@ export async function findPeers(options: Addresses): Promise<Peer[]> {
   return peers
 }
 
-/** Puts of 100 bytes under new keys, in a process of their own. */
+/** Puts 100 bytes under new keys, in a separate process. */
 export function loadPeer(
   { kind, origin }: Peer,
   callers: number,
@@ -35,7 +35,7 @@ export function loadPeer(
   return runForked<LoadSummary>(module, settings)
 }
 
-/** The leader: another member would send every put on to it. */
+/** Returns the leader: other members would forward every put to it. */
 async function findEtcd({ etcd, addVersion }: Addresses): Promise<Peer> {
   for (const origin of etcd) {
     const { version, isLeader } = await ask(origin, etcdStatus)
@@ -45,7 +45,7 @@ async function findEtcd({ etcd, addVersion }: Addresses): Promise<Peer> {
   throw new Error(`none of ${etcd.join(', ')} leads: name all members`)
 }
 
-/** `fetch` itself does not say where it failed. */
+/** Adds the address to errors of `fetch`. */
 async function ask<T>(origin: string, question: (origin: string) => Promise<T>): Promise<T> {
   try {
     return await question(origin)

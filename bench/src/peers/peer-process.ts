@@ -1,8 +1,8 @@
-// A load on a peer in a process of its own, as load-process.ts is for us.
+// Runs a load on a peer in a separate process. load-process.ts is the counterpart for our nodes.
 
 import { randomBytes } from 'node:crypto'
-import { serveFork } from '../load.ts'
-import { measureCalls } from '../measure-calls.ts'
+import { serveFork } from '../load/load.ts'
+import { measureCalls } from '../load/measure-calls.ts'
 import { DqliteClient } from './dqlite.ts'
 import { EtcdClient } from './etcd.ts'
 import type { PeerClient, PeerSettings } from './peer.ts'
@@ -11,7 +11,7 @@ const BLOBS = Array.from({ length: 1024 }, () => new Uint8Array(randomBytes(100)
 
 await serveFork<PeerSettings>(async (settings, began) => {
   using client = clientOf(settings)
-  // Keys that no earlier run has used, in ascending order.
+  // Ascending keys that no earlier run has used.
   let next = Date.now() * 1000
   const put = (): Promise<void> => client.put(`key-${next++}`, BLOBS[next % BLOBS.length]!)
   const calls = Array.from({ length: settings.callers }, () => put)

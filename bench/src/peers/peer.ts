@@ -1,4 +1,4 @@
-// Other databases that keep three copies and sync before they answer.
+// Other databases that keep three replicas and sync before they answer.
 
 export interface PeerSettings {
   readonly kind: 'etcd' | 'dqlite'
@@ -8,8 +8,8 @@ export interface PeerSettings {
   readonly warmUpSeconds: number
 }
 
-/** A client of a peer, with as many requests in flight as there are callers. */
+/** A client of a peer that supports concurrent requests. */
 export interface PeerClient extends Disposable {
-  /** Resolves when a quorum has it on disk. */
+  /** Resolves when the value is durable on a quorum. */
   put(key: string, value: Uint8Array): Promise<void>
 }

@@ -2,17 +2,17 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster.ts'
-import { CREATE_TABLE, insertRows } from '../rows.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { CREATE_TABLE, insertRows } from '../load/rows.ts'
 import { repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const ROWS = 300_000
 const CALLERS = 16
 const POLL_MS = 10
-/** Measured for longer than was asked for, if need be. */
+/** The measurement is extended until there were so many checkpoints. */
 const CHECKPOINTS_MIN = 2
 const SECONDS_MAX = 120
-/** Of a quiet span: in a second, whatever lasts for milliseconds is met hardly more often than in more. */
+/** Longest quiet span: more writes do not meet a longer one. */
 const QUIET_SPAN_MS_MAX = 1000
 const BLOB = new Uint8Array(randomBytes(100))
 
@@ -20,16 +20,19 @@ interface Write {
   readonly beganMs: number
   readonly endedMs: number
 }
-/** Of something that goes on in the cluster, as far as polling sees it. */
+/** A time during which a checkpoint or a snapshot was running, as seen by polling. */
 interface Span {
   readonly fromMs: number
   untilMs: number
 }
 
-/** Latencies of writes that met a checkpoint (of any node), or a snapshot to a peer, beside those that met neither. */
+/**
+ * Compares the latency of writes during checkpoints (of any node) and snapshots with that of other
+ * writes.
+ */
 export const checkpoint: Suite = {
   name: 'checkpoint',
-  summary: "p99 of inserts during checkpoints and during a peer's snapshot, beside those without",
+  summary: 'latency of inserts during checkpoints, and during a snapshot to a new node',
   async run(options) {
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()
@@ -67,7 +70,7 @@ async function measure(
   const snapshots: Span[] = []
   await using watcher = await cluster.connect()
   const warmAtMs = performance.now() + warmUpSeconds * 1000
-  // With a node that joins, until it has.
+  // With a joining node, the measurement ends when it has joined.
   let untilMs = joins ? Infinity : warmAtMs + seconds * 1000
   const untilMaxMs = warmAtMs + SECONDS_MAX * 1000
   const write = async (): Promise<void> => {
@@ -101,7 +104,7 @@ async function measure(
   }
   const join = async (): Promise<void> => {
     if (!joins) return
-    // What was asked for is the quiet time before it.
+    // Writes without a snapshot are measured before it.
     await pause((warmUpSeconds + seconds) * 1000)
     const i = cluster.nodes.length
     await cluster.startNode(i)
@@ -119,7 +122,7 @@ async function measure(
   return { writes, checkpoints, snapshots }
 }
 
-/** Extends the last span, or begins one, if it was seen to go on between this look and the next. */
+/** Extends the last span, or begins a new one. */
 function note(spans: Span[], atMs: number, goesOn: boolean): void {
   const last = spans.at(-1)
   if (last && last.untilMs === Infinity) {
@@ -130,8 +133,8 @@ function note(spans: Span[], atMs: number, goesOn: boolean): void {
 }
 
 /**
- * Of the writes that meet a span, of any length, the long ones are more than of all writes: a slow one is met more easily. So
- * they are held against those that meet spans of the same length at quiet times.
+ * Slow writes are more likely to meet a span than fast ones. Therefore they are compared with
+ * writes that meet spans of the same length at quiet times.
  */
 function compare(
   name: string,
@@ -170,7 +173,7 @@ function meets(write: Write, { fromMs, untilMs }: Span): boolean {
   return write.beganMs < untilMs && write.endedMs > fromMs
 }
 
-/** Spans as long as these, or a second, one after the other, between the disturbances. */
+/** Consecutive spans between the disturbances, as long as the given ones and at most a second. */
 function quietSpans(
   writes: readonly Write[],
   spans: readonly Span[],

@@ -5,25 +5,31 @@ import { UsageError } from '../arguments.ts'
 import { measureInserts } from '../inserts.ts'
 import { labelOf, type Result, type Suite } from '../suite.ts'
 
-const CALLERS = [1, 16, 64, 256]
+const LOADS = [
+  { callers: 1, connections: 1 },
+  { callers: 16, connections: 1 },
+  { callers: 64, connections: 1 },
+  { callers: 256, connections: 1 },
+  { callers: 64, connections: 64 },
+]
 
-/** What this suite needs of the other build. */
+/** The module of the other build that this suite uses. */
 interface Build {
   readonly measureInserts: typeof measureInserts
 }
 
 /**
- * Two builds at once: whatever the machine does, it does to both, so that a difference of a tenth shows where figures of the
- * same build differ by half from one minute to the next. Rates are lower than those of `writes`, since two clusters share the machine.
+ * Loads two builds at the same time, so that other load on the machine affects both alike. A
+ * difference of a tenth is visible then, while separate runs of the same build may differ by half.
+ * Rates are lower than those of `writes`, since two clusters share the machine.
  */
 export const compare: Suite = {
   name: 'compare',
-  summary: 'inserts as in `writes`, into this build and that of another checkout (--base) at once',
+  summary: 'inserts into this build and into another one (--base) at the same time',
   run: async (options) => {
     const base = await loadBuild(options.base)
     const results: Result[] = []
-    for (const callers of CALLERS) {
-      const load = { callers, connections: 1 }
+    for (const load of LOADS) {
       if (!options.selects(labelOf({ name: 'insert', ...load }))) continue
       const each = { ...options, selects: () => true }
       const quietly = { ...each, progress: () => undefined }
@@ -37,12 +43,12 @@ export const compare: Suite = {
   },
 }
 
-/** Both lines, with the ratios of this build to the other. */
+/** Returns both results, with the ratios of this build to the other. */
 export function besideBase(ours: Result, theirs: Result): Result[] {
   const { reference: _, ...base } = theirs
   const rate = ours.opsPerSecond! / theirs.opsPerSecond!
   const processors = nodesCpuOf(ours) / nodesCpuOf(theirs)
-  const reference = `${rate.toFixed(2)}x the rate, ${processors.toFixed(2)}x the processors of the base`
+  const reference = `${rate.toFixed(2)}x the rate and ${processors.toFixed(2)}x the processor time of the base`
   return [
     { ...base, name: 'insert, base' },
     { ...ours, reference },
@@ -57,7 +63,7 @@ async function loadBuild(directory: string | undefined): Promise<Build> {
   const built = (name: string): string => join(resolve(directory), 'bench', 'dist', name)
   if (!existsSync(built('inserts.js'))) {
     throw new UsageError(
-      `${directory} is no checkout that is built: run 'npm ci && npm run build' there`,
+      `${directory} is not a built checkout: run 'npm ci && npm run build' there`,
     )
   }
   const load = (name: string): Promise<unknown> => import(pathToFileURL(built(name)).href)

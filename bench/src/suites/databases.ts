@@ -1,6 +1,6 @@
-import { BenchCluster } from '../cluster.ts'
-import { runLoad } from '../load.ts'
-import { cpuSeconds } from '../process-figures.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { runLoad } from '../load/load.ts'
+import { cpuSeconds } from '../cluster/process-usage.ts'
 import { inTurns, labelOf, type Result, type Suite } from '../suite.ts'
 
 const CALLERS = 16
@@ -8,7 +8,7 @@ const KEYS_PER_RUN = 100_000_000
 
 export const databases: Suite = {
   name: 'databases',
-  summary: 'one-row inserts of 16 connections: into one database, and into 16',
+  summary: 'inserts over 16 connections into one database, and into 16',
   async run(options) {
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()
@@ -48,7 +48,9 @@ export const databases: Suite = {
     const [one, many] = results
     if (one?.opsPerSecond && many?.opsPerSecond) {
       const ratio = many.opsPerSecond / one.opsPerSecond
-      options.remark(`${CALLERS} databases do ${ratio.toFixed(2)} times what one does.`)
+      options.remark(
+        `The rate with ${CALLERS} databases is ${ratio.toFixed(2)} times that with one.`,
+      )
     }
     return results
   },

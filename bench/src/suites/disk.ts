@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster.ts'
-import { runLoad } from '../load.ts'
-import { diskBytesWritten } from '../process-figures.ts'
-import { CREATE_TABLE, insertRows } from '../rows.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { runLoad } from '../load/load.ts'
+import { diskBytesWritten } from '../cluster/process-usage.ts'
+import { CREATE_TABLE, insertRows } from '../load/rows.ts'
 import type { Result, Suite } from '../suite.ts'
 
 const CONNECTIONS = 16
@@ -15,19 +15,19 @@ const TABLES: readonly { rows: number; reference: string }[] = [
   { rows: 1_000_000, reference: 'dqlite 1.18.6: 117 KB; bar 6 KB, 1.3x of the small one' },
 ]
 
-/** A node at the end of one of its checkpoints. */
+/** The state of a node at the end of a checkpoint. */
 interface Mark {
   readonly appliedIndex: number
   readonly bytes: number
 }
 
 /**
- * Bytes per insert and node are taken from the end of one checkpoint to the end of a later one, so that each span has
- * whole checkpoints in it; LevelDB's merging goes on in the background and is in it, too.
+ * Bytes are counted from the end of one checkpoint to the end of a later one, so that only complete
+ * checkpoints are included. Compactions of LevelDB in the background are included, too.
  */
 export const disk: Suite = {
   name: 'disk',
-  summary: `bytes written to disk per one-row insert and node, ${CONNECTIONS} connections, small table and large one`,
+  summary: 'bytes written to disk for each insert, with a small table and a large one',
   async run({ seconds, warmUpSeconds, selects, progress, remark }) {
     const results: Result[] = []
     for (const { rows, reference } of TABLES) {
@@ -53,7 +53,8 @@ export const disk: Suite = {
       })
       const spans = await marks.stop()
       const extra = spread(spans)
-      if (extra.checkpoints === 0) remark(`${name}: no node made two checkpoints; use --seconds`)
+      if (extra.checkpoints === 0)
+        remark(`${name}: no node wrote two checkpoints; use a higher --seconds`)
       const load = { callers: CONNECTIONS, connections: CONNECTIONS, opsPerSecond, p50Ms, p99Ms }
       results.push({ name, ...load, extra, reference })
     }
@@ -94,7 +95,7 @@ function watchCheckpoints(
   }
 }
 
-/** Of all nodes together, and of the one that wrote most. */
+/** Totals of all nodes, and the highest value of a node. */
 function spread(marks: readonly Mark[][]): Record<string, number> {
   let bytes = 0
   let inserts = 0

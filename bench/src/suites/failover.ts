@@ -1,11 +1,11 @@
-import { BenchCluster } from '../cluster.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
 import type { Suite } from '../suite.ts'
 
 const ROUNDS = 20
 
 export const failover: Suite = {
   name: 'failover',
-  summary: `${ROUNDS} rounds of SIGKILL to the leader: until the next write is acknowledged`,
+  summary: 'time until writes succeed again after the leader is killed',
   async run({ progress, selects }) {
     if (!selects('failover')) return []
     await using cluster = await BenchCluster.start()

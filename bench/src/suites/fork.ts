@@ -1,25 +1,25 @@
 import { createEngine, createMemory } from '@quorumlite/sqlite'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster.ts'
-import { untilCheckpointed } from '../large-database.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { untilCheckpointed } from '../cluster/large-database.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
 const PAGE_BYTES = 4096
 const DATABASE_BYTES = 2 ** 30
-/** Each row has a page of its own. */
+/** One row for each page. */
 const ROW_BYTES = 4000
 const ROWS = DATABASE_BYTES / PAGE_BYTES
 const ROWS_PER_WRITE = 4_096
 
 export const fork: Suite = {
   name: 'fork',
-  summary: 'a copy of a database of 1 GiB: the command at the client, and the page store alone',
+  summary: 'copying a database of 1 GiB within the cluster',
   async run(options) {
     return [...(await measureStore(options)), ...(await measureCommand(options))]
   },
 }
 
-/** In the memory of one node's SQL worker. The first fork takes memory that nobody had before. */
+/** In the page store of one process. The first fork uses memory that was never used before. */
 async function measureStore({ repeats, selects }: SuiteOptions): Promise<Result[]> {
   if (!selects('page store')) return []
   using engine = await createEngine({ memory: createMemory({ shared: true }) })
@@ -75,7 +75,9 @@ async function measureCommand(options: SuiteOptions): Promise<Result[]> {
   return [{ name: 'copyDatabase', extra, reference: 'at most 50 ms' }]
 }
 
-/** Writes to the source while it is copied; what its slowest write took is what the copy costs others. */
+/**
+ * Writes to the source during the copy. Its slowest write shows how much the copy delays others.
+ */
 class Writer {
   readonly #done: Promise<number>
   #stopping = false

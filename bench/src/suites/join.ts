@@ -1,18 +1,17 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster.ts'
-import { fillDatabase, MIB, untilCaughtUp, untilCheckpointed } from '../large-database.ts'
-import { PacedWrites } from '../paced-writes.ts'
-import { anonymousBytes } from '../process-figures.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { fillDatabase, MIB, untilCaughtUp, untilCheckpointed } from '../cluster/large-database.ts'
+import { PacedWrites } from '../load/paced-writes.ts'
+import { anonymousBytes } from '../cluster/process-usage.ts'
 import { repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const WRITES_PER_SECOND = 500
 
 export const join: Suite = {
   name: 'join',
-  summary:
-    'a fresh node joins a large database under 500 writes/s: until it votes, and at what cost',
+  summary: 'a new node joins a cluster with a large database: duration, memory and network',
   async run(options) {
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()

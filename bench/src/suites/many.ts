@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { createHistogram } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster.ts'
-import { measureCalls } from '../measure-calls.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { measureCalls } from '../load/measure-calls.ts'
 import type { Result, Suite } from '../suite.ts'
 
 const DATABASES = 2_000
@@ -14,13 +14,12 @@ const NANOSECONDS_PER_MS = 1e6
 
 export const many: Suite = {
   name: 'many',
-  summary:
-    '2,000 databases with one write a minute each: p99, and memory minute by minute (--seconds 600)',
+  summary: '2,000 databases with one write a minute each: latency and memory (use --seconds 600)',
   async run({ seconds, warmUpSeconds, selects, progress, remark }) {
     if (!selects('2,000 databases')) return []
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()
-    // What a node needs for any load at all is none of the databases'.
+    // Memory that a node needs for any load is not counted.
     progress('warming up')
     await warmUp(client, warmUpSeconds)
     const emptyMib = largestMib(cluster)
@@ -38,7 +37,7 @@ export const many: Suite = {
       await write(client, names, Math.min(endsMs, performance.now() + MINUTE_MS), latencies)
       memory.push(largestMib(cluster))
     }
-    remark(`MiB of the largest node, before and after each minute: ${memory.join(', ')}.`)
+    remark(`Memory of the largest node in MiB, after each minute: ${memory.join(', ')}.`)
     const result: Result = {
       name: '2,000 databases',
       opsPerSecond: latencies.count / seconds,
@@ -65,7 +64,7 @@ async function warmUp(client: Client, seconds: number): Promise<void> {
   )
 }
 
-/** In order, at a steady rate, whether or not the ones before are answered. */
+/** Writes to the databases in turn, at a fixed rate, without waiting for earlier writes. */
 async function write(
   client: Client,
   names: readonly string[],
@@ -101,14 +100,14 @@ async function inParallel(
   return performance.now() - beganMs
 }
 
-/** Anonymous memory of the node that has most, in MiB; 0 where /proc does not tell. */
+/** Memory of the largest node in MiB; 0 without /proc. */
 function largestMib(cluster: BenchCluster): number {
   const sizes = cluster.nodes.map(({ child }) => {
     try {
       const status = readFileSync(`/proc/${child.pid}/status`, 'utf8')
       const field = (name: string): number =>
         Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0)
-      // Shared memory of the threads counts as such, and not as anonymous.
+      // Shared memory of the threads is not part of RssAnon.
       return (field('RssAnon') + field('RssShmem')) / 1024
     } catch {
       return 0

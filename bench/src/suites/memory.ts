@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { BenchCluster } from '../cluster.ts'
-import { runLoad } from '../load.ts'
-import { anonymousBytes } from '../process-figures.ts'
-import { CREATE_TABLE, insertRows } from '../rows.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { runLoad } from '../load/load.ts'
+import { anonymousBytes } from '../cluster/process-usage.ts'
+import { CREATE_TABLE, insertRows } from '../load/rows.ts'
 import type { Result, Suite } from '../suite.ts'
 
 const ROWS = 1_000_000
@@ -11,11 +11,10 @@ const SETTLE_MS = 3_000
 const FIRST_KEY = 100_000_000
 const REFERENCE = 'dqlite 1.18.6: 270-311 MB; bar 330 MB'
 
-/** Also what the load before left behind counts: nobody collects garbage for the figure. */
+/** Includes garbage of the load before: no collection is forced. */
 export const memory: Suite = {
   name: 'memory',
-  summary:
-    'RssAnon of nodes with 1 million rows of 100 bytes: filled, under inserts, and started again',
+  summary: 'memory of nodes with 1 million rows',
   async run({ seconds, progress }) {
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()

@@ -1,17 +1,19 @@
-import { BenchCluster } from '../cluster.ts'
-import { runLoad, type LoadSettings } from '../load.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { runLoad, type LoadSettings } from '../load/load.ts'
 import { median, type Result, type Suite } from '../suite.ts'
 
 const ROWS = 200_000
 const FILL_AT_ONCE = 20_000
-/** Some seconds or less of stepping, by the machine; `scansPerSecond` tells. */
+/**
+ * A query that takes up to some seconds, depending on the machine; `scansPerSecond` has its rate.
+ */
 const SCAN =
   'SELECT count(*), sum(length(a.v)) FROM kv a, (SELECT 1 UNION ALL SELECT 2 UNION ALL SELECT 3 UNION ALL SELECT 4) b WHERE a.v LIKE a.v'
 const WRITERS = 16
 
 export const mixed: Suite = {
   name: 'mixed',
-  summary: 'writes alone, and beside a long scan that never ends: what that costs their p99',
+  summary: 'latency of inserts with and without long queries at the same time',
   async run({ seconds, warmUpSeconds, repeats, progress, selects }) {
     if (!selects('writes alone and beside a scan')) return []
     await using cluster = await BenchCluster.start()

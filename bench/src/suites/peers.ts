@@ -6,11 +6,11 @@ const LOADS: readonly InsertLoad[] = [1, 16, 64].map((callers) => ({ callers, co
 
 export const peers: Suite = {
   name: 'peers',
-  summary: 'of `writes`, what an etcd or a dqlite that runs already can be measured at, in turns',
+  summary: 'inserts compared with a running etcd or dqlite (--etcd, --dqlite)',
   async run(options) {
     const found = await findPeers(options)
     if (found.length > 0) return measureInserts(options, LOADS, found)
-    options.remark('No peer was given (--etcd, --dqlite): nothing was measured.')
+    options.remark('There is no peer to compare with: use --etcd or --dqlite.')
     return []
   },
 }

@@ -1,28 +1,28 @@
-// What the consensus core costs by itself: three RawNodes in one thread, logs in memory, messages handed over as they
-// are. No disk, no network, no encoding: the rest of the product comes on top of this. Beside it, in turns, the one other
-// core for Node with the same features.
+// Measures the package `raft` alone: three nodes in one thread, with logs in memory. There is no
+// disk, network or encoding. Alternates with the other Raft implementation for Node that has the
+// same features.
 
 import { MemoryStorage, type Message, RawNode } from '@quorumlite/raft'
-import { COATY, CoatyGroup, loadCoaty } from '../coaty-raft.ts'
-import { settle } from '../settle.ts'
+import { COATY, CoatyGroup, loadCoaty } from '../peers/coaty-raft.ts'
+import { settle } from '../peers/settle.ts'
 import { inTurns, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const BATCHES = [1, 64]
 const PAYLOAD_BYTES = 100
-/** Batches between two looks at the clock. */
+/** Batches between two calls of `performance.now()`. */
 const BATCHES_PER_ROUND = 100
 /** The log is compacted when it is this long. */
 const LOG_ENTRIES = 20_000
 
-/** Three cores, of which the first leads. */
+/** Three Raft nodes, of which the first leads. */
 interface Cores {
-  /** Proposes these entries in one batch, and returns when all members have applied them. */
+  /** Proposes these entries in one batch. Returns when all members have applied them. */
   commit(proposals: readonly Uint8Array[]): void
 }
 
 export const raft: Suite = {
   name: 'raft',
-  summary: 'proposals of 100 bytes through three consensus cores in memory, on one CPU',
+  summary: 'log entries through three Raft nodes in memory, without disk and network',
   async run(options) {
     const theirs = await other(options)
     const measurements = BATCHES.flatMap((batch) =>
@@ -45,7 +45,7 @@ export const raft: Suite = {
 const nameOf = (batch: number): string => `propose batch=${batch}`
 const otherNameOf = (batch: number): string => `${COATY} batch=${batch}`
 
-/** What ours is compared with, if that is asked for and can be had. */
+/** The other implementation, if it is selected and can be installed. */
 async function other(options: SuiteOptions): Promise<(() => Cores) | undefined> {
   const names = BATCHES.flatMap((batch) => [nameOf(batch), otherNameOf(batch)])
   const selected = names.filter((name) => options.selects(name))
@@ -125,7 +125,7 @@ class Group implements Cores {
     if (this.#leader.raw.role !== 'leader') throw new Error('the first node was not elected')
   }
 
-  /** Until all members have applied it. */
+  /** Returns when all members have applied the proposals. */
   commit(proposals: readonly Uint8Array[]): void {
     this.#leader.raw.propose(proposals)
     settle(this.#members, (member) => this.#work(member))

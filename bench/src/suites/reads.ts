@@ -1,14 +1,14 @@
 import { fileURLToPath } from 'node:url'
-import { BenchCluster } from '../cluster.ts'
-import type { EmbeddedSettings } from '../embedded-process.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import type { EmbeddedSettings } from '../load/embedded-process.ts'
 import { makeDirectory, removeDirectory } from '../leftovers.ts'
-import { runForked, runLoad, type LoadSummary } from '../load.ts'
+import { runForked, runLoad, type LoadSummary } from '../load/load.ts'
 import { labelOf, repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
 const ROWS = 10_000
 const FILL = `INSERT INTO kv(k,v) WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i+1 FROM n WHERE i<${ROWS - 1})
   SELECT i, randomblob(100) FROM n`
-/** Constants, measured on another day on a machine of this kind: a linearizable get of etcd 3.4. */
+/** Linearizable gets of etcd 3.4, measured on an earlier day on a similar machine. */
 const REFERENCES: Readonly<Record<string, string>> = {
   'linearizable callers=1 connections=1': 'etcd 1,926',
   'linearizable callers=16 connections=1': 'etcd 4,516',
@@ -16,7 +16,7 @@ const REFERENCES: Readonly<Record<string, string>> = {
 
 export const reads: Suite = {
   name: 'reads',
-  summary: 'SELECT by key: through one connect(), and in a service that embeds a node',
+  summary: 'reads by key, from a remote client and in a service that embeds a node',
   async run(options) {
     return [...(await measureRemote(options)), ...(await measureEmbedded(options))]
   },
@@ -59,7 +59,7 @@ async function measureRemote(options: SuiteOptions): Promise<Result[]> {
 }
 
 async function measureEmbedded(options: SuiteOptions): Promise<Result[]> {
-  const module = fileURLToPath(new URL('../embedded-process.js', import.meta.url))
+  const module = fileURLToPath(new URL('../load/embedded-process.js', import.meta.url))
   const results: Result[] = []
   for (const what of [
     { name: 'db.local', reads: 'local', callers: 1 },

@@ -1,17 +1,23 @@
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster.ts'
-import { fillDatabase, MIB, rowsOf, untilCaughtUp, untilCheckpointed } from '../large-database.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import {
+  fillDatabase,
+  MIB,
+  rowsOf,
+  untilCaughtUp,
+  untilCheckpointed,
+} from '../cluster/large-database.ts'
 import { repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
-/** One row, and page, in so many. */
+/** One of so many rows is changed. */
 const CHANGED_EACH = 10
 const WRITES = 16
-/** Each of them is changed so often: the log that all of it makes is cut before the node comes back. */
+/** Each row is changed so often that the log is trimmed before the node returns. */
 const CHANGES = 3
 
 export const rejoin: Suite = {
   name: 'rejoin',
-  summary: 'a node back after 10 % of the pages of a large database changed: what has to be moved',
+  summary: 'data sent to a node that returns after 10 % of a large database has changed',
   async run(options) {
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()
@@ -61,7 +67,7 @@ async function measure(
   }
 }
 
-/** Bytes of Raft messages that the leader had sent the node already. */
+/** Bytes of Raft messages that the leader has sent to the node so far. */
 async function sentTo(
   client: Client,
   leader: number,

@@ -1,12 +1,12 @@
-import { BenchCluster } from '../cluster.ts'
-import { CREATE_TABLE, insertRows } from '../rows.ts'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { CREATE_TABLE, insertRows } from '../load/rows.ts'
 import { repeated, type Suite } from '../suite.ts'
 
 const ROWS = 1_000_000
 
 export const restart: Suite = {
   name: 'restart',
-  summary: 'a killed follower with 1 million rows: from the start of its process until it serves',
+  summary: 'time until a restarted node with 1 million rows serves reads',
   async run(options) {
     await using cluster = await BenchCluster.start()
     await using client = await cluster.connect()
@@ -20,7 +20,7 @@ export const restart: Suite = {
       const began = performance.now()
       await cluster.startNode(follower)
       const readyMs = performance.now() - began
-      // Says that it serves; now it has to.
+      // The process has reported that it is ready. The first read confirms it.
       const readFrom = cluster.nodes[follower]!.nodeId
       await client.query('SELECT v FROM kv WHERE k=?', [ROWS - 1], {
         consistency: 'stale',

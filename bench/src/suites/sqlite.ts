@@ -1,29 +1,29 @@
-// The engine alone: SQLite in WebAssembly over the page store, as a node has it, against the native build. Both in this
-// process and in memory, in turns, so that what else the machine does falls on both alike.
+// Compares our SQLite in WebAssembly with a native build, without a cluster. Both run in this
+// process and in memory, and alternate, so that other load on the machine affects both alike.
 
 import { createEngine, type Engine } from '@quorumlite/sqlite'
-import { openNative, type NativeDatabase, type NativeStatement } from '../native-sqlite.ts'
+import { openNative, type NativeDatabase, type NativeStatement } from '../peers/native-sqlite.ts'
 import { repeated, type Result, type Suite } from '../suite.ts'
 
 const ROWS = 100_000
 const DOCUMENTS = 10_000
-/** Of one turn, at least: then it is the other's. */
+/** Shortest duration of a turn. */
 const TURN_MS = 250
 const TURNS_MIN = 3
 
-/** One side: what the same statement takes there. */
+/** One of the two engines. */
 interface Side {
-  /** Runs a statement that changes rows, as a transaction of its own. */
+  /** Runs a statement that changes rows, in its own transaction. */
   run(sql: string, params: readonly (number | string | Uint8Array)[]): void
-  /** All rows of a query, as arrays of values. */
+  /** Returns all rows of a query, as arrays of values. */
   all(sql: string, params: readonly number[] | readonly string[]): unknown[]
 }
 
 interface Task {
   readonly name: string
-  /** The issue's bar: ours, as a share of native. */
+  /** The goal: our rate as a share of the native one. */
   readonly bar: number
-  /** The answer of a query is the same on both sides. */
+  /** Both engines have to return the same result. */
   readonly once: (side: Side, turn: number) => unknown
 }
 
@@ -56,7 +56,7 @@ const TASKS: readonly Task[] = [
     bar: 0.5,
     once: (side, turn) =>
       side.run('UPDATE item SET price = ? WHERE id = ?', [
-        // Another one than the row has: SQLite writes nothing where nothing changes.
+        // A new value: SQLite writes nothing if the value does not change.
         turn % 1009,
         1 + ((turn * 7919) % ROWS),
       ]),
@@ -88,7 +88,7 @@ const TASKS: readonly Task[] = [
 
 export const sqlite: Suite = {
   name: 'sqlite',
-  summary: 'the engine by itself against native better-sqlite3, both in memory, in this process',
+  summary: 'SQLite in WebAssembly compared with native better-sqlite3, without a cluster',
   async run(options) {
     using engine = await createEngine()
     const ours = openOurs(engine)
@@ -99,7 +99,8 @@ export const sqlite: Suite = {
       ours.run(sql, [])
       native.run(sql, [])
     }
-    // Before anything is timed: the sides do not get as many turns, and write other rows then.
+    // Before the measurement, since the engines get different numbers of turns, and write different
+    // rows then.
     for (const task of TASKS) assertSameAnswers(task, ours, native)
     const results: Result[] = []
     for (const task of TASKS) {
@@ -110,7 +111,7 @@ export const sqlite: Suite = {
       results.push(...runs)
     }
     options.remark(
-      `ops/s: ours. A write is a transaction of its own, which ours also keeps as a version, encodes for the log and publishes.`,
+      'ops/s is the rate of our SQLite. It also keeps a version of each write, encodes it for the log, and publishes it.',
     )
     return results
   },
@@ -118,7 +119,7 @@ export const sqlite: Suite = {
 
 let nextTurn = 1
 
-/** The rate of each side, and the ratio of the two, in the median pair of turns. */
+/** The rate of each engine, and their ratio, in the median pair of turns. */
 function compare(task: Task, ours: Side, native: Side, seconds: number): Result {
   const pairs: { readonly ours: number; readonly native: number }[] = []
   const endsMs = performance.now() + seconds * 1000
@@ -157,11 +158,11 @@ function middle(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!
 }
 
-/** Who computes something else may be as fast as it likes. */
+/** Checks that both engines return the same result. */
 function assertSameAnswers(task: Task, ours: Side, native: Side): void {
   const turn = nextTurn++
   const [here, there] = [ours, native].map((side) => JSON.stringify(task.once(side, turn)))
-  if (here !== there) throw new Error(`${task.name}: native SQLite answers something else`)
+  if (here !== there) throw new Error(`${task.name}: native SQLite returns another result`)
 }
 
 function openOurs(engine: Engine): Side {
@@ -174,7 +175,7 @@ function openOurs(engine: Engine): Side {
   return {
     run: (sql, params) => {
       writer.cached(sql).run(params)
-      // What a leader does with a commit, of which a request makes one at most, once its quorum has it.
+      // Does what a leader does with a commit when it has a quorum.
       if (store.takeCommit()) store.publish(1)
     },
     all: (sql, params) => reader.cached(sql).all(params),

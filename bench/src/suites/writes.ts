@@ -10,6 +10,6 @@ const LOADS: readonly InsertLoad[] = [
 
 export const writes: Suite = {
   name: 'writes',
-  summary: 'one-row inserts of 100 random bytes, synced by a quorum of three node processes',
+  summary: 'inserts into a cluster of three processes, with 1 to 256 callers',
   run: async (options) => measureInserts(options, LOADS, await findPeers(options)),
 }

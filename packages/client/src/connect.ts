@@ -1,31 +1,34 @@
-import { loadSecret, openLibp2pTransport, systemClock, systemRandom } from '@quorumlite/transport'
+import { systemClock, systemRandom } from '@quorumlite/runtime'
+import { loadSecret, openLibp2pTransport } from '@quorumlite/transport'
 import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
-import { checkOptions } from './check-options.ts'
-import type { Client } from './client.ts'
-import { ClusterView } from './cluster-view.ts'
-import { Deadline } from './deadline.ts'
+import { checkOptions } from './api/check-options.ts'
+import type { Client } from './api/client.ts'
+import type { ConnectOptions } from './api/options.ts'
+import { ClusterTopology } from './connections/cluster-topology.ts'
+import { ConnectionPool } from './connections/connection-pool.ts'
+import { LeaderSearch } from './connections/leader-search.ts'
+import { MajorityWatch } from './connections/majority-watch.ts'
+import { MemberRefresh } from './connections/member-refresh.ts'
+import { PositionTracker } from './connections/position-tracker.ts'
+import { Router } from './connections/router.ts'
 import { DIALS_MAX, OPERATION_TIMEOUT_MS, OUTCOME_GRACE_MS, ROWS_BYTES_MAX } from './limits.ts'
-import { LinkPool } from './link-pool.ts'
-import { NearbyReads } from './nearby-reads.ts'
-import { NumberedRequests } from './numbered-requests.ts'
-import type { ConnectOptions } from './options.ts'
-import { Outcomes } from './outcomes.ts'
-import { PositionTracker } from './position-tracker.ts'
-import { Reads } from './reads.ts'
+import { ReadRequests } from './reads/read-requests.ts'
 import { RemoteClient } from './remote-client.ts'
-import { RequestSequence } from './request-sequence.ts'
-import { Router } from './router.ts'
-import { Transactions } from './transactions.ts'
-import { Turns } from './turns.ts'
+import { Deadline } from './timing/deadline.ts'
+import { Semaphore } from './timing/semaphore.ts'
+import { TransactionRunner } from './transactions/transaction-runner.ts'
+import { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
+import { OutcomeResolver } from './writes/outcome-resolver.ts'
+import { WriteSessions } from './writes/write-sessions.ts'
 
 const DEFAULT_DATABASE = 'main'
-const turnsOfProcess = new Turns(DIALS_MAX)
+const dialsOfProcess = new Semaphore(DIALS_MAX)
 
 /**
- * Connects to a cluster: resolves once one node has proven that it belongs to it, and has told who the others are.
+ * Connects to a cluster. Resolves when one node has proven that it belongs to the cluster, and has reported its members.
  *
- * @throws QuorumliteError UNAVAILABLE, naming each address and what stood in its way, when none answers in time;
- *   AUTHENTICATION_FAILED, WRONG_CLUSTER or PROTOCOL_VERSION at once; INVALID_ARGUMENT, ABORTED.
+ * @throws QuorumliteError UNAVAILABLE, with the error of each address, if no node answers in time; AUTHENTICATION_FAILED,
+ *   WRONG_CLUSTER or PROTOCOL_VERSION at once; INVALID_ARGUMENT, ABORTED
  * @example
  * const client = await connect({
  *   addresses: ['/dns4/db-1/tcp/4100', '/dns4/db-2/tcp/4100'],
@@ -41,74 +44,82 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   if (addresses.length === 0) {
     throw new QuorumliteError('INVALID_ARGUMENT', 'no addresses were given to connect to')
   }
+  const { clock = systemClock, random = systemRandom } = options
+  const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
   const key = await loadSecret(options.secret)
   const transport = options.transport ?? (await openLibp2pTransport())
-  const { clock = systemClock, random = systemRandom } = options
-  const life = new Deadline({ clock })
-  const view = new ClusterView(addresses, clock)
-  const pool = new LinkPool({ transport, key, view, clock, random })
-  const turns = options.transport ? new Turns(DIALS_MAX) : turnsOfProcess
-  const router = new Router({ view, pool, clock, random, life, turns })
+  const lifetime = new Deadline({ clock })
+  // Connections and routing.
+  const topology = new ClusterTopology(addresses, clock)
+  const dials = options.transport ? new Semaphore(DIALS_MAX) : dialsOfProcess
+  const pool = new ConnectionPool({ transport, key, topology, clock, random, lifetime, dials })
+  const operations = new Deadline({ clock, parent: lifetime })
+  const { waitForMajority = false } = options
+  const majority = new MajorityWatch({ topology, pool, clock, operations, waitForMajority })
+  const search = new LeaderSearch({ topology, pool, majority, clock, random, lifetime })
+  const router = new Router(topology, pool, search, random)
+  const members = new MemberRefresh(topology, pool, router, clock, lifetime)
   const positions = new PositionTracker()
-  const nearby = options.nearby && new NearbyReads(options.nearby, clock)
-  const reads = new Reads(router, positions, nearby)
-  const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
-  const createSequence = (): Sequence => {
-    const sequence = new RequestSequence({ router, clock, life, timeoutMs })
-    const outcomes = new Outcomes({ router, sequence, positions, clock, life, graceMs })
-    const requests = new NumberedRequests({ router, sequence, outcomes, positions })
-    return { sequence, outcomes, requests }
+  // Writes and COMMITs have separate sessions: a write may wait for a transaction, whose COMMIT must not wait for that write.
+  const createWrites = (): Writes => {
+    const sessions = new WriteSessions({ router, clock, lifetime, timeoutMs })
+    const outcomes = new OutcomeResolver({ router, sessions, positions, clock, lifetime, graceMs })
+    const requests = new ExactlyOnceRequests({ router, sessions, outcomes, positions })
+    return { sessions, outcomes, requests }
   }
-  const writes = createSequence()
-  const commits = createSequence()
-  const client = new RemoteClient({
-    core: {
-      clock,
-      reads,
-      writes: writes.requests,
-      transactions: new Transactions({
-        router,
-        reads,
-        commitSequence: commits.sequence,
-        commits: commits.requests,
-        clock,
-      }),
-      operations: new Deadline({ clock, parent: life }),
-      timeoutMs,
-      integers: options.integers ?? 'number',
-      rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,
-    },
-    view,
+  const writes = createWrites()
+  const commits = createWrites()
+  const reads = new ReadRequests(router, positions)
+  const transactions = new TransactionRunner({
+    router,
+    reads,
+    commitSessions: commits.sessions,
+    commits: commits.requests,
+    majority,
+    clock,
+  })
+  const client = new RemoteClient(database, {
+    clock,
+    reads,
+    writes: writes.requests,
+    transactions,
+    operations,
+    majority,
+    timeoutMs,
+    integers: options.integers ?? 'number',
+    rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,
+    topology,
     pool,
     router,
+    members,
     positions,
     outcomes: writes.outcomes,
     commits: commits.requests,
-    sequences: [writes.sequence, commits.sequence],
-    life,
+    sessions: [writes.sessions, commits.sessions],
+    lifetime,
     ownTransport: options.transport ? undefined : transport,
-    database,
   })
-  using deadline = new Deadline({ clock, timeoutMs, signal: options.signal, parent: life })
+
+  using deadline = new Deadline({ clock, timeoutMs, signal: options.signal, parent: lifetime })
   try {
-    await reads.anywhere(undefined, deadline, (link) => router.meet(link, deadline))
+    await reads.tryNodes(undefined, deadline, (connection) => router.discover(connection, deadline))
   } catch (error) {
-    const trouble = router.trouble
+    const cause = router.connectionErrors ?? error
     await client.close()
-    throw deadline.reason?.code === 'TIMEOUT' ? noAnswer(timeoutMs, trouble ?? error) : error
+    throw deadline.reason?.code === 'TIMEOUT' ? noAnswer(timeoutMs, cause) : error
   }
-  void router.keepFresh()
+  void members.run()
   return client
 }
 
-interface Sequence {
-  readonly sequence: RequestSequence
-  readonly outcomes: Outcomes
-  readonly requests: NumberedRequests
+interface Writes {
+  readonly sessions: WriteSessions
+  readonly outcomes: OutcomeResolver
+  readonly requests: ExactlyOnceRequests
 }
 
-function noAnswer(timeoutMs: number, trouble: unknown): QuorumliteError {
-  const why = trouble instanceof Error ? trouble.message : String(trouble)
+function noAnswer(timeoutMs: number, cause: unknown): QuorumliteError {
+  const why = cause instanceof Error ? cause.message : String(cause)
   const message = `no node of the cluster has answered within ${timeoutMs} ms: ${why}`
-  return new QuorumliteError('UNAVAILABLE', message, { cause: trouble })
+  return new QuorumliteError('UNAVAILABLE', message, { cause })
 }

@@ -1,21 +1,17 @@
-export type { NearbyNode, NearbyRows } from './nearby-node.ts'
-export type { AdminRequest } from './admin-request.ts'
-export type { Client, DatabaseInfo, ImportSource } from './client.ts'
-export { connect } from './connect.ts'
-export type { Database } from './database.ts'
-export type { ExportHead, ExportStream } from './export-stream.ts'
+export type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
+export type { Database } from './api/database.ts'
 export type {
   BeginOptions,
+  ChunkedReadOptions,
   ConnectOptions,
   ConsistencyLevel,
-  CreateDatabaseOptions,
   CopyDatabaseOptions,
+  CreateDatabaseOptions,
   DropDatabaseOptions,
   ExecuteOptions,
   ExportOptions,
   ImportOptions,
   OperationOptions,
-  PieceOptions,
   QueryOptions,
   ReadFrom,
   ReadOptions,
@@ -23,15 +19,26 @@ export type {
   SizeLimitOptions,
   StreamOptions,
   TransactionOptions,
-} from './options.ts'
-export type { ExecuteResult, Row, Rows, WriteHandle, WriteOutcome } from './result.ts'
-export type { RowStream, StreamHead } from './row-stream.ts'
-export { sql, type SqlStatement, type StatementInput } from './statement.ts'
-export { StreamError, type StreamErrorDetails } from './stream-error.ts'
-export type { OpenTransaction, Transaction } from './transaction.ts'
+} from './api/options.ts'
+export type { ExecuteResult, Row, Rows, WriteHandle, WriteOutcome } from './api/result.ts'
+export { sql, type SqlStatement, type StatementInput } from './api/statement.ts'
+export {
+  type ExportHead,
+  type ExportStream,
+  type RowStream,
+  StreamError,
+  type StreamErrorDetails,
+  type StreamHead,
+} from './api/streams.ts'
+export type { OpenTransaction, Transaction } from './api/transaction.ts'
 export {
   type KnownOutcome,
   OutcomeUnknownError,
   WriteError,
   type WriteErrorDetails,
-} from './write-error.ts'
+} from './api/write-error.ts'
+export { connect } from './connect.ts'
+
+// For @quorumlite/cluster and quorumlite, which do not export these again.
+export { toRow } from './encoding/decode-result.ts'
+export { administer, queryInProcess } from './remote-client.ts'

@@ -1,91 +1,94 @@
-// Every bound and interval of the driver.
+// Limits and intervals of the driver.
 
 import {
   INLINE_PARAMETERS_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
-  PIECES_WINDOW_MAX,
+  CHUNK_CREDIT_MAX,
   ROW_BYTES_MAX,
   STREAM_REQUESTS_MAX,
   UPLOADS_PER_STREAM_MAX,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 
-/** The one Raft group there is so far. */
+/** The id of the only Raft group. */
 export const GROUP = 1
 
 export const OPERATION_TIMEOUT_MS = 10_000
 export const IMPORT_TIMEOUT_MS = 600_000
-/** How long a write that was given up goes on asking for its outcome. */
+/** How long the driver asks for the outcome of a write after its deadline. */
 export const OUTCOME_GRACE_MS = 3000
-
-/** How long one node may take to say what became of a write; then the leader of that moment is asked again. */
+/** How long one node may take to report an outcome. After that the current leader is asked. */
 export const OUTCOME_ATTEMPT_MS = 5000
 
-/** How long a session outlives its last entry. A client that was cut off for longer cannot learn what it did last. */
+/**
+ * A session expires this long after its last entry in the log. A client that was disconnected for longer cannot learn its last
+ * outcomes.
+ */
 export const SESSION_TTL_MS = 600_000
-/** A session that was not heard of for this part of its time may be gone: new writes take a new one. */
+/** After this part of its lifetime without a confirmed renewal a session may have expired: new writes use a new one. */
 export const SESSION_DOUBT_RATIO = 0.8
 
-/** Statements, reads and BEGINs in flight on one stream; what ends or settles others must never wait for them. */
-export const LINK_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
+/** Writes, reads and BEGINs in flight on one connection. The rest is reserved for requests that complete or cancel others. */
+export const CONNECTION_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
 
-/** A stream that owes answers and has been silent for this long is asked for a sign of life ... */
-export const LINK_SILENCE_MS = 1000
-/** ... and given up when it gives none: its machine is gone or frozen, and TCP would take minutes to say so. */
-export const LINK_SIGN_OF_LIFE_MS = 2000
+/** A connection with requests in flight that has received nothing for this long is probed ... */
+export const SILENCE_MS = 1000
+/** ... and aborted if the probe is not answered. TCP would take minutes to notice a machine without power. */
+export const PROBE_TIMEOUT_MS = 2000
 
-/** So long who needs a node waits for one that does not answer before the next one has its turn. */
-export const CONNECT_TURN_MS = 400
-/** How long one round of looking for the leader lasts: then those are tried again that could not be reached. */
+/** How long a connection attempt may take before the next node is tried. */
+export const CONNECT_ATTEMPT_MS = 400
+/** How long one search for the leader lasts. Then nodes that could not be reached are tried again. */
 export const SEARCH_ROUND_MS = 1000
-/** So long a node that knows of no leader keeps the question, to answer it as soon as there is one. Less than a round. */
+/** How long a node without a known leader delays its answer, to report a new leader at once. Less than a search round. */
 export const ELECTION_WAIT_MS = 800
-/** Between rounds, at most. Whoever is elected meanwhile is found so much later. */
+/** The longest pause between two searches. A new leader may be found that much later. */
 export const SEARCH_PAUSE_MAX_MS = 200
+/** Calls fail after this time without a majority: two election timeouts, with the default timing of nodes. */
+export const MAJORITY_WAIT_MS = 2000
 export const STATUS_TIMEOUT_MS = 2000
-/** A leader that could not be reached is not believed in on hearsay for this long. */
+/** For this long after a leader could not be reached, other nodes' reports that it leads are ignored. */
 export const SUSPICION_MS = 1000
-/** How long after it has connected a client opens streams to the nodes that it does not need yet: not when all connect at once. */
-export const SPARE_LINKS_MS = 1000
-/** How often the list of members is asked for again. */
+/** Spare connections are opened this long after start, so that services that start together do not all connect at once. */
+export const SPARE_CONNECTIONS_DELAY_MS = 1000
+/** How often the list of members is refreshed ... */
 export const MEMBERS_REFRESH_MS = 30_000
-/** ... and while only one is known, or nobody answers. */
+/** ... and while only one member is known, or none answers. */
 export const LONE_MEMBER_REFRESH_MS = 1_000
 
 export const ROWS_BYTES_MAX: number = 128 * 1024 * 1024
 
-/** Pieces of a stream that may come ahead of their reader. */
+/** Chunks of a stream that are sent ahead of the reader. */
 export const STREAM_WINDOW = 8
 
-/** Statements and parameters of a batch or a step that take more are uploaded. */
+/** Larger statements and batches are uploaded first. */
 export const INLINE_BATCH_BYTES: number = 1024 * 1024
 
-/** What is uploaded is sent in pieces of this size, so many at a time. */
-export const UPLOAD_PIECE_BYTES: number = 256 * 1024
-export const UPLOAD_PIECES_IN_FLIGHT = 4
+export const UPLOAD_CHUNK_BYTES: number = 256 * 1024
+export const UPLOAD_CHUNKS_IN_FLIGHT = 4
 
 /**
- * Uploads on one stream at a time, each until the request that it belongs to is answered: together as many as a node takes.
- * Those of steps do not wait for those of writes, which may have to wait for the transaction that the step is of.
+ * Concurrent uploads on one connection; together as many as a node accepts. Statements of transactions have their own limit: a
+ * write may wait for the transaction whose statement is being uploaded.
  */
-export const LINK_STEP_UPLOADS_MAX = 1
-export const LINK_WRITE_UPLOADS_MAX: number = UPLOADS_PER_STREAM_MAX - LINK_STEP_UPLOADS_MAX
+export const STEP_UPLOADS_MAX = 1
+export const WRITE_UPLOADS_MAX: number = UPLOADS_PER_STREAM_MAX - STEP_UPLOADS_MAX
 
 /**
- * How many clients of one process connect to a node at once. That takes tens of milliseconds of processor time at each end:
- * hundreds at once would all take longer than anybody waits, be given up, and begin again.
+ * Concurrent connection attempts of all clients in a process. A handshake takes tens of milliseconds of processor time at each
+ * end: hundreds at once would all time out, and start again.
  */
 export const DIALS_MAX = 8
 
-/** How long closing waits for the outcomes of pending writes, and then for the goodbyes. */
+/** How long closing waits for the outcomes of pending writes, and then for the sessions to be closed. */
 export const CLOSE_OUTCOMES_MS = 2000
-export const CLOSE_GOODBYE_MS = 1000
+export const CLOSE_SESSIONS_MS = 1000
 
 assert(
-  OUTSTANDING_REQUESTS_MAX < LINK_REQUESTS_MAX,
-  'a full window of writes leaves room for reads',
+  OUTSTANDING_REQUESTS_MAX < CONNECTION_REQUESTS_MAX,
+  'a full window of writes leaves capacity for reads',
 )
 assert(INLINE_BATCH_BYTES <= INLINE_PARAMETERS_BYTES_MAX)
-assert(ROWS_BYTES_MAX > ROW_BYTES_MAX, 'a query may have the largest row')
-assert(LINK_REQUESTS_MAX < STREAM_REQUESTS_MAX)
-assert(STREAM_WINDOW <= PIECES_WINDOW_MAX, 'nodes grant it')
+assert(ROWS_BYTES_MAX > ROW_BYTES_MAX, 'a query can return the largest row')
+assert(CONNECTION_REQUESTS_MAX < STREAM_REQUESTS_MAX)
+assert(STREAM_WINDOW <= CHUNK_CREDIT_MAX, 'nodes accept the default window')

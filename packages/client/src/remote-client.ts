@@ -1,155 +1,100 @@
 import type { Transport } from '@quorumlite/transport'
 import {
-  DATABASE_PAGES_MAX,
-  PAGE_BYTES,
   checkDatabaseName,
   type ClientRequestBody,
+  DATABASE_PAGES_MAX,
   type Member,
   type NodeStatus,
-  type Position,
+  PAGE_BYTES,
+  type LogPosition,
   QuorumliteError,
+  type Rows as RowsChunk,
   type SqlParameters,
+  type Statement,
+  type WriteOperation,
 } from '@quorumlite/wire'
-import type { AdminRequest } from './admin-request.ts'
-import { checkHandle, checkOptions } from './check-options.ts'
-import type { Client, DatabaseInfo, ImportSource } from './client.ts'
-import type { ClusterView } from './cluster-view.ts'
-import type { Database } from './database.ts'
-import { Deadline } from './deadline.ts'
-import { toWriteOutcome } from './decode-result.ts'
-import { CLOSE_GOODBYE_MS, CLOSE_OUTCOMES_MS, IMPORT_TIMEOUT_MS } from './limits.ts'
-import type { LinkPool } from './link-pool.ts'
-import type { NumberedRequests } from './numbered-requests.ts'
-import { askForRecord, type Outcomes } from './outcomes.ts'
-import type { ExportStream } from './export-stream.ts'
+import assert from 'node:assert'
+import { checkHandle, checkOptions } from './api/check-options.ts'
+import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
+import type { Database } from './api/database.ts'
 import type {
-  BeginOptions,
   CopyDatabaseOptions,
   CreateDatabaseOptions,
   DropDatabaseOptions,
-  ExecuteOptions,
-  ExportOptions,
   ImportOptions,
   OperationOptions,
   QueryOptions,
   SizeLimitOptions,
-  StreamOptions,
-  TransactionOptions,
-} from './options.ts'
-import type { PositionTracker } from './position-tracker.ts'
-import { type ClientCore, RemoteDatabase, runWrite } from './remote-database.ts'
-import type { RequestSequence } from './request-sequence.ts'
-import type { ExecuteResult, Row, Rows, WriteHandle, WriteOutcome } from './result.ts'
-import type { Router } from './router.ts'
-import type { RowStream } from './row-stream.ts'
-import type { StatementInput } from './statement.ts'
-import type { OpenTransaction, Transaction } from './transaction.ts'
-import { reopenable, uploading } from './upload.ts'
+} from './api/options.ts'
+import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
+import type { StatementInput } from './api/statement.ts'
+import type { ClusterTopology } from './connections/cluster-topology.ts'
+import type { ConnectionPool } from './connections/connection-pool.ts'
+import type { MemberRefresh } from './connections/member-refresh.ts'
+import type { PositionTracker } from './connections/position-tracker.ts'
+import type { Router } from './connections/router.ts'
+import { toWriteOutcome } from './encoding/decode-result.ts'
+import { encodeQuery } from './encoding/encode-statement.ts'
+import { RowAssembler } from './encoding/row-assembler.ts'
+import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, GROUP, IMPORT_TIMEOUT_MS } from './limits.ts'
+import { type ClientContext, RemoteDatabase } from './remote-database.ts'
+import { Deadline } from './timing/deadline.ts'
+import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
+import type { OutcomeResolver } from './writes/outcome-resolver.ts'
+import { toRereadable, withUpload } from './writes/upload.ts'
+import type { WriteSessions } from './writes/write-sessions.ts'
 
-export interface RemoteClientOptions {
-  readonly core: ClientCore
-  readonly view: ClusterView
-  readonly pool: LinkPool
+export interface RemoteClientOptions extends ClientContext {
+  readonly topology: ClusterTopology
+  readonly pool: ConnectionPool
   readonly router: Router
+  readonly members: MemberRefresh
   readonly positions: PositionTracker
-  readonly outcomes: Outcomes
-  readonly commits: NumberedRequests
-  readonly sequences: readonly RequestSequence[]
-  /** Ends last of all. */
-  readonly life: Deadline
-  /** Set if it is the client's own to close. */
+  readonly outcomes: OutcomeResolver
+  readonly commits: ExactlyOnceRequests
+  readonly sessions: readonly WriteSessions[]
+  /** Ends when no more requests are sent, after `operations`. */
+  readonly lifetime: Deadline
+  /** Undefined if the caller closes the transport. */
   readonly ownTransport: Transport | undefined
-  readonly database: string
 }
 
-export class RemoteClient implements Client {
+/** The client, which is also its default database. */
+export class RemoteClient extends RemoteDatabase implements Client {
   readonly #options: RemoteClientOptions
-  readonly #database: RemoteDatabase
   #closing: Promise<void> | undefined
 
-  constructor(options: RemoteClientOptions) {
+  constructor(database: string, options: RemoteClientOptions) {
+    super(database, options)
     this.#options = options
-    this.#database = new RemoteDatabase(options.database, options.core)
   }
 
-  get name(): string {
-    return this.#database.name
-  }
-
-  get position(): Position | undefined {
+  get position(): LogPosition | undefined {
     return this.#options.positions.latest
   }
 
   get members(): readonly Member[] {
-    return this.#options.view.members
+    return this.#options.topology.members
   }
 
   get leaderId(): number | undefined {
-    return this.#options.view.leader?.nodeId
+    return this.#options.topology.leader?.nodeId
   }
 
   database(name: string): Database {
-    return new RemoteDatabase(name, this.#options.core)
-  }
-
-  execute<T = Row>(
-    statement: StatementInput,
-    params?: SqlParameters,
-    options?: ExecuteOptions,
-  ): Promise<ExecuteResult<T>> {
-    return this.#database.execute(statement, params, options)
-  }
-
-  batch(statements: readonly StatementInput[], options?: ExecuteOptions): Promise<ExecuteResult[]> {
-    return this.#database.batch(statements, options)
-  }
-
-  query<T = Row>(
-    statement: StatementInput,
-    params?: SqlParameters,
-    options?: QueryOptions,
-  ): Promise<Rows<T>> {
-    return this.#database.query(statement, params, options)
-  }
-
-  stream<T = Row>(
-    statement: StatementInput,
-    params?: SqlParameters,
-    options?: StreamOptions,
-  ): RowStream<T> {
-    return this.#database.stream(statement, params, options)
-  }
-
-  export(options?: ExportOptions): ExportStream {
-    return this.#database.export(options)
-  }
-
-  begin(options?: BeginOptions): Promise<OpenTransaction> {
-    return this.#database.begin(options)
-  }
-
-  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T> {
-    return this.#database.transaction(work, options)
-  }
-
-  waitFor(position: Position, options?: OperationOptions): Promise<void> {
-    return this.#database.waitFor(position, options)
+    return new RemoteDatabase(name, this.context)
   }
 
   async createDatabase(name: string, options: CreateDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
     const { ifNotExists = false } = options
-    using deadline = this.#deadline(options)
-    const value = { name, ifNotExists }
-    await runWrite(this.#options.core.writes, { kind: 'createDatabase', value }, deadline)
+    await this.#write({ kind: 'createDatabase', value: { name, ifNotExists } }, options)
   }
 
   async dropDatabase(name: string, options: DropDatabaseOptions = {}): Promise<void> {
     checkDatabaseName(name)
     const { ifExists = false } = options
-    using deadline = this.#deadline(options)
-    const value = { name, ifExists }
-    await runWrite(this.#options.core.writes, { kind: 'dropDatabase', value }, deadline)
+    await this.#write({ kind: 'dropDatabase', value: { name, ifExists } }, options)
   }
 
   async copyDatabase(
@@ -160,25 +105,22 @@ export class RemoteClient implements Client {
     checkDatabaseName(source)
     checkDatabaseName(name)
     const { ifNotExists = false } = options
-    using deadline = this.#deadline(options)
-    const value = { source, name, ifNotExists }
-    await runWrite(this.#options.core.writes, { kind: 'copyDatabase', value }, deadline)
+    await this.#write({ kind: 'copyDatabase', value: { source, name, ifNotExists } }, options)
   }
 
   async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
+    // The empty name stands for all databases; a caller that gives it has made a mistake.
     const { database = '' } = options
     if (database !== '' || 'database' in options) checkDatabaseName(database)
-    const pagesMax = toPages(bytes)
-    using deadline = this.#deadline(options)
-    const value = { database, pagesMax }
-    await runWrite(this.#options.core.writes, { kind: 'setSizeLimit', value }, deadline)
+    const pagesMax = bytes === null ? 0 : toPages(bytes)
+    await this.#write({ kind: 'setSizeLimit', value: { database, pagesMax } }, options)
   }
 
   async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
-    using deadline = this.#deadline(options)
+    using deadline = this.createDeadline(options)
     const body: ClientRequestBody = { kind: 'listDatabases', value: {} }
-    const list = await this.#options.router.askLeader(body, 'databases', deadline)
-    this.#options.core.reads.see(list.position)
+    const list = await this.#options.router.requestLeader(body, 'databases', deadline)
+    this.context.reads.observe(list.position)
     return list.databases.map(({ pagesMax, ...database }) => ({
       ...database,
       pagesMax: pagesMax || list.databasePagesMax,
@@ -188,60 +130,72 @@ export class RemoteClient implements Client {
 
   async importDatabase(
     name: string,
-    source: ImportSource,
+    content: ImportSource,
     options: ImportOptions = {},
   ): Promise<void> {
     checkDatabaseName(name)
     const { create = true, timeoutMs = IMPORT_TIMEOUT_MS } = options
-    const file = reopenable(source)
-    using deadline = this.#deadline({ ...options, timeoutMs })
-    await this.#options.core.writes.run((link, request, until, onSent) => {
-      // Uploads belong to a stream: every copy of the request needs one of its own.
-      return uploading({ link, purpose: 'writes', source: file, deadline: until }, (upload) => {
-        const value = { database: name, upload, create }
-        const body = { request, operation: { kind: 'import' as const, value } }
-        return askForRecord(link, { kind: 'write', value: body }, until, onSent)
+    const source = toRereadable(content)
+    using deadline = this.createDeadline({ ...options, timeoutMs })
+    await this.context.writes.run((connection, request, until, onSent) => {
+      const purpose = 'writes'
+      return withUpload({ connection, purpose, source, deadline: until }, (upload) => {
+        const operation = { kind: 'import' as const, value: { database: name, upload, create } }
+        const body = { kind: 'write' as const, value: { request, operation } }
+        return connection.requestOutcome(body, until, onSent)
       })
     }, deadline)
   }
 
   async outcomeOf(handle: WriteHandle, options: OperationOptions = {}): Promise<WriteOutcome> {
     checkHandle(handle)
-    using deadline = this.#deadline(options)
-    const { session, number } = handle
-    const settled = await this.#options.outcomes.outcomeOf({ session, number }, deadline)
-    return toWriteOutcome(settled.result, settled.position)
+    using deadline = this.createDeadline(options)
+    const { session, sequenceNumber } = handle
+    const { outcomes } = this.#options
+    const { result, position } = await outcomes.outcomeOf({ session, sequenceNumber }, deadline)
+    return toWriteOutcome(result, position)
   }
 
   async status(nodeId: number, options: OperationOptions = {}): Promise<NodeStatus> {
     const { router } = this.#options
-    using deadline = this.#deadline(options)
+    using deadline = this.createDeadline(options, false)
     return await router.status(await router.node(nodeId, deadline), deadline, {})
   }
 
   async waitForLeader(options: OperationOptions = {}): Promise<number> {
     const { router } = this.#options
-    using deadline = this.#deadline(options)
-    for (let attempt = 0; ; attempt++) {
-      const link = await router.leader(deadline)
-      try {
-        const status = await router.status(link, deadline)
-        if (status.role === 'leader') return link.nodeId
-        router.noteFailure(link, notLeader(status))
-      } catch (error) {
-        deadline.throwIfEnded(error === deadline.reason ? router.trouble : error)
-        if (!router.noteFailure(link, error)) throw error
-      }
-      await router.pause(attempt, deadline)
-    }
+    using deadline = this.createDeadline(options, false)
+    return await router.withLeader(deadline, async (connection) => {
+      const { role, nodeId, leaderId } = await router.status(connection, deadline)
+      if (role === 'leader') return nodeId
+      const details = { leaderId }
+      throw new QuorumliteError('NOT_LEADER', `node ${nodeId} does not lead`, { details })
+    })
   }
 
-  async administer(request: AdminRequest, options: OperationOptions = {}): Promise<void> {
-    using deadline = this.#deadline(options)
-    const { router } = this.#options
-    await router.askLeader(toBody(request), 'done', deadline)
-    // Whoever changes the members should know the ones that are left, also if the next change is long in coming.
-    void router.refreshMembers()
+  async administer(body: AdminRequest, options: OperationOptions = {}): Promise<void> {
+    using deadline = this.createDeadline(options)
+    await this.#options.router.requestLeader(body, 'done', deadline)
+    // The next periodic refresh may come after the remaining members have been replaced, too.
+    void this.#options.members.refresh()
+  }
+
+  queryInProcess(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: QueryOptions,
+    read: InProcessReader,
+  ): Rows | undefined {
+    checkOptions(options)
+    const rows = read(encodeQuery(statement, params))
+    if (!rows) return undefined
+    const assembler = new RowAssembler(this.toQueryFormat(options))
+    const { columns, rowCount, cells, nodeId } = rows
+    const { timelineId, index } = rows.position
+    const position = this.context.reads.observe({ group: GROUP, timelineId, index })
+    const last = true
+    assembler.add({ columns, rowCount, cells, nodeId, position, last, unfinished: false })
+    return assembler.finish(position)
   }
 
   close(): Promise<void> {
@@ -253,60 +207,85 @@ export class RemoteClient implements Client {
     await this.close()
   }
 
+  async #write(operation: WriteOperation, options: OperationOptions): Promise<void> {
+    using deadline = this.createDeadline(options)
+    await this.context.writes.write(operation, deadline)
+  }
+
   async #close(): Promise<void> {
-    const { core, sequences, pool, life, ownTransport } = this.#options
+    const { operations, writes, commits, sessions, pool, lifetime, ownTransport } = this.#options
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
-    core.operations.end(reason)
-    // Each of them asks for its outcome before it rejects; then nobody can ask any more.
-    await this.#atMost(CLOSE_OUTCOMES_MS, core.writes.whenIdle())
-    await this.#atMost(CLOSE_OUTCOMES_MS, this.#options.commits.whenIdle())
-    using goodbye = this.#patience(CLOSE_GOODBYE_MS)
-    await Promise.allSettled(sequences.map((sequence) => sequence.close(goodbye)))
-    life.end(reason)
-    await this.#atMost(CLOSE_GOODBYE_MS, pool.close())
+    operations.end(reason)
+    // Pending writes ask for their outcomes before they reject, which takes open connections.
+    await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())
+    await this.#waitAtMost(CLOSE_OUTCOMES_MS, commits.whenIdle())
+    using deadline = this.#timeout(CLOSE_SESSIONS_MS)
+    await Promise.allSettled(sessions.map((each) => each.close(deadline)))
+    lifetime.end(reason)
+    await this.#waitAtMost(CLOSE_SESSIONS_MS, pool.close())
     await ownTransport?.close()
   }
 
-  async #atMost(timeoutMs: number, work: Promise<void>): Promise<void> {
-    using patience = this.#patience(timeoutMs)
-    await patience.race(work).catch(() => undefined)
+  async #waitAtMost(timeoutMs: number, work: Promise<void>): Promise<void> {
+    using timeout = this.#timeout(timeoutMs)
+    await timeout.race(work).catch(() => undefined)
   }
 
-  #patience(timeoutMs: number): Deadline {
-    return new Deadline({ clock: this.#options.core.clock, timeoutMs })
-  }
-
-  #deadline(options: OperationOptions): Deadline {
-    checkOptions(options)
-    const { timeoutMs, signal } = options
-    const { clock, operations, timeoutMs: usualMs } = this.#options.core
-    return new Deadline({ clock, timeoutMs: timeoutMs ?? usualMs, signal, parent: operations })
+  #timeout(timeoutMs: number): Deadline {
+    return new Deadline({ clock: this.context.clock, timeoutMs })
   }
 }
 
-function toBody(request: AdminRequest): ClientRequestBody {
-  switch (request.kind) {
-    case 'changeRole':
-      return { kind: 'changeRole', value: { nodeId: request.nodeId, role: request.role } }
-    case 'removeNode':
-      return { kind: 'removeNode', value: { nodeId: request.nodeId } }
-    case 'transferLeadership':
-      return { kind: 'transferLeadership', value: { nodeId: request.nodeId } }
-  }
+/** A request that changes the cluster itself. The leader answers when the change is complete. */
+export type AdminRequest = Extract<
+  ClientRequestBody,
+  { kind: 'changeRole' | 'removeNode' | 'transferLeadership' }
+>
+
+/**
+ * Sends an administrative request to the leader, until it is answered. For @quorumlite/cluster, which has a method for each
+ * request.
+ *
+ * @param client from `connect`
+ */
+export async function administer(
+  client: Client,
+  request: AdminRequest,
+  options?: OperationOptions,
+): Promise<void> {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  await client.administer(request, options)
 }
 
-/** 0 of null: no setting. */
-function toPages(bytes: number | null): number {
-  if (bytes === null) return 0
+/** Returns all rows of a query, or undefined if they cannot be read at once. */
+export type InProcessReader = (statement: Statement) =>
+  | (Pick<RowsChunk, 'columns' | 'rowCount' | 'cells' | 'nodeId'> & {
+      /** The group is the client's. */
+      readonly position: Omit<LogPosition, 'group'>
+    })
+  | undefined
+
+/**
+ * Answers a query with rows that `read` returns, as if a node had sent them: in the same format, and with their position recorded. For a
+ * process that embeds a node. Returns undefined if `read` does.
+ *
+ * @throws the errors of `Database.query` for invalid arguments and results
+ */
+export function queryInProcess(
+  client: Client,
+  statement: StatementInput,
+  params: SqlParameters | undefined,
+  options: QueryOptions,
+  read: InProcessReader,
+): Rows | undefined {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  return client.queryInProcess(statement, params, options, read)
+}
+
+function toPages(bytes: number): number {
   const pages = Math.floor(bytes / PAGE_BYTES)
   if (pages >= 1 && pages <= DATABASE_PAGES_MAX) return pages
   const max = DATABASE_PAGES_MAX * PAGE_BYTES
   const message = `a size limit is from ${PAGE_BYTES} to ${max} bytes, not ${bytes}`
   throw new QuorumliteError('INVALID_ARGUMENT', message)
-}
-
-function notLeader({ nodeId, leaderId }: NodeStatus): QuorumliteError {
-  return new QuorumliteError('NOT_LEADER', `node ${nodeId} does not lead`, {
-    details: { leaderId },
-  })
 }

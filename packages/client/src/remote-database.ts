@@ -1,55 +1,56 @@
-import type { Clock } from '@quorumlite/transport'
+import type { Clock } from '@quorumlite/runtime'
 import {
   BATCH_STATEMENTS_MAX,
   checkDatabaseName,
-  encodeExecuteBatch,
-  type ExecuteBatch,
+  encodeBatch,
+  type EncodedWrites,
+  encodeWrite,
   type IntegerMode,
-  type Position,
+  type LogPosition,
   QuorumliteError,
   type SqlParameters,
+  type Statement,
   UPLOADED_BATCH_BYTES_MAX,
-  type WriteOperation,
 } from '@quorumlite/wire'
-import { checkOptions, checkPosition } from './check-options.ts'
-import type { Database } from './database.ts'
-import { Deadline } from './deadline.ts'
-import { decodeStatementResult, type RowFormat } from './decode-result.ts'
-import { encodeQuery, encodeStatement } from './encode-statement.ts'
-import type { Executed, NumberedRequests } from './numbered-requests.ts'
-import { INLINE_BATCH_BYTES } from './limits.ts'
-import { askForRecord } from './outcomes.ts'
-import type { ExportStream } from './export-stream.ts'
+import { checkOptions, checkPosition } from './api/check-options.ts'
+import type { Database } from './api/database.ts'
 import type {
   BeginOptions,
+  ChunkedReadOptions,
   ExecuteOptions,
   ExportOptions,
   OperationOptions,
-  PieceOptions,
   QueryOptions,
   RowOptions,
   StreamOptions,
   TransactionOptions,
-} from './options.ts'
-import type { Reads, StreamPatience } from './reads.ts'
-import { RemoteExportStream } from './remote-export-stream.ts'
-import { RemoteRowStream } from './remote-row-stream.ts'
-import type { ExecuteResult, Row, Rows } from './result.ts'
-import type { RowStream } from './row-stream.ts'
-import type { StatementInput } from './statement.ts'
-import type { OpenTransaction, Transaction } from './transaction.ts'
-import type { TransactionDefaults, Transactions } from './transactions.ts'
-import { reopenable, uploading } from './upload.ts'
-import { WriteError } from './write-error.ts'
+} from './api/options.ts'
+import type { ExecuteResult, Row, Rows } from './api/result.ts'
+import type { StatementInput } from './api/statement.ts'
+import type { ExportStream, RowStream } from './api/streams.ts'
+import type { OpenTransaction, Transaction } from './api/transaction.ts'
+import { WriteError } from './api/write-error.ts'
+import type { MajorityWatch } from './connections/majority-watch.ts'
+import { decodeStatementResult, type RowFormat } from './encoding/decode-result.ts'
+import { encodeQuery, encodeStatement } from './encoding/encode-statement.ts'
+import type { QueryFormat } from './encoding/row-assembler.ts'
+import { INLINE_BATCH_BYTES } from './limits.ts'
+import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
+import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
+import { Deadline } from './timing/deadline.ts'
+import type { TransactionDefaults, TransactionRunner } from './transactions/transaction-runner.ts'
+import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
+import { toRereadable, withUpload } from './writes/upload.ts'
 
-/** What all databases of one client have in common. */
-export interface ClientCore {
+/** What all databases of a client share. */
+export interface ClientContext {
   readonly clock: Clock
-  readonly reads: Reads
-  readonly writes: NumberedRequests
-  readonly transactions: Transactions
-  /** Ends when the client is being closed. */
+  readonly reads: ReadRequests
+  readonly writes: ExactlyOnceRequests
+  readonly transactions: TransactionRunner
+  /** Ends when the client starts to close. */
   readonly operations: Deadline
+  readonly majority: MajorityWatch
   readonly timeoutMs: number
   readonly integers: IntegerMode
   readonly rowsBytesMax: number
@@ -57,13 +58,13 @@ export interface ClientCore {
 
 export class RemoteDatabase implements Database {
   readonly name: string
-  readonly #core: ClientCore
+  protected readonly context: ClientContext
 
   /** @throws QuorumliteError INVALID_NAME */
-  constructor(name: string, core: ClientCore) {
+  constructor(name: string, context: ClientContext) {
     checkDatabaseName(name)
     this.name = name
-    this.#core = core
+    this.context = context
   }
 
   async execute<T = Row>(
@@ -71,8 +72,7 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: ExecuteOptions = {},
   ): Promise<ExecuteResult<T>> {
-    const batch = this.#toBatch([encodeStatement(statement, params)], options)
-    const [result] = await this.#executeBatch(batch, options)
+    const [result] = await this.#executeBatch([encodeStatement(statement, params)], options)
     return result as ExecuteResult<T>
   }
 
@@ -86,7 +86,7 @@ export class RemoteDatabase implements Database {
       throw new QuorumliteError('INVALID_ARGUMENT', message)
     }
     const encoded = statements.map((statement) => encodeStatement(statement))
-    return this.#executeBatch(this.#toBatch(encoded, options), options)
+    return this.#executeBatch(encoded, options)
   }
 
   async query<T = Row>(
@@ -94,14 +94,18 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: QueryOptions = {},
   ): Promise<Rows<T>> {
-    const { reads, rowsBytesMax } = this.#core
     const encoded = encodeQuery(statement, params)
-    const { values = false, integers = this.#core.integers } = options
-    const format = { values, integers, bytesMax: options.rowsBytesMax ?? rowsBytesMax }
-    const deadline = this.#deadline(options)
-    // `using` says the same; what it is compiled to costs a microsecond.
+    const format = this.toQueryFormat(options)
+    const deadline = this.createDeadline(options)
+    // `using` would do the same. The code that it is compiled to takes a microsecond.
     try {
-      return (await reads.query(this.name, encoded, options, format, deadline)) as Rows<T>
+      return (await this.context.reads.query(
+        this.name,
+        encoded,
+        options,
+        format,
+        deadline,
+      )) as Rows<T>
     } finally {
       deadline[Symbol.dispose]()
     }
@@ -112,156 +116,145 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: StreamOptions = {},
   ): RowStream<T> {
-    const { reads } = this.#core
+    const { reads } = this.context
     const encoded = encodeQuery(statement, params)
-    const pieces = reads.stream(this.name, encoded, options, this.#streamPatience(options))
-    return new RemoteRowStream<T>(pieces, this.#format(options), (position) => reads.see(position))
+    const chunks = reads.stream(this.name, encoded, options, this.#streamTimeouts(options))
+    return new RemoteRowStream<T>(chunks, this.#format(options), (position) =>
+      reads.observe(position),
+    )
   }
 
   export(options: ExportOptions = {}): ExportStream {
-    const { reads } = this.#core
-    const pieces = reads.export(this.name, options, this.#streamPatience(options))
-    return new RemoteExportStream(pieces, (position) => reads.see(position))
+    const { reads } = this.context
+    const chunks = reads.export(this.name, options, this.#streamTimeouts(options))
+    return new RemoteExportStream(chunks, (position) => reads.observe(position))
   }
 
   async transaction<T>(
     work: (tx: Transaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<T> {
-    const { transactions } = this.#core
-    using scope = this.#scope(options)
+    using scope = this.#createScope(options)
     scope.throwIfEnded()
     const defaults = this.#transactionDefaults(options)
-    return await transactions.run(this.name, work, options, defaults, scope)
+    return await this.context.transactions.run(this.name, work, options, defaults, scope)
   }
 
   async begin(options: BeginOptions = {}): Promise<OpenTransaction> {
-    const { transactions } = this.#core
-    const scope = this.#scope(options)
+    const scope = this.#createScope(options)
     scope.throwIfEnded()
-    return transactions.begin(this.name, options, this.#transactionDefaults(options), scope)
+    const defaults = this.#transactionDefaults(options)
+    return this.context.transactions.begin(this.name, options, defaults, scope)
   }
 
-  async waitFor(position: Position, options: OperationOptions = {}): Promise<void> {
+  async waitFor(position: LogPosition, options: OperationOptions = {}): Promise<void> {
     checkPosition(position)
-    using deadline = this.#deadline(options)
-    await this.#core.reads.waitFor(position, deadline)
+    using deadline = this.createDeadline(options)
+    await this.context.reads.waitFor(position, deadline)
   }
 
-  #toBatch(
-    statements: ExecuteBatch['statements'],
-    { foreignKeysOff = false }: ExecuteOptions,
-  ): ExecuteBatch {
-    return { database: this.name, statements, foreignKeysOff }
+  /** The deadline of one operation. It ends early without a majority, unless the operation needs none. */
+  protected createDeadline(
+    options: OperationOptions & QueryOptions,
+    needsMajority?: boolean,
+  ): Deadline {
+    checkOptions(options)
+    const { clock, operations, majority } = this.context
+    const { timeoutMs = this.context.timeoutMs, signal } = options
+    const parent = (needsMajority ?? options.consistency !== 'stale') ? majority.calls : operations
+    return new Deadline({ clock, timeoutMs, signal, parent })
   }
 
-  async #executeBatch(batch: ExecuteBatch, options: ExecuteOptions): Promise<ExecuteResult[]> {
-    const deadline = this.#deadline(options)
-    let executed: Executed
-    // As in `query`: `using` costs a microsecond.
+  protected toQueryFormat(options: QueryOptions): QueryFormat {
+    // Without spread operators: here and in `queryInProcess` they double the processor time of a short read.
+    const { values = false, integers = this.context.integers } = options
+    const { rowsBytesMax: bytesMax = this.context.rowsBytesMax } = options
+    return { values, integers, bytesMax }
+  }
+
+  async #executeBatch(
+    statements: readonly Statement[],
+    options: ExecuteOptions,
+  ): Promise<ExecuteResult[]> {
+    const { foreignKeysOff = false } = options
+    const write = encodeWrite({ database: this.name, statements, foreignKeysOff })
+    const deadline = this.createDeadline(options)
+    let executed: ExecutedWrite
+    // As in `query`, instead of `using`.
     try {
-      executed = await runBatch(this.#core.writes, batch, deadline)
+      executed =
+        write.statements.length > INLINE_BATCH_BYTES
+          ? await this.#executeUploaded(write, deadline)
+          : await this.context.writes.write({ kind: 'execute', value: write }, deadline)
     } finally {
       deadline[Symbol.dispose]()
     }
-    if (executed.results.length !== batch.statements.length) {
-      throw undecodable(
-        new QuorumliteError(
-          'MALFORMED',
-          `${executed.results.length} results came for ${batch.statements.length} statements`,
-        ),
-      )
-    }
-    return decodeResults(executed, this.#format(options))
+    return decodeResults(executed, statements.length, this.#format(options))
   }
 
-  #format({ values = false, integers = this.#core.integers }: RowOptions): RowFormat {
+  /** Uploads the batch in chunks first, so that other requests on the connection do not wait for all of it. */
+  #executeUploaded(write: EncodedWrites, deadline: Deadline): Promise<ExecutedWrite> {
+    const encoded = encodeBatch(write)
+    if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {
+      throw new QuorumliteError(
+        'INVALID_ARGUMENT',
+        `the batch takes ${encoded.length} bytes, more than ${UPLOADED_BATCH_BYTES_MAX}`,
+        { hint: 'Split it, or execute its statements one by one in a transaction.' },
+      )
+    }
+    const source = toRereadable(encoded)
+    return this.context.writes.run((connection, request, until, onSent) => {
+      const purpose = 'writes'
+      return withUpload({ connection, purpose, source, deadline: until }, (upload) => {
+        const operation = { kind: 'executeUploaded' as const, value: { upload } }
+        const body = { kind: 'write' as const, value: { request, operation } }
+        return connection.requestOutcome(body, until, onSent)
+      })
+    }, deadline)
+  }
+
+  #format({ values = false, integers = this.context.integers }: RowOptions): RowFormat {
     return { values, integers }
   }
 
   #transactionDefaults(options: BeginOptions): TransactionDefaults {
     return {
-      timeoutMs: options.timeoutMs ?? this.#core.timeoutMs,
+      timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
-      rowsBytesMax: options.rowsBytesMax ?? this.#core.rowsBytesMax,
+      rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
     }
   }
 
-  #streamPatience(options: PieceOptions): StreamPatience {
+  #streamTimeouts(options: ChunkedReadOptions): StreamTimeouts {
     checkOptions(options)
-    const { timeoutMs = this.#core.timeoutMs } = options
-    return { timeoutMs, openScope: () => this.#scope(options) }
+    const { timeoutMs = this.context.timeoutMs } = options
+    return { timeoutMs, openScope: () => this.#createScope(options) }
   }
 
-  /** Until the caller or the client ends it. */
-  #scope(options: PieceOptions | BeginOptions): Deadline {
+  /** The deadline of a stream or a transaction, which has no time limit of its own. */
+  #createScope(options: ChunkedReadOptions | BeginOptions): Deadline {
     checkOptions(options)
-    const { signal } = options
-    const { clock, operations } = this.#core
-    return new Deadline({ clock, signal, parent: operations })
-  }
-
-  #deadline(options: OperationOptions & QueryOptions): Deadline {
-    checkOptions(options)
-    const { timeoutMs = this.#core.timeoutMs, signal } = options
-    const { clock, operations } = this.#core
-    return new Deadline({ clock, timeoutMs, signal, parent: operations })
+    const { clock, operations } = this.context
+    return new Deadline({ clock, signal: options.signal, parent: operations })
   }
 }
 
-/** A large batch is uploaded first, in chunks: nothing else on the stream waits for all of it. */
-function runBatch(
-  writes: NumberedRequests,
-  batch: ExecuteBatch,
-  deadline: Deadline,
-): Promise<Executed> {
-  let bytes = 0
-  for (const { sql, parameters } of batch.statements) bytes += sql.length + parameters.cells.length
-  if (bytes <= INLINE_BATCH_BYTES)
-    return runWrite(writes, { kind: 'execute', value: batch }, deadline)
-  const encoded = encodeExecuteBatch(batch)
-  if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      `the batch takes ${encoded.length} bytes, more than ${UPLOADED_BATCH_BYTES_MAX}`,
-      { hint: 'Split it, or write its statements one by one in a transaction.' },
-    )
-  }
-  const source = reopenable(encoded)
-  return writes.run((link, request, until, onSent) => {
-    // Uploads belong to a stream: every copy of the request needs one of its own.
-    return uploading({ link, purpose: 'writes', source, deadline: until }, (upload) => {
-      const operation = { kind: 'executeUploaded' as const, value: { upload } }
-      return askForRecord(link, { kind: 'write', value: { request, operation } }, until, onSent)
-    })
-  }, deadline)
-}
-
-/** One numbered request that any leader can carry out. */
-export function runWrite(
-  writes: NumberedRequests,
-  operation: WriteOperation,
-  deadline: Deadline,
-): Promise<Executed> {
-  return writes.run(
-    (link, request, until, onSent) =>
-      askForRecord(link, { kind: 'write', value: { request, operation } }, until, onSent),
-    deadline,
-  )
-}
-
-/** The write is done whatever becomes of its rows, and the error has to say so. */
-function decodeResults({ results, position }: Executed, format: RowFormat): ExecuteResult[] {
+/** If the results cannot be decoded, the error states that the write was executed. */
+function decodeResults(
+  { results, position }: ExecutedWrite,
+  count: number,
+  format: RowFormat,
+): ExecuteResult[] {
   try {
+    if (results.length !== count) {
+      const message = `received ${results.length} results for ${count} statements`
+      throw new QuorumliteError('MALFORMED', message)
+    }
     return results.map((result) => decodeStatementResult(result, position, format))
   } catch (error) {
-    throw error instanceof QuorumliteError ? undecodable(error) : error
+    if (!(error instanceof QuorumliteError)) throw error
+    const { code, message, hint } = error
+    const options = { cause: error, hint }
+    throw new WriteError(code, 'executed', `${message} (the write was executed)`, options)
   }
-}
-
-function undecodable(error: QuorumliteError): WriteError {
-  return new WriteError(error.code, 'executed', `${error.message} (the write was executed)`, {
-    cause: error,
-    hint: error.hint,
-  })
 }

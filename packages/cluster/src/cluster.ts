@@ -1,6 +1,5 @@
-// The cluster as its operators see it: who is a member, who leads, and how everybody is.
-
 import {
+  administer,
   type Client,
   connect,
   type ConnectOptions,
@@ -10,13 +9,20 @@ import {
 import { type Member, QuorumliteError } from '@quorumlite/wire'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
-/** How long one member may take to say how it is. */
 const STATUS_TIMEOUT_MS = 2000
 
 export interface StatusOptions {
-  /** For each member; all are asked at the same time. Default: 2000 ms. */
+  /** The time limit for each member. All are asked at the same time. Default: 2000 ms. */
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
+}
+
+/** A node id, or the name of a node if no other has the same. */
+export type NodeReference = number | string
+
+export interface RemovalOptions extends OperationOptions {
+  /** Makes the change also if no majority is left, or if the cluster then tolerates fewer failures while a voter is down. */
+  readonly force?: boolean
 }
 
 export interface NodeInfo extends Member {
@@ -25,13 +31,12 @@ export interface NodeInfo extends Member {
 }
 
 /**
- * Management of a cluster. What changes it is done by the leader; the driver finds it, and asks again when it is lost
- * meanwhile: every change here may be repeated without harm. All of them throw TIMEOUT, with what stood in the way,
- * when their time is up; the change may be made all the same.
+ * Management of a cluster. The leader makes the changes; they are idempotent, and sent again when the leader is lost. All throw
+ * TIMEOUT, with the reason for the delay, after their time limit. The change may still be made after that.
  */
 export interface Cluster {
   /**
-   * Asks every member how it is. Members that do not answer are listed with the reason; it throws only if none does.
+   * Asks every member for its status. Members that do not answer are listed with the error. Throws only if none answers.
    *
    * @example
    * const { healthy, problems } = await cluster.status()
@@ -39,50 +44,54 @@ export interface Cluster {
    */
   status(options?: StatusOptions): Promise<ClusterStatus>
 
-  /** The members, with their roles. */
+  /** The members with their roles. */
   nodes(options?: StatusOptions): Promise<readonly NodeInfo[]>
 
   /**
-   * Makes a learner a voter, once it has caught up. Nodes become members by joining, and voters by themselves if they
-   * were started so; this is for those that were not.
+   * Makes a learner a voter after it has caught up. Nodes that join do this by themselves, unless they were started as learners.
    *
    * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS
    */
-  promote(nodeId: number, options?: OperationOptions): Promise<void>
-  /** Another name for `promote`. */
-  addNode(nodeId: number, options?: OperationOptions): Promise<void>
-  /** Makes a voter a learner: it goes on to follow, and is not counted any more. */
-  demote(nodeId: number, options?: OperationOptions): Promise<void>
+  promote(node: NodeReference, options?: OperationOptions): Promise<void>
+  /** The same as `promote`. */
+  addNode(node: NodeReference, options?: OperationOptions): Promise<void>
   /**
-   * Takes a node out for good: its id never comes back. Once this has succeeded, its machine can be thrown away.
+   * Makes a voter a learner, which replicates the log but does not count for majorities.
    *
-   * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS, TIMEOUT also when too few of the others are there to
-   * know it
+   * @throws QuorumliteError as `removeNode`
    */
-  removeNode(nodeId: number, options?: OperationOptions): Promise<void>
+  demote(node: NodeReference, options?: RemovalOptions): Promise<void>
+  /**
+   * Removes a node permanently: its id is never used again. After this its machine can be shut down.
+   *
+   * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS; LOWER_AVAILABILITY if other voters are down, so that the cluster
+   *   would stop or tolerate fewer failures than before; TIMEOUT also if the remaining nodes have no majority
+   */
+  removeNode(node: NodeReference, options?: RemovalOptions): Promise<void>
 
   /**
-   * Hands the leadership to a voter; without one, to that whose log is furthest. Writes in flight are finished first.
+   * Transfers the leadership to a voter; by default to the one with the most recent log. The leader completes its writes first.
    *
    * @throws QuorumliteError NOT_A_MEMBER
    */
-  transferLeadership(nodeId?: number, options?: OperationOptions): Promise<void>
+  transferLeadership(node?: NodeReference, options?: OperationOptions): Promise<void>
 
   /**
-   * How large databases may become, in bytes; null: no setting. With `database` that one alone, otherwise all that have no
-   * limit of their own. It is kept by the cluster, and the same on every node.
+   * Limits the size of one database, or of all that have no limit of their own. The cluster stores the limit; it applies on every
+   * node.
    *
+   * @param bytes null removes the limit
    * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME
    * @example
    * await cluster.setSizeLimit(512 * 2 ** 20, { database: 'shop' })
    */
   setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void>
 
-  /** Resolves with the leader's node id, once there is one. */
+  /** Resolves with the node id of the leader, when there is one. */
   waitForLeader(options?: OperationOptions): Promise<number>
 }
 
-/** A cluster with a client of its own. */
+/** A cluster with a client of its own, which `close` closes. */
 export interface OwnedCluster extends Cluster, AsyncDisposable {
   close(): Promise<void>
 }
@@ -103,13 +112,15 @@ export function clusterOf(client: Client): Cluster {
 /**
  * Connects to a cluster to manage it.
  *
- * @throws what `connect` of @quorumlite/client throws
+ * @throws the errors of `connect` in @quorumlite/client
  * @example
  * await using cluster = await openCluster({ addresses, secret: { file: 'cluster.secret' } })
  * await cluster.removeNode(4)
  */
 export async function openCluster(options: ClusterOptions): Promise<OwnedCluster> {
-  return new OwningCluster(await connect(options))
+  const client = await connect(options)
+  const close = (): Promise<void> => client.close()
+  return Object.assign(new ClientCluster(client), { close, [Symbol.asyncDispose]: close })
 }
 
 class ClientCluster implements Cluster {
@@ -120,7 +131,7 @@ class ClientCluster implements Cluster {
   }
 
   async status(options: StatusOptions = {}): Promise<ClusterStatus> {
-    return summarize(await this.#askEverybody(options))
+    return summarize(await this.#askAllMembers(options))
   }
 
   async nodes(options: StatusOptions = {}): Promise<readonly NodeInfo[]> {
@@ -132,28 +143,30 @@ class ClientCluster implements Cluster {
     }))
   }
 
-  async promote(nodeId: number, options?: OperationOptions): Promise<void> {
-    checkNodeId(nodeId)
-    await this.#client.administer({ kind: 'changeRole', nodeId, role: 'voter' }, options)
+  async promote(node: NodeReference, options?: OperationOptions): Promise<void> {
+    const value = { nodeId: nodeIdOf(this.#client, node), role: 'voter', force: false } as const
+    await administer(this.#client, { kind: 'changeRole', value }, options)
   }
 
-  addNode(nodeId: number, options?: OperationOptions): Promise<void> {
-    return this.promote(nodeId, options)
+  addNode(node: NodeReference, options?: OperationOptions): Promise<void> {
+    return this.promote(node, options)
   }
 
-  async demote(nodeId: number, options?: OperationOptions): Promise<void> {
-    checkNodeId(nodeId)
-    await this.#client.administer({ kind: 'changeRole', nodeId, role: 'learner' }, options)
+  async demote(node: NodeReference, options: RemovalOptions = {}): Promise<void> {
+    const { force = false } = options
+    const value = { nodeId: nodeIdOf(this.#client, node), role: 'learner', force } as const
+    await administer(this.#client, { kind: 'changeRole', value }, options)
   }
 
-  async removeNode(nodeId: number, options?: OperationOptions): Promise<void> {
-    checkNodeId(nodeId)
-    await this.#client.administer({ kind: 'removeNode', nodeId }, options)
+  async removeNode(node: NodeReference, options: RemovalOptions = {}): Promise<void> {
+    const { force = false } = options
+    const value = { nodeId: nodeIdOf(this.#client, node), force }
+    await administer(this.#client, { kind: 'removeNode', value }, options)
   }
 
-  async transferLeadership(nodeId: number = 0, options?: OperationOptions): Promise<void> {
-    if (nodeId !== 0) checkNodeId(nodeId)
-    await this.#client.administer({ kind: 'transferLeadership', nodeId }, options)
+  async transferLeadership(node: NodeReference = 0, options?: OperationOptions): Promise<void> {
+    const nodeId = node === 0 ? 0 : nodeIdOf(this.#client, node)
+    await administer(this.#client, { kind: 'transferLeadership', value: { nodeId } }, options)
   }
 
   setSizeLimit(bytes: number | null, options?: SizeLimitOptions): Promise<void> {
@@ -164,8 +177,8 @@ class ClientCluster implements Cluster {
     return this.#client.waitForLeader(options)
   }
 
-  /** An answer may tell of members that nobody has been asked about yet: the next round is for them. */
-  async #askEverybody(options: StatusOptions): Promise<Answer[]> {
+  /** An answer can report new members, which are then asked as well. */
+  async #askAllMembers(options: StatusOptions): Promise<Answer[]> {
     const answers = new Map<number, Answer>()
     for (;;) {
       const unasked = this.#client.members.filter(({ nodeId }) => !answers.has(nodeId))
@@ -175,8 +188,8 @@ class ClientCluster implements Cluster {
     }
     const errors = [...answers.values()].flatMap((answer) => ('error' in answer ? [answer] : []))
     const [first] = errors
-    if (first && errors.length === answers.size) throw nobodyAnswers(errors, first.error)
-    // Who was removed meanwhile is no member any more, and it is no news that it does not answer.
+    if (first && errors.length === answers.size) throw noAnswer(errors, first.error)
+    // Excludes nodes that were removed in the meantime.
     const current = new Set(this.#client.members.map(({ nodeId }) => nodeId))
     return [...answers.values()].filter(({ member }) => current.has(member.nodeId))
   }
@@ -186,41 +199,36 @@ class ClientCluster implements Cluster {
     try {
       return { member, status: await this.#client.status(member.nodeId, { ...options, timeoutMs }) }
     } catch (error) {
-      // Whoever gave up waiting is not told that the members are down.
+      // An aborted call says nothing about the members.
       if (!(error instanceof QuorumliteError) || options.signal?.aborted) throw error
       return { member, error }
     }
   }
 }
 
-class OwningCluster extends ClientCluster implements OwnedCluster {
-  readonly #own: Client
-
-  constructor(client: Client) {
-    super(client)
-    this.#own = client
-  }
-
-  close(): Promise<void> {
-    return this.#own.close()
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
-  }
-}
-
-function nobodyAnswers(
+function noAnswer(
   errors: readonly { readonly member: Member; readonly error: QuorumliteError }[],
   cause: QuorumliteError,
 ): QuorumliteError {
-  // It is the client that is closed, then.
+  // The client was closed.
   if (errors.every(({ error }) => error.code === 'CLOSED')) return cause
   const why = errors.map(({ member, error }) => `node ${member.nodeId}: ${error.message}`)
   return new QuorumliteError('UNAVAILABLE', `no member answers: ${why.join('; ')}`, { cause })
 }
 
-function checkNodeId(nodeId: number): void {
-  if (Number.isSafeInteger(nodeId) && nodeId > 0) return
-  throw new QuorumliteError('INVALID_ARGUMENT', `${nodeId} is not the id of a node`)
+/** @throws QuorumliteError INVALID_ARGUMENT for an impossible id or an ambiguous name; NOT_A_MEMBER for an unknown name */
+export function nodeIdOf({ members }: Client, node: NodeReference): number {
+  if (typeof node === 'number') {
+    if (Number.isSafeInteger(node) && node > 0) return node
+    throw new QuorumliteError('INVALID_ARGUMENT', `${node} is not the id of a node`)
+  }
+  const ids = members.flatMap(({ nodeId, name }) => (name === node ? [nodeId] : []))
+  const [nodeId] = ids
+  if (nodeId === undefined) {
+    const names = members.map(({ name }) => `'${name}'`).join(', ')
+    throw new QuorumliteError('NOT_A_MEMBER', `no node is named '${node}', only ${names}`)
+  }
+  if (ids.length === 1) return nodeId
+  const message = `several nodes are named '${node}': give one of the ids ${ids.join(', ')}`
+  throw new QuorumliteError('INVALID_ARGUMENT', message)
 }

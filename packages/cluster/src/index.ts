@@ -3,8 +3,11 @@ export {
   type ClusterOptions,
   clusterOf,
   type NodeInfo,
+  nodeIdOf,
+  type NodeReference,
   openCluster,
   type OwnedCluster,
+  type RemovalOptions,
   type StatusOptions,
 } from './cluster.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'

@@ -1,25 +1,23 @@
-// What the members say of themselves, put together, and what is to be made of it.
-
 import type { Member, NodeStatus, QuorumliteError } from '@quorumlite/wire'
 
-/** One member: what it says, or why it says nothing. */
+/** One member with its status, or the error why it has not answered. */
 export interface NodeReport {
   readonly member: Member
-  /** Whether its vote counts, by the latest configuration that any member told; a learner only follows. */
+  /** False for a learner. From the most recent configuration that any member has reported. */
   readonly voter: boolean
   readonly status?: NodeStatus
   readonly error?: QuorumliteError
 }
 
 export interface ClusterStatus {
-  /** There is one leader, and no two nodes disagree about what they hold. */
+  /** There is one leader, and all nodes have the same data. */
   readonly healthy: boolean
-  /** What a person should look at, worst first. A healthy cluster may have some: a node that is down, say. */
+  /** What an operator should check, the most severe first. A healthy cluster can have some, for example a node that is down. */
   readonly problems: readonly string[]
   readonly leaderId?: number
-  /** The highest term that was told of. */
+  /** The highest term that any node has reported. */
   readonly term: number
-  /** By node id. */
+  /** In the order of their ids. */
   readonly nodes: readonly NodeReport[]
 }
 
@@ -35,22 +33,23 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
     .map((answer): NodeReport => ({ ...answer, voter: voters.has(answer.member.nodeId) }))
     .toSorted((a, b) => a.member.nodeId - b.member.nodeId)
   const leaders = statuses.filter((status) => status.role === 'leader' && status.term === term)
-  const disagreements = [
+  const conflicts = [
     ...leadersInOneTerm(leaders, term),
-    ...strangers(statuses),
+    ...differentTimelines(statuses),
     ...differentChecksums(statuses),
   ]
   const [leader] = leaders
   return {
-    healthy: leader !== undefined && disagreements.length === 0,
+    healthy: leader !== undefined && conflicts.length === 0,
     problems: [
-      ...disagreements,
+      ...conflicts,
       ...(leader ? [] : ['there is no leader: nothing can be written']),
       ...failures(nodes),
+      ...joining(nodes, leader),
       ...outOfService(statuses),
       ...shortOfSpace(statuses),
       ...shortOfMemory(statuses),
-      ...tolerance(nodes),
+      ...lowRedundancy(nodes),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
@@ -58,7 +57,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
   }
 }
 
-/** Of the node that has applied the most: it knows the latest configuration. */
+/** The status of the node with the highest applied index, which has the most recent configuration. */
 function latest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   return statuses.reduce<NodeStatus | undefined>(
     (best, status) => (best && best.appliedIndex >= status.appliedIndex ? best : status),
@@ -72,18 +71,18 @@ function leadersInOneTerm(leaders: readonly NodeStatus[], term: number): string[
   return [`nodes ${ids} both lead in term ${term}: this must never happen`]
 }
 
-/** Members that speak of another cluster, or of another history of it. */
-function strangers(statuses: readonly NodeStatus[]): string[] {
+function differentTimelines(statuses: readonly NodeStatus[]): string[] {
   const known = latest(statuses)
   if (!known) return []
-  return statuses.flatMap(({ nodeId, clusterId, historyId }) => {
+  return statuses.flatMap(({ nodeId, clusterId, timelineId }) => {
     if (!equal(clusterId, known.clusterId)) return [`node ${nodeId} belongs to another cluster`]
-    if (equal(historyId, known.historyId)) return []
-    return [`node ${nodeId} goes on with another history than node ${known.nodeId}`]
+    // A node that joins has none before its first snapshot.
+    if (timelineId.byteLength === 0 || equal(timelineId, known.timelineId)) return []
+    return [`node ${nodeId} is on another timeline than node ${known.nodeId}`]
   })
 }
 
-/** After as many commits, a database has the same pages everywhere, however far apart the nodes are in the log. */
+/** After the same number of commits a database has the same pages on all nodes, also if their applied indexes differ. */
 function differentChecksums(statuses: readonly NodeStatus[]): string[] {
   const seen = new Map<string, { nodeId: number; checksum: string }>()
   const problems: string[] = []
@@ -110,11 +109,30 @@ function failures(nodes: readonly NodeReport[]): string[] {
   })
 }
 
+/** Learners that the leader will make voters, with what they wait for. */
+function joining(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
+  if (!leader) return []
+  const { members, confState, peers, lastIndex } = leader
+  const learners = members.filter(({ nodeId }) => !confState.voters.includes(nodeId))
+  return learners.flatMap(({ nodeId, staysLearner }) => {
+    if (staysLearner) return []
+    const peer = peers.find((each) => each.nodeId === nodeId)
+    const node = nodes.find(({ member }) => member.nodeId === nodeId)
+    const snapshot = node?.status?.receiving ?? peer?.snapshot
+    const progress = snapshot
+      ? `it has received ${snapshot.pagesDone} of ${snapshot.pagesTotal} pages`
+      : peer?.connected
+        ? `it has ${peer.match} of ${lastIndex} log entries`
+        : 'it has no connection to the leader'
+    return [`node ${nodeId} is joining and does not vote yet: ${progress}`]
+  })
+}
+
 function outOfService(statuses: readonly NodeStatus[]): string[] {
   return statuses.flatMap(({ nodeId, integrity }) =>
     integrity.outOfService === ''
       ? []
-      : [`node ${nodeId} serves nobody: ${integrity.outOfService}`],
+      : [`node ${nodeId} rejects all requests: ${integrity.outOfService}`],
   )
 }
 
@@ -123,27 +141,27 @@ function shortOfSpace(statuses: readonly NodeStatus[]): string[] {
     const { diskFreeBytes, diskReserveBytes } = storage
     if (diskFreeBytes === undefined || diskFreeBytes >= diskReserveBytes) return []
     return [
-      `node ${nodeId} is short of disk space (${diskFreeBytes} bytes free, ${diskReserveBytes} in reserve): ` +
-        'it takes no writes while it leads, and stops when it has none',
+      `node ${nodeId} is short of disk space (${diskFreeBytes} bytes free, ${diskReserveBytes} reserved): ` +
+        'as leader it rejects writes, and without any space it stops',
     ]
   })
 }
 
-/** Of the memory for all databases. */
-const SHORT_OF_MEMORY = 1 / 32
+/** A node with less than this part of its memory for databases left is short of memory. */
+const MIN_FREE_MEMORY_RATIO = 1 / 32
 
 function shortOfMemory(statuses: readonly NodeStatus[]): string[] {
   return statuses.flatMap(({ nodeId, memory }) => {
     const { wasmLimitBytes, growthBytes } = memory
-    if (growthBytes >= wasmLimitBytes * SHORT_OF_MEMORY) return []
+    if (growthBytes >= wasmLimitBytes * MIN_FREE_MEMORY_RATIO) return []
     return [
-      `node ${nodeId} is short of memory: while it leads, databases can grow by ${growthBytes} bytes, ` +
-        `of ${wasmLimitBytes} for all`,
+      `node ${nodeId} is short of memory: as leader it lets databases grow by ${growthBytes} bytes, ` +
+        `of ${wasmLimitBytes} for all databases`,
     ]
   })
 }
 
-function tolerance(nodes: readonly NodeReport[]): string[] {
+function lowRedundancy(nodes: readonly NodeReport[]): string[] {
   const voters = nodes.filter(({ voter }) => voter)
   if (voters.length === 0) return []
   const up = voters.filter(({ status }) => status && status.failure === '').length

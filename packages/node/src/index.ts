@@ -1,7 +1,6 @@
-// One replica of a cluster. `openNode` is what services use (through the package `quorumlite`); the rest is for tests and
-// simulators, which bring their own world.
+// @quorumlite/node: one member of a cluster. Services use `openNode` (through the package `quorumlite`). The other functions are for
+// tests and simulations, which provide their own platform.
 
-export { inlineCompression, type Compression } from './compression.ts'
 export type {
   DamagedEvent,
   NamedPage,
@@ -11,22 +10,32 @@ export type {
   RepairSource,
   RepairedEvent,
   SnapshotFailedEvent,
-} from './events.ts'
-export type { InlineNode, InlineWorld } from './inline-node.ts'
-export { DEFAULT_NODE_LIMITS, type NodeLimits } from './limits.ts'
-export type { LocalStores, LocalStoresOptions } from './local-stores.ts'
-export { openNode, type Node } from './node.ts'
+} from './api/events.ts'
+export { DEFAULT_NODE_LIMITS, type NodeLimits } from './api/limits.ts'
+export type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from './api/node.ts'
 export {
   DEFAULT_LISTEN,
   DEFAULT_TIMING,
   resolveNodeOptions,
   type NodeOptions,
-  type StartProgress,
   type RaftTiming,
   type ResolvedNodeOptions,
-} from './options.ts'
-export { createNodeEngine, loadInlineNode, openInlineNode, verifyDirectory } from './on-demand.ts'
-export type { NodeInfo, RuntimeWorld } from './runtime.ts'
-export { readError } from './sql/sql-failure.ts'
-export type { DirectoryVerification, VerifiedDatabase, VerifyOptions } from './verify-directory.ts'
-export { PRODUCT_VERSION } from './version.ts'
+  type StartProgress,
+} from './api/options.ts'
+export { PRODUCT_VERSION } from './api/version.ts'
+export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
+export {
+  createNodeEngine,
+  loadInlineNode,
+  openInlineNode,
+  openNode,
+  verifyDirectory,
+} from './open-node.ts'
+export { inlineCompression, type Compression } from './replica/snapshot/compression.ts'
+export type { Platform } from './startup/platform.ts'
+export type {
+  DirectoryVerification,
+  VerifiedDatabase,
+  VerifyOptions,
+} from './startup/verify-directory.ts'
+export { readError } from '@quorumlite/sql'

@@ -1,9 +1,51 @@
-// SQLite that survives the loss of machines, embedded in a Node service. Start with `open()`; from another process, with
-// `connect()`.
-
-export * from '@quorumlite/client'
-export { openCluster, type Cluster } from '@quorumlite/cluster'
+export {
+  type BeginOptions,
+  type ChunkedReadOptions,
+  type Client,
+  connect,
+  type ConnectOptions,
+  type ConsistencyLevel,
+  type CopyDatabaseOptions,
+  type CreateDatabaseOptions,
+  type Database,
+  type DatabaseInfo,
+  type DropDatabaseOptions,
+  type ExecuteOptions,
+  type ExecuteResult,
+  type ExportHead,
+  type ExportOptions,
+  type ExportStream,
+  type ImportOptions,
+  type ImportSource,
+  type KnownOutcome,
+  type OpenTransaction,
+  type OperationOptions,
+  OutcomeUnknownError,
+  type QueryOptions,
+  type ReadFrom,
+  type ReadOptions,
+  type Row,
+  type RowOptions,
+  type Rows,
+  type RowStream,
+  type SizeLimitOptions,
+  sql,
+  type SqlStatement,
+  type StatementInput,
+  StreamError,
+  type StreamErrorDetails,
+  type StreamHead,
+  type StreamOptions,
+  type Transaction,
+  type TransactionOptions,
+  WriteError,
+  type WriteErrorDetails,
+  type WriteHandle,
+  type WriteOutcome,
+} from '@quorumlite/client'
+export { type Cluster, openCluster } from '@quorumlite/cluster'
 export type { NodeEvent, NodeInfo, NodeOptions } from '@quorumlite/node'
-export { QuorumliteError, type ErrorCode, type Position, type SqlValue } from '@quorumlite/wire'
+export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
-export { open, type EmbeddedDatabase, type OpenOptions, type Quorumlite } from './open.ts'
+export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'
+export type { WaSqlite, WaSqliteApi, WaSqliteConstants, WaSqliteParameters } from './wa-sqlite.ts'

@@ -10,15 +10,15 @@ const OPEN_MAX = 64
 const IDLE_MAX = 4
 const ROWS_PER_BATCH = 256
 
-/** An open iteration, with some of its rows. */
+/** An open iteration, with its current batch of rows. */
 export interface LocalCursor extends Disposable {
   readonly batch: {
     readonly rows: readonly SqlValue[][]
     readonly columns: readonly string[]
-    /** These are the last. */
+    /** This is the last batch. */
     readonly done: boolean
   }
-  /** Makes `batch` the next rows. Throws as SQLite does. */
+  /** Reads the next batch. @throws SqliteError */
   advance(): void
 }
 
@@ -26,13 +26,13 @@ export interface CursorRequest {
   readonly sql: string
   readonly params: SqlParameters
   readonly integers: IntegerMode
-  /** The connection that is in a snapshot, if the iteration is to see it. */
+  /** The connection of the open snapshot, if there is one. */
   readonly inSnapshot: Connection | undefined
 }
 
 /**
- * Iterations of one database. Each has a connection of its own, because a connection that is in the middle of a statement
- * reads everything else of the same version.
+ * Iterations over one database. Each has its own connection: while a statement of a connection is open, its other statements read
+ * the same version.
  */
 export class LocalCursors {
   readonly #connect: () => Connection
@@ -44,30 +44,30 @@ export class LocalCursors {
     this.#connect = connect
   }
 
-  /** @throws QuorumliteError TOO_MANY_REQUESTS, and what SQLite throws */
+  /** @throws QuorumliteError TOO_MANY_REQUESTS; SqliteError */
   open(request: CursorRequest): LocalCursor {
     if (request.inSnapshot) return this.#openInSnapshot(request.inSnapshot, request)
     if (this.#open >= OPEN_MAX) {
       const message = `${OPEN_MAX} iterations of this database are open`
       throw new QuorumliteError('TOO_MANY_REQUESTS', message)
     }
-    const connection = this.#take()
+    const connection = this.#acquire()
     this.#open++
-    const onEnd = (isSound: boolean): void => {
+    const onEnd = (isReusable: boolean): void => {
       this.#open--
-      if (isSound) this.#keep(connection)
+      if (isReusable) this.#release(connection)
       else connection[Symbol.dispose]()
     }
     return begin(connection, request, onEnd)
   }
 
-  /** What is still open of it hears that its statement is closed. */
+  /** Closes the iterations of the snapshot. */
   endSnapshot(): void {
     for (const cursor of this.#inSnapshot) cursor[Symbol.dispose]()
   }
 
-  /** The store was replaced. */
-  forget(): void {
+  /** Closes idle connections, after the pages of the database were replaced. */
+  closeIdle(): void {
     for (const connection of this.#idle.splice(0)) connection[Symbol.dispose]()
   }
 
@@ -81,14 +81,14 @@ export class LocalCursors {
     return cursor
   }
 
-  #take(): Connection {
+  #acquire(): Connection {
     for (;;) {
       const connection = this.#idle.pop() ?? this.#connect()
       if (!connection.closed) return connection
     }
   }
 
-  #keep(connection: Connection): void {
+  #release(connection: Connection): void {
     if (connection.closed) return
     if (this.#idle.length >= IDLE_MAX) return connection[Symbol.dispose]()
     this.#idle.push(connection)
@@ -98,12 +98,12 @@ export class LocalCursors {
 function begin(
   connection: Connection,
   { sql, params, integers }: CursorRequest,
-  onEnd: (isSound: boolean) => void,
+  onEnd: (isReusable: boolean) => void,
 ): WasmCursor {
   let cursor: WasmCursor | undefined
   try {
     const { statement } = connection.prepare(sql)
-    if (!statement) throw new QuorumliteError('INVALID_ARGUMENT', 'the text holds no statement')
+    if (!statement) throw new QuorumliteError('INVALID_ARGUMENT', 'the text has no statement')
     cursor = new WasmCursor(statement, integers, onEnd)
     statement.bind(params)
     cursor.advance()
@@ -119,27 +119,27 @@ class WasmCursor implements LocalCursor {
   batch: LocalCursor['batch'] = { rows: [], columns: [], done: false }
   readonly #statement: Statement
   readonly #integers: IntegerMode
-  readonly #onEnd: (isSound: boolean) => void
-  #isSound = false
+  readonly #onEnd: (isReusable: boolean) => void
+  #isReusable = false
   #isOpen = true
 
-  constructor(statement: Statement, integers: IntegerMode, onEnd: (isSound: boolean) => void) {
+  constructor(statement: Statement, integers: IntegerMode, onEnd: (isReusable: boolean) => void) {
     this.#statement = statement
     this.#integers = integers
     this.#onEnd = onEnd
   }
 
   advance(): void {
-    this.#isSound = false
+    this.#isReusable = false
     const { rows, done } = this.#statement.step(ROWS_PER_BATCH, { integers: this.#integers })
     this.batch = { rows, columns: this.#statement.columns, done }
-    this.#isSound = true
+    this.#isReusable = true
   }
 
   [Symbol.dispose](): void {
     if (!this.#isOpen) return
     this.#isOpen = false
     this.#statement[Symbol.dispose]()
-    this.#onEnd(this.#isSound)
+    this.#onEnd(this.#isReusable)
   }
 }

@@ -1,24 +1,24 @@
-import type { OperationOptions, Row, StatementInput } from '@quorumlite/client'
-import { readError, type LocalStores } from '@quorumlite/node'
-import { ClosedError, SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
+import { type OperationOptions, type Row, type StatementInput, toRow } from '@quorumlite/client'
+import { readError, type LocalDatabases } from '@quorumlite/node'
+import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
   QuorumliteError,
   type IntegerMode,
-  type Position,
+  type LogPosition,
   type SqlParameters,
   type SqlValue,
 } from '@quorumlite/wire'
 import { LocalCursors, type LocalCursor } from './local-cursors.ts'
-import { toRow } from './local-rows.ts'
+import { isGone, snapshotGone } from './local-errors.ts'
+import { openWaSqlite, type WaSqlite } from './wa-sqlite.ts'
 
 /**
- * This node's copy of a database, read synchronously in the calling thread: no message, no wait, no other thread. A read sees
- * what the node has published when it begins, which may be behind the leader; after `await local.waitFor(position)` it sees
- * at least that position. It never waits for writers and never holds them up, but it holds up its own thread: use `query()` of
- * the database for what takes long.
+ * This node's copy of a database, read synchronously in the calling thread. A read sees the current state of the node, which may
+ * be behind the leader; after `await local.waitFor(position)` it sees at least that position. Reads and writers do not wait for
+ * each other. A long read blocks the calling thread: use `query()` of the database for it.
  *
  * Every method throws QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (it writes), PARAMETER_COUNT, PARAMETER_TYPE,
- * INTEGER_OUT_OF_RANGE, INTERRUPTED (above `timeLimitMs`), SNAPSHOT_TOO_OLD, DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED.
+ * INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD, DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED.
  *
  * @example
  * const { position } = await db.execute('insert into job (state) values (?)', ['new'])
@@ -28,16 +28,32 @@ import { toRow } from './local-rows.ts'
 export interface LocalDatabase {
   /** All rows of one statement. */
   query<T = Row>(statement: StatementInput, params?: SqlParameters): T[]
-  /** The first row. */
+  /** The first row; undefined if there is none. */
   get<T = Row>(statement: StatementInput, params?: SqlParameters): T | undefined
-  /** A statement to be run many times. It is compiled when it runs first, and lives as long as the node. */
+  /** A statement for repeated use. It is compiled at its first execution, and stays valid as long as the node is open. */
   prepare<T = Row>(sql: string): LocalStatement<T>
-  /**
-   * Everything that `work` reads here, it reads of one version. It must not wait: what it returns must not be a promise.
-   */
+  /** All reads of `work` see the same version. `work` must be synchronous. */
   snapshot<T>(work: () => T): T
-  /** Resolves when reads here see this position. Default: the latest that the driver of this process has seen. */
-  waitFor(position?: Position, options?: OperationOptions): Promise<void>
+  /**
+   * A connection with the API of npm wa-sqlite: prepared statements, transactions that read, and SQL functions in JavaScript.
+   *
+   * - Each statement reads one version: the current state of the node when it starts. Statements that overlap, or are between
+   *   BEGIN and COMMIT, read the same version.
+   * - It can stay open as long as the node. If the database was evicted, dropped or replaced, the next statement reads the new
+   *   copy. Open statements fail with SNAPSHOT_TOO_OLD.
+   * - It throws the same errors as the other methods.
+   *
+   * @example
+   * using local = await db.local.waSqlite()
+   * const { SQLite, sqlite3 } = local
+   * sqlite3.create_function(local.db, 'score', 1, SQLite.SQLITE_UTF8, 0, (context, [title]) => {
+   *   sqlite3.result(context, scoreOf(sqlite3.value(title)))
+   * })
+   * await sqlite3.exec(local.db, 'select * from job order by score(title)', (row) => console.log(row))
+   */
+  waSqlite(): Promise<WaSqlite>
+  /** Resolves when local reads see this position. Default: the latest that the client of this process has received. */
+  waitFor(position?: LogPosition, options?: OperationOptions): Promise<void>
 }
 
 export interface LocalStatement<T = Row> {
@@ -45,15 +61,15 @@ export interface LocalStatement<T = Row> {
   all(params?: SqlParameters): T[]
   get(params?: SqlParameters): T | undefined
   /**
-   * Rows as they are wanted, all of the version of the first one. Go on to the end, or leave the loop: a half-read iterator
-   * keeps old pages alive, until they are too many or too old (SNAPSHOT_TOO_OLD).
+   * Reads rows on demand, all from the same version. Read to the end or leave the loop: an open iterator keeps old pages in
+   * memory, until they are too many or too old (SNAPSHOT_TOO_OLD).
    */
   iterate(params?: SqlParameters): IterableIterator<T>
 }
 
 export interface LocalDatabaseOptions {
   readonly name: string
-  readonly stores: LocalStores
+  readonly databases: LocalDatabases
   readonly integers?: IntegerMode | undefined
   readonly waitFor: LocalDatabase['waitFor']
 }
@@ -62,33 +78,30 @@ export function createLocalDatabase(options: LocalDatabaseOptions): LocalDatabas
   return new NodeLocalDatabase(options)
 }
 
-/** Extended codes of SQLite: the store is gone (another may have taken its place). */
-const SQLITE_ABORT_ROLLBACK = 516
-
 class NodeLocalDatabase implements LocalDatabase {
   readonly waitFor: LocalDatabase['waitFor']
   readonly integers: { readonly integers: IntegerMode }
   readonly #name: string
-  readonly #stores: LocalStores
+  readonly #databases: LocalDatabases
   readonly #cursors: LocalCursors
   #connection: Connection | undefined
   #isInSnapshot = false
 
-  constructor({ name, stores, integers = 'number', waitFor }: LocalDatabaseOptions) {
+  constructor({ name, databases, integers = 'number', waitFor }: LocalDatabaseOptions) {
     this.#name = name
-    this.#stores = stores
+    this.#databases = databases
     this.integers = { integers }
     this.waitFor = waitFor
-    this.#cursors = new LocalCursors(() => this.#stores.connect(name))
+    this.#cursors = new LocalCursors(() => this.#databases.connect(name))
   }
 
   query<T>(input: StatementInput, params?: SqlParameters): T[] {
-    const { sql, parameters } = textOf(input, params)
+    const { sql, parameters } = toStatement(input, params)
     return this.read(sql, (connection) => allRows<T>(connection.cached(sql), parameters, this))
   }
 
   get<T>(input: StatementInput, params?: SqlParameters): T | undefined {
-    const { sql, parameters } = textOf(input, params)
+    const { sql, parameters } = toStatement(input, params)
     return this.read(sql, (connection) => firstRow<T>(connection.cached(sql), parameters, this))
   }
 
@@ -103,7 +116,7 @@ class NodeLocalDatabase implements LocalDatabase {
     const pin = 'SELECT 1 FROM sqlite_schema LIMIT 1'
     const connection = this.read(pin, (fresh) => {
       fresh.begin('deferred')
-      // A deferred transaction takes its snapshot at its first read.
+      // A deferred transaction opens its snapshot at its first read.
       fresh.cached(pin).get()
       return fresh
     })
@@ -111,7 +124,10 @@ class NodeLocalDatabase implements LocalDatabase {
     try {
       const result = work()
       if (isThenable(result)) {
-        throw new QuorumliteError('INVALID_ARGUMENT', 'the work of a snapshot must not wait')
+        throw new QuorumliteError(
+          'INVALID_ARGUMENT',
+          'the function of a snapshot must be synchronous',
+        )
       }
       return result
     } finally {
@@ -121,20 +137,25 @@ class NodeLocalDatabase implements LocalDatabase {
     }
   }
 
-  /** Within a snapshot the iteration sees that, otherwise it has one of its own. */
+  waSqlite(): Promise<WaSqlite> {
+    return openWaSqlite(this.#databases, this.#name)
+  }
+
+  /** Reads from the open snapshot; without one, from a snapshot of its own. */
   openCursor(sql: string, params: SqlParameters): LocalCursor {
     const { integers } = this.integers
     const inSnapshot = this.#isInSnapshot ? this.#connection : undefined
-    return this.#retryGone(sql, () => this.#cursors.open({ sql, params, integers, inSnapshot }))
+    return this.#retryReplaced(sql, () => this.#cursors.open({ sql, params, integers, inSnapshot }))
   }
 
-  /** Runs one read. */
   read<T>(sql: string, work: (connection: Connection) => T): T {
-    return this.#retryGone(sql, () => work((this.#connection ??= this.#stores.connect(this.#name))))
+    return this.#retryReplaced(sql, () =>
+      work((this.#connection ??= this.#databases.connect(this.#name))),
+    )
   }
 
-  /** Once more if the store was replaced since the last read. */
-  #retryGone<T>(sql: string, attempt: () => T): T {
+  /** Tries again with a new connection if the database was evicted or replaced since the last read. */
+  #retryReplaced<T>(sql: string, attempt: () => T): T {
     try {
       return attempt()
     } catch (error) {
@@ -143,7 +164,7 @@ class NodeLocalDatabase implements LocalDatabase {
     }
     this.#connection?.[Symbol.dispose]()
     this.#connection = undefined
-    this.#cursors.forget()
+    this.#cursors.closeIdle()
     try {
       return attempt()
     } catch (error) {
@@ -202,7 +223,7 @@ class NodeLocalStatement<T> implements LocalStatement<T> {
     this.#statement = connection.prepare(this.sql).statement
     this.#connection = connection
     if (this.#statement) return this.#statement
-    throw new QuorumliteError('INVALID_ARGUMENT', 'the text holds no statement')
+    throw new QuorumliteError('INVALID_ARGUMENT', 'the text has no statement')
   }
 }
 
@@ -233,22 +254,12 @@ function toRows<T>(values: readonly SqlValue[][], statement: Statement): T[] {
   return rows
 }
 
-function textOf(
+function toStatement(
   input: StatementInput,
   params: SqlParameters | undefined,
 ): { sql: string; parameters: SqlParameters } {
   if (typeof input === 'string') return { sql: input, parameters: params ?? NO_PARAMETERS }
   return { sql: input.sql, parameters: params ?? input.params ?? NO_PARAMETERS }
-}
-
-function isGone(error: unknown): boolean {
-  if (error instanceof ClosedError) return error.reason !== 'failed'
-  return error instanceof SqliteError && error.code === SQLITE_ABORT_ROLLBACK
-}
-
-function snapshotGone(cause: unknown): QuorumliteError {
-  const message = 'the snapshot is gone: the database was replaced'
-  return new QuorumliteError('SNAPSHOT_TOO_OLD', message, { cause })
 }
 
 function isThenable(value: unknown): boolean {

@@ -6,10 +6,7 @@ import {
   type Transport,
 } from '@quorumlite/transport'
 
-/**
- * The transport of a driver that lives beside a node: streams to that node stay inside the process, all others go over
- * the network.
- */
+/** Connects a client to the node in its own process directly, and to all other nodes over the network. */
 export function createLocalTransport(node: Node, network: Transport): Transport {
   return new LocalTransport(node, network)
 }

@@ -1,55 +1,63 @@
-import { connect, type Client, type ConnectOptions, type Database } from '@quorumlite/client'
-import { clusterOf, type Cluster } from '@quorumlite/cluster'
 import {
-  openNode,
-  type LocalStores,
-  type LocalStoresOptions,
+  type Client,
+  connect,
+  type ConnectOptions,
+  type Database,
+  type QueryOptions,
+  type StatementInput,
+} from '@quorumlite/client'
+import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import {
+  type LocalDatabases,
+  type LocalDatabasesOptions,
   type Node,
   type NodeInfo,
   type NodeOptions,
+  openNode,
 } from '@quorumlite/node'
 import { openLibp2pTransport } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { createLocalTransport } from './local-transport.ts'
 
-/** How to open a node, and how its driver behaves. */
 export interface OpenOptions extends NodeOptions {
-  /** The database that `db` is. Default: `main`, which every cluster has. */
+  /** The default database, `db`. Default: `main`, which exists in every cluster. */
   readonly database?: string
-  /** Defaults of the driver: time limit, integers, ... */
+  /** Defaults of the client: time limit, integers and others. */
   readonly client?: Omit<ConnectOptions, 'addresses' | 'secret' | 'database' | 'transport'>
-  /** Reads in this thread: `db.local`. */
-  readonly local?: LocalStoresOptions
+  /** Options of synchronous reads: `db.local`. */
+  readonly local?: LocalDatabasesOptions
 }
 
-/** A database of the cluster, with this node's copy of it at hand. */
+/** A database of the cluster, and this node's copy of it. */
 export type EmbeddedDatabase = Database & { readonly local: LocalDatabase }
 
-/** A node inside this process, and everything to work with it and with its cluster. */
+/** A node in this process, with a client of its cluster. */
 export interface Quorumlite extends AsyncDisposable {
   /**
-   * The default database. Writes go to whichever node leads; reads are linearizable unless they say otherwise.
-   * `db.local` reads this node's copy synchronously, in this thread.
+   * The default database. Writes are sent to the leader. Reads are linearizable by default. `db.local` reads this node's copy
+   * synchronously.
    */
   readonly db: EmbeddedDatabase
-  /** The driver behind `db`: other databases, positions. */
+  /** The client behind `db`: it creates, copies and imports databases. */
   readonly client: Client
-  /** Members, roles, leadership, status. */
+  /** Members, roles, leadership and status. */
   readonly cluster: Cluster
   readonly node: NodeInfo
-  /** Resolves, with the cause, if this node fails. The driver goes on with the other nodes. */
+  /** Resolves with the error if this node fails. The client then uses the other nodes. */
   readonly failed: Promise<Error>
+  /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
   database(name: string): EmbeddedDatabase
-  /** Closes the driver, then stops the node. Idempotent. */
+  /** Closes the client, then stops the node. Idempotent. */
   close(): Promise<void>
 }
 
 /**
- * Embeds a node in this process. The first service of a cluster begins it (`bootstrap`), the others `join` it with the
- * cluster secret; later starts only need the directory. Nothing listens beyond loopback unless `listen` says so.
+ * Starts a node in this process. The first node of a cluster is started with `bootstrap`; the others `join` it, with the
+ * cluster's secret. After that `dataDir` is enough. The node listens on the loopback interface only, unless `listen` is given.
  *
- * @throws QuorumliteError see `openNode`; what the node failed with, if it did before anybody could talk to it
+ * @throws QuorumliteError as `openNode`; the error of the node, if it fails before the client has connected
  * @example
  * const ql = await open({ dataDir: './data', bootstrap: true })
  * await ql.db.execute('create table if not exists job (id integer primary key, state text)')
@@ -61,13 +69,13 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   const node = await openNode(options)
   const connecting = new AbortController()
   let failure: Error | undefined
-  // A node that ends now has a reason of its own; its driver would only wait in vain, and tell of that.
+  // Stops connecting, and replaces its error: without the node the client would only report a timeout.
   void node.failed.then((cause) => {
     failure = cause
     connecting.abort()
   })
   try {
-    return await OpenedNode.connect(node, options, connecting.signal)
+    return await connectTo(node, options, connecting.signal)
   } catch (cause) {
     await node.stop()
     throw failure ?? cause
@@ -76,10 +84,36 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
 
 const DEFAULT_DATABASE = 'main'
 
-/** A node that cannot share its pages is a node all the same: each local read says why it cannot be. */
-async function openLocalStores(node: Node, { local }: OpenOptions): Promise<LocalStores> {
+async function connectTo(
+  node: Node,
+  options: OpenOptions,
+  signal: AbortSignal,
+): Promise<Quorumlite> {
+  const network = await openLibp2pTransport()
   try {
-    return await node.openLocalStores(local)
+    const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
+    const { info } = node
+    const others = info.members.filter(({ nodeId }) => nodeId !== info.nodeId)
+    const databases = await openLocalDatabases(node, options)
+    const client = await connect({
+      ...clientOptions,
+      signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
+      addresses: [...info.addresses, ...others.flatMap(({ addresses }) => addresses)],
+      secret: info.secret,
+      transport: createLocalTransport(node, network),
+      database,
+    })
+    return new EmbeddedNode(node, client, databases, options, () => network.close())
+  } catch (cause) {
+    await network.close()
+    throw cause
+  }
+}
+
+/** If the node cannot share its memory, it works without local reads: each of them throws the reason. */
+async function openLocalDatabases(node: Node, { local }: OpenOptions): Promise<LocalDatabases> {
+  try {
+    return await node.openLocalDatabases(local)
   } catch (cause) {
     if (!(cause instanceof QuorumliteError) || cause.code !== 'UNAVAILABLE') throw cause
     const refuse = (): never => {
@@ -89,62 +123,35 @@ async function openLocalStores(node: Node, { local }: OpenOptions): Promise<Loca
   }
 }
 
-class OpenedNode implements Quorumlite {
+class EmbeddedNode implements Quorumlite {
   readonly client: Client
   readonly cluster: Cluster
   readonly db: EmbeddedDatabase
   readonly #node: Node
-  readonly #stores: LocalStores
+  readonly #localDatabases: LocalDatabases
+  readonly #inProcessReads: InProcessReads
   readonly #options: OpenOptions
   readonly #databases = new Map<string, EmbeddedDatabase>()
-  readonly #closeTransport: () => Promise<void>
+  readonly #closeNetwork: () => Promise<void>
   #closing: Promise<void> | undefined
 
-  private constructor(
+  constructor(
     node: Node,
     client: Client,
-    stores: LocalStores,
+    localDatabases: LocalDatabases,
     options: OpenOptions,
-    closeTransport: () => Promise<void>,
+    closeNetwork: () => Promise<void>,
   ) {
     this.#node = node
-    this.#stores = stores
+    this.#localDatabases = localDatabases
+    this.#inProcessReads = new InProcessReads(node.info, localDatabases, client)
     this.#options = options
+    this.#closeNetwork = closeNetwork
     this.client = client
-    this.db = this.database(options.database ?? DEFAULT_DATABASE)
-    // Nothing is published any more.
-    void node.failed.then(() => stores.close())
     this.cluster = clusterOf(client)
-    this.#closeTransport = closeTransport
-  }
-
-  static async connect(node: Node, options: OpenOptions, ended: AbortSignal): Promise<OpenedNode> {
-    const network = await openLibp2pTransport()
-    try {
-      const others = node.info.members
-        .filter(({ nodeId }) => nodeId !== node.info.nodeId)
-        .flatMap(({ addresses }) => addresses)
-      const stores = await openLocalStores(node, options)
-      const client = await connect({
-        ...options.client,
-        signal: AbortSignal.any([
-          ended,
-          ...(options.client?.signal ? [options.client.signal] : []),
-        ]),
-        addresses: [...node.info.addresses, ...others],
-        secret: node.info.secret,
-        transport: createLocalTransport(node, network),
-        nearby: {
-          nodeId: node.info.nodeId,
-          query: (database, statement) => stores.pointRead(database, statement),
-        },
-        ...(options.database !== undefined && { database: options.database }),
-      })
-      return new OpenedNode(node, client, stores, options, () => network.close())
-    } catch (cause) {
-      await network.close()
-      throw cause
-    }
+    this.db = this.database(options.database ?? DEFAULT_DATABASE)
+    // A failed node publishes nothing, so that its copy would silently become older.
+    void node.failed.then(() => localDatabases.close())
   }
 
   get node(): NodeInfo {
@@ -156,24 +163,12 @@ class OpenedNode implements Quorumlite {
   }
 
   database(name: string): EmbeddedDatabase {
-    const known = this.#databases.get(name)
-    if (known) return known
-    const { client } = this
-    const database = client.database(name)
-    const local = createLocalDatabase({
-      name,
-      stores: this.#stores,
-      integers: this.#options.client?.integers,
-      waitFor: async (position = client.position, options = {}) => {
-        const readFrom = this.node.nodeId
-        if (!position) return
-        const where = { consistency: 'session', position, readFrom } as const
-        await database.query('select 1', [], { ...options, ...where })
-      },
-    })
-    const embedded = Object.assign(database, { local })
-    this.#databases.set(name, embedded)
-    return embedded
+    let database = this.#databases.get(name)
+    if (!database) {
+      database = this.#createDatabase(name)
+      this.#databases.set(name, database)
+    }
+    return database
   }
 
   close(): Promise<void> {
@@ -185,10 +180,35 @@ class OpenedNode implements Quorumlite {
     await this.close()
   }
 
+  #createDatabase(name: string): EmbeddedDatabase {
+    const { client } = this
+    const remote = client.database(name)
+    const local = createLocalDatabase({
+      name,
+      databases: this.#localDatabases,
+      integers: this.#options.client?.integers,
+      waitFor: async (position = client.position, options = {}) => {
+        if (!position) return
+        const readFrom = this.node.nodeId
+        const requirement = { consistency: 'session', position, readFrom } as const
+        await remote.query('select 1', [], { ...options, ...requirement })
+      },
+    })
+    const queryRemote = remote.query.bind(remote)
+    const query = async (
+      statement: StatementInput,
+      params?: SqlParameters,
+      options: QueryOptions = {},
+    ): Promise<unknown> =>
+      this.#inProcessReads.query(name, statement, params, options) ??
+      queryRemote(statement, params, options)
+    return Object.assign(remote, { local, query: query as Database['query'] })
+  }
+
   async #close(): Promise<void> {
-    this.#stores.close()
+    this.#localDatabases.close()
     await this.client.close()
-    await this.#closeTransport()
+    await this.#closeNetwork()
     await this.#node.stop()
   }
 }

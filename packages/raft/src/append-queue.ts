@@ -1,8 +1,8 @@
-// The writes of the log: which are handed out, and what each of them proves once it is durable.
+// Writes of the log: the queue of Readys whose write is not acknowledged yet, and what follows from an acknowledgement.
 
 import { assert } from './assert.ts'
-import { ownVoteIsDurable } from './candidate.ts'
-import { type Core, NONE } from './core.ts'
+import { ownVoteIsDurable } from './roles/candidate.ts'
+import { type Raft, NONE } from './raft.ts'
 import {
   type Entry,
   type HardState,
@@ -11,11 +11,11 @@ import {
   type NodeId,
   type Snapshot,
   type Term,
-} from './entry.ts'
+} from './log/entry.ts'
 import type { Message } from './message.ts'
-import { handleOwnAppend } from './replication.ts'
+import { handleOwnAppend } from './roles/replication.ts'
 
-/** What a Ready asks to be written, and what waits for it. */
+/** The part of a Ready that is written, with the messages that are sent after the write. */
 export interface Append {
   readonly sequence: number
   readonly hardState: HardState | undefined
@@ -25,7 +25,7 @@ export interface Append {
   readonly mustSync: boolean
 }
 
-/** A write that was handed out and not acknowledged: what will be durable with it. */
+/** An unacknowledged write: the state that is durable after it. */
 interface PendingAppend {
   readonly sequence: number
   readonly term: Term
@@ -33,7 +33,7 @@ interface PendingAppend {
   readonly lastIndex: Index
   readonly lastTerm: Term
   readonly snapshotIndex: Index
-  /** Known to be committed once this is durable; 0 if it need not be synced. */
+  /** Commit index that is durable after this write; 0 if the write is not synced. */
   readonly commit: Index
 }
 
@@ -47,55 +47,55 @@ const NOTHING: Append = Object.freeze({
 })
 
 export class AppendQueue {
-  readonly #core: Core
+  readonly #raft: Raft
   readonly #pending: PendingAppend[] = []
   #hardState: HardState
   #sequence = 0
 
-  /** `hardState` is what storage has. */
-  constructor(core: Core, hardState: HardState) {
-    this.#core = core
+  /** `hardState`: the one in storage. */
+  constructor(raft: Raft, hardState: HardState) {
+    this.#raft = raft
     this.#hardState = hardState
   }
 
-  /** Whether there is a write to hand out, and room for it among those under way. */
+  /** Whether there is something to write, and fewer than `maxAppendsInFlight` writes are unacknowledged. */
   hasNext(): boolean {
-    const core = this.#core
+    const raft = this.#raft
     return (
-      this.#pending.length < core.config.maxAppendsInFlight &&
-      (core.log.unstable.hasNext() ||
-        core.messagesAfterAppend.length > 0 ||
+      this.#pending.length < raft.config.maxAppendsInFlight &&
+      (raft.log.unstable.hasNext() ||
+        raft.messagesAfterAppend.length > 0 ||
         this.#isVoteNew() ||
-        this.#hardState.commit !== core.log.committed)
+        this.#hardState.commit !== raft.log.committed)
     )
   }
 
-  /** Everything that is to be written and is not handed out yet, as one write. */
+  /** Returns everything that is not written yet, as one write. */
   take(): Append {
     if (!this.hasNext()) {
       return NOTHING
     }
-    const core = this.#core
-    const { unstable } = core.log
+    const raft = this.#raft
+    const { unstable } = raft.log
     const entries = unstable.nextEntries()
     const snapshot = unstable.nextSnapshot()
     unstable.acceptInProgress()
-    // Speaks for the whole log, not only for its own entries: those of earlier writes are durable before it.
-    const lastIndex = unstable.entries.length > 0 ? core.log.lastIndex() : 0
-    const messages = core.takeMessagesAfterAppend()
-    // That a configuration is in force must not be forgotten either: those who could tell may be gone for good.
+    // Covers the whole log, not only the entries of this write: earlier writes are durable before it.
+    const lastIndex = unstable.entries.length > 0 ? raft.log.lastIndex() : 0
+    const messages = raft.takeMessagesAfterAppend()
+    // A committed configuration change has to be durable too: the removed members that know of it may have left for good.
     const mustSync =
       this.#isVoteNew() ||
       entries.length > 0 ||
       snapshot !== undefined ||
-      core.log.committedConfChange > this.#hardState.commit
+      raft.log.committedConfChange > this.#hardState.commit
     const hardState = this.#takeHardState()
     this.#pending.push({
       sequence: ++this.#sequence,
-      term: core.term,
-      vote: core.vote,
+      term: raft.term,
+      vote: raft.vote,
       lastIndex,
-      lastTerm: lastIndex > 0 ? core.log.lastTerm() : 0,
+      lastTerm: lastIndex > 0 ? raft.log.lastTerm() : 0,
       snapshotIndex: snapshot?.metadata.index ?? 0,
       commit: mustSync ? this.#hardState.commit : 0,
     })
@@ -108,21 +108,21 @@ export class AppendQueue {
       append !== undefined && append.sequence === sequence,
       'writes are acknowledged once, in the order in which they were handed out',
     )
-    const core = this.#core
+    const raft = this.#raft
     if (append.snapshotIndex > 0) {
-      core.log.snapshotInstalled(append.snapshotIndex)
+      raft.log.snapshotInstalled(append.snapshotIndex)
     }
-    core.log.durableCommit = Math.max(core.log.durableCommit, append.commit)
-    // Of an older term it proves nothing: its entries may have been replaced since, and replaced again by equal ones
-    // whose write is still under way. The write that brought the new term will speak for the whole log.
-    if (append.term !== core.term) {
+    raft.log.durableCommit = Math.max(raft.log.durableCommit, append.commit)
+    // A write of an older term proves nothing. Its entries may have been replaced, and then replaced again by equal ones
+    // that are not durable yet. The write of the new term covers the whole log.
+    if (append.term !== raft.term) {
       return
     }
-    core.log.unstable.stableTo(append.lastIndex, append.lastTerm)
-    if (core.role === 'leader') {
-      handleOwnAppend(core, core.log.stableIndex())
-    } else if (core.role === 'candidate' && append.vote === core.id) {
-      ownVoteIsDurable(core)
+    raft.log.unstable.stableTo(append.lastIndex, append.lastTerm)
+    if (raft.role === 'leader') {
+      handleOwnAppend(raft, raft.log.stableIndex())
+    } else if (raft.role === 'candidate' && append.vote === raft.id) {
+      ownVoteIsDurable(raft)
     }
   }
 
@@ -133,11 +133,11 @@ export class AppendQueue {
   }
 
   #isVoteNew(): boolean {
-    return this.#hardState.term !== this.#core.term || this.#hardState.vote !== this.#core.vote
+    return this.#hardState.term !== this.#raft.term || this.#hardState.vote !== this.#raft.vote
   }
 
   #takeHardState(): HardState | undefined {
-    const { term, vote, log } = this.#core
+    const { term, vote, log } = this.#raft
     if (!this.#isVoteNew() && this.#hardState.commit === log.committed) {
       return undefined
     }

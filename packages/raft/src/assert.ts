@@ -1,6 +1,6 @@
-// Checks of our own and of the caller's mistakes, always on. What comes from the network never reaches one.
+// Assertions check the code of this package and of its caller, and are always on. Input from peers never triggers one.
 
-/** A broken rule of this library or of its contract with the caller. The node must stop: its state is not trusted. */
+/** A bug in this package or in its caller. The node has to stop, because its state cannot be trusted. */
 export class AssertionError extends Error {
   override readonly name: string = 'AssertionError'
 }

@@ -1,7 +1,7 @@
-// Conditions of the world that a caller has to expect. One root class with a stable code; mistakes of the caller are
-// assertions instead, and what peers send never throws at all.
+// Errors that a caller has to expect, with a common base class and stable codes. Bugs of the caller are AssertionErrors.
+// Messages of peers never cause an exception.
 
-import type { Index, NodeId } from './entry.ts'
+import type { Index, NodeId } from './log/entry.ts'
 
 export type RaftErrorCode =
   | 'NOT_LEADER'
@@ -26,9 +26,9 @@ export class RaftError extends Error {
   }
 }
 
-/** The proposal came to a node that is not the leader and does not forward. Nothing was appended. */
+/** This node is not the leader. Nothing was appended. */
 export class NotLeaderError extends RaftError {
-  /** Who leads, as far as this node knows; 0 if it knows of nobody. */
+  /** The leader that this node knows; 0 if it knows none. */
   readonly leader: NodeId
 
   constructor(leader: NodeId) {
@@ -46,9 +46,9 @@ export class NotLeaderError extends RaftError {
 export type ProposalDroppedReason =
   /** Entries not yet committed exceed `maxUncommittedBytes`: slow down, then retry. */
   | 'uncommittedLimit'
-  /** The leadership is being handed over: retry at the new leader. */
+  /** A leadership transfer is in progress: retry at the new leader. */
   | 'transferInProgress'
-  /** This leader is no longer a voter and only finishes what it began. */
+  /** This leader is no longer a voter and accepts no proposals. */
   | 'removed'
 
 /** The leader refused the proposal. Nothing was appended. */
@@ -62,7 +62,7 @@ export class ProposalDroppedError extends RaftError {
 }
 
 const PROPOSAL_DROPPED_MESSAGES: Readonly<Record<ProposalDroppedReason, string>> = {
-  uncommittedLimit: 'too many bytes wait for their commit: retry when some of them are committed',
+  uncommittedLimit: 'too many bytes are uncommitted: retry when some of them are committed',
   transferInProgress: 'the leadership is being transferred: retry at the new leader',
   removed: 'this leader is no longer a voter: retry at the new leader',
 }
@@ -76,12 +76,12 @@ export type ConfChangeRefusedReason =
   | 'empty'
   /** No voter would be left. */
   | 'noVoters'
-  /** More than one voter would come or go in one step. Cannot come of `auto`, which goes through a joint configuration. */
+  /** More than one voter would change in one step. Not possible with `auto`, which uses a joint configuration. */
   | 'tooManyVoters'
   /** A node id or type in the change is not valid. */
   | 'malformed'
 
-/** The change of configuration cannot be proposed now, or never. Nothing was appended. */
+/** The configuration change was refused. Only `pending` is worth a retry. Nothing was appended. */
 export class ConfChangeRefusedError extends RaftError {
   readonly reason: ConfChangeRefusedReason
 
@@ -92,36 +92,36 @@ export class ConfChangeRefusedError extends RaftError {
 }
 
 const CONF_CHANGE_REFUSED_MESSAGES: Readonly<Record<ConfChangeRefusedReason, string>> = {
-  pending: 'an earlier change of configuration may be in flight: retry when it is applied',
+  pending: 'an earlier configuration change may be in flight: retry when it is applied',
   joint: 'the configuration is joint: leave it first, with an empty automatic change',
-  empty: 'nothing to change: the configuration is not joint, so an empty change has no meaning',
+  empty: 'the change is empty, and the configuration is not joint',
   noVoters: 'the change would leave no voter',
   tooManyVoters: 'more than one voter would change in one step: use a joint configuration',
   malformed: 'the change names an invalid node id, type or transition',
 }
 
-/** Storage: the entry was compacted into a snapshot. */
+/** Thrown by storage: the entry was compacted into a snapshot. */
 export class CompactedError extends RaftError {
   constructor(index: Index, firstIndex: Index) {
     super('COMPACTED', false, `entry ${index} is compacted: the log begins at ${firstIndex}`)
   }
 }
 
-/** Storage: the log does not reach that far. */
+/** Thrown by storage: the index is above the last entry. */
 export class UnavailableError extends RaftError {
   constructor(index: Index, lastIndex: Index) {
     super('UNAVAILABLE', false, `entry ${index} is not there: the log ends at ${lastIndex}`)
   }
 }
 
-/** Storage: a snapshot is being made, ask again later. */
+/** Thrown by storage: the snapshot is still being created; Raft asks again later. */
 export class SnapshotTemporarilyUnavailableError extends RaftError {
   constructor() {
     super('SNAPSHOT_TEMPORARILY_UNAVAILABLE', true, 'the snapshot is not ready yet')
   }
 }
 
-/** What storage holds contradicts itself: something durable was lost. The node must not start. */
+/** The stored state is inconsistent: durable data was lost. The node must not start. */
 export class StorageInconsistentError extends RaftError {
   constructor(message: string) {
     super(

@@ -10,9 +10,9 @@ export {
   encodeConfChange,
   isValidConfChange,
   singleConfChange,
-} from './conf-change.ts'
-export { type RaftConfig, type ReadOnlyOption } from './config.ts'
-export * from './entry.ts'
+} from './membership/conf-change.ts'
+export type { RaftConfig } from './config.ts'
+export * from './log/entry.ts'
 export * from './errors.ts'
 export {
   changeConfiguration,
@@ -23,11 +23,11 @@ export {
   leaveJoint,
   members,
   normalizeConfState,
-} from './membership.ts'
-export { MemoryStorage } from './memory-storage.ts'
+} from './membership/membership.ts'
+export { MemoryStorage } from './log/memory-storage.ts'
 export * from './message.ts'
 export * from './outcomes.ts'
-export type { ProgressState } from './progress.ts'
+export type { ProgressState } from './membership/progress.ts'
 export {
   jointIndex,
   jointVote,
@@ -35,8 +35,8 @@ export {
   majorityVote,
   NO_LIMIT,
   type VoteResult,
-} from './quorum.ts'
+} from './membership/quorum.ts'
 export { RawNode } from './raw-node.ts'
 export * from './ready.ts'
 export type { PeerStatus, RaftStatus } from './status.ts'
-export * from './storage.ts'
+export * from './log/storage.ts'

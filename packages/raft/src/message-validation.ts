@@ -1,14 +1,14 @@
-// What a message from the network must look like before the core believes any of it. Authentication is the caller's.
+// Validation of messages from the network. The caller authenticates peers.
 
-import { type ConfState, type Entry, EntryType } from './entry.ts'
+import { type ConfState, type Entry, EntryType } from './log/entry.ts'
 import { type Message, MessageType } from './message.ts'
 
-/** Whether a correct node could have sent this. Looks at the message alone, not at the state of any node. */
+/** Whether a correct node could have sent this message. Does not depend on the state of this node. */
 export function isWellFormed(message: Message): boolean {
   if (typeof message !== 'object' || message === null) {
     return false
   }
-  const { type, from, to, term, logTerm, index, commit, rejectHint, context, priority } = message
+  const { type, from, to, term, logTerm, index, commit, rejectHint, context } = message
   const isShaped =
     isNumber(from, 1) &&
     isNumber(to, 1) &&
@@ -18,16 +18,15 @@ export function isWellFormed(message: Message): boolean {
     isNumber(commit, 0) &&
     isNumber(rejectHint, 0) &&
     isNumber(context, 0) &&
-    isNumber(priority, 0) &&
     typeof message.reject === 'boolean' &&
     Array.isArray(message.entries)
-  if (!isShaped || !isNumber(type, MessageType.preVote) || type > MessageType.propose) {
+  if (!isShaped || !isNumber(type, MessageType.preVote) || type > MessageType.transferLeader) {
     return false
   }
   if (isRequestInNoTerm(message)) {
-    return term === 0 && (type !== MessageType.propose || isProposal(message.entries))
+    return term === 0
   }
-  // Only a voter that never voted answers from term zero, and only to refuse.
+  // Only a voter that has never voted sends term 0, and only in a rejection.
   if (term === 0) {
     return type === MessageType.preVoteResponse && message.reject
   }
@@ -37,13 +36,9 @@ export function isWellFormed(message: Message): boolean {
   return type !== MessageType.snapshot || isSnapshot(message)
 }
 
-/** Requests to a leader that carry no term, so that asking cannot depose it. */
+/** Requests to a leader have no term, so that they cannot depose it. */
 export function isRequestInNoTerm(message: Message): boolean {
-  return (
-    message.type === MessageType.readIndex ||
-    message.type === MessageType.transferLeader ||
-    message.type === MessageType.propose
-  )
+  return message.type === MessageType.readIndex || message.type === MessageType.transferLeader
 }
 
 /** Messages that only the leader of their term sends. */
@@ -55,7 +50,7 @@ export function isFromLeader(message: Message): boolean {
   )
 }
 
-/** Answers to what this node asked, and it asks only members. */
+/** Responses to requests of this node, which sends them only to members. */
 export function isResponse(message: Message): boolean {
   return (
     message.type === MessageType.appendResponse ||
@@ -78,16 +73,6 @@ function isAppend(message: Message): boolean {
     term = entry.term
   }
   return term <= message.term && Number.isSafeInteger(index)
-}
-
-function isProposal(entries: readonly Entry[]): boolean {
-  // Not every(), which passes over the holes of an array.
-  for (const entry of entries) {
-    if (!isEntry(entry)) {
-      return false
-    }
-  }
-  return entries.length > 0
 }
 
 function isEntry(entry: Entry): boolean {

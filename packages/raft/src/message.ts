@@ -1,5 +1,5 @@
-// The messages between nodes. One flat shape for all types, every field always present, so that whoever handles
-// messages sees one hidden class. README.md says for each type which fields it uses.
+// The messages between nodes. All types share one flat shape with every field present, so that V8 uses one hidden class.
+// README.md lists the fields that each type uses.
 
 import {
   type Entry,
@@ -8,13 +8,13 @@ import {
   type NodeId,
   type Snapshot,
   type Term,
-} from './entry.ts'
+} from './log/entry.ts'
 
-/** Types of messages. The numbers are part of the wire format: never change or reuse one. */
+/** Types of messages. The numbers are part of the wire format: never change or reuse one, nor 14, a former type. */
 export const MessageType = {
   /**
-   * Pre-candidate to voters: would you vote for me in `term` (one above mine)? Votes of both kinds and their answers
-   * tell the sender's commit index in `commit` and the term of the entry there in `rejectHint`.
+   * Pre-candidate to voters: asks for a vote in `term`, one above its own. Both kinds of votes and their responses have
+   * the sender's commit index in `commit`, and the term of that entry in `rejectHint`.
    */
   preVote: 1,
   preVoteResponse: 2,
@@ -24,42 +24,36 @@ export const MessageType = {
   /** Leader to peers: the entries after (`index`, `logTerm`). */
   append: 5,
   /**
-   * `index` is what matches now; if `reject`, (`rejectHint`, `logTerm`) is where to probe next. `commit` is what the
-   * follower knows to be committed.
+   * `index`: the last matching entry. With `reject`, (`rejectHint`, `logTerm`) is the entry to probe next. `commit`: the
+   * commit index of the follower.
    */
   appendResponse: 6,
-  /**
-   * Leader to peers. `context` is the heartbeat round, which the response repeats. With (`index`, `logTerm`), the end of
-   * its log, it proposes to rest.
-   */
+  /** Leader to peers. `context`: the heartbeat round, which the response repeats. */
   heartbeat: 7,
-  /** `index` is the end of the log at which the follower rests, or 0. `reject`: it was woken, so the leader has to be. */
   heartbeatResponse: 8,
-  /** Leader to a peer whose next entry is compacted away. */
+  /** Leader to a peer whose next entry is compacted. */
   snapshot: 9,
   /** Leader to the target of a transfer: campaign at once. */
   timeoutNow: 10,
-  /** Node to leader, in no term (`term` 0): which index must I have applied to read? */
+  /** Node to leader, with `term` 0: asks for the index at which a read may run. */
   readIndex: 11,
   readIndexResponse: 12,
-  /** Node to leader, in no term: hand the leadership to node `context`. */
+  /** Node to leader, with `term` 0: transfer the leadership to node `context`. */
   transferLeader: 13,
-  /** Node to leader, in no term: append these entries. Only if proposal forwarding is on. */
-  propose: 14,
 } as const
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 
-/** `context` of a vote request that overrides leader stickiness, because the leader itself asked for the election. */
+/** `context` of a vote request that overrides leader stickiness, because it belongs to a leadership transfer. */
 export const CAMPAIGN_TRANSFER = 1
 
-/** `context` of a rejection: this node has no configuration to begin with, and only a snapshot brings one. */
+/** `context` of a rejection: this node has no configuration yet and needs a snapshot. */
 export const NEEDS_SNAPSHOT = 1
 
 export interface Message {
   type: MessageType
   from: NodeId
   to: NodeId
-  /** The sender's term; of a pre-vote and its grant the term it asks for; 0 in requests that belong to no term. */
+  /** The sender's term; for a pre-vote and its grant the requested term; 0 in requests without a term. */
   term: Term
   /** Term of the entry at `index` (or at `rejectHint` in a rejection). */
   logTerm: Term
@@ -68,16 +62,13 @@ export interface Message {
   commit: Index
   reject: boolean
   rejectHint: Index
-  /** Heartbeat round, read request, transfer target or campaign flag; 0 if the type has no use for it. */
+  /** Heartbeat round, read request, transfer target or campaign flag; 0 if unused. */
   context: number
-  /** Of vote requests: the candidate's priority. 0 elsewhere. */
-  priority: number
   snapshot: Snapshot | undefined
 }
 
 /**
- * A message with every field in place and at its empty value. Decoders should begin here too, so that messages from
- * the wire have the same hidden class as those made by the core.
+ * Creates a message with all fields empty. Decoders should start with it too, so that all messages have one hidden class.
  */
 export function createMessage(type: MessageType, from: NodeId, to: NodeId, term: Term): Message {
   return {
@@ -92,7 +83,6 @@ export function createMessage(type: MessageType, from: NodeId, to: NodeId, term:
     reject: false,
     rejectHint: 0,
     context: 0,
-    priority: 0,
     snapshot: undefined,
   }
 }

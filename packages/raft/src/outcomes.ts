@@ -1,48 +1,46 @@
-// What calls that may be refused in the ordinary course of things answer: constants, so that refusing costs nothing.
+// Results of calls that may be refused in normal operation. They are constants, so that a refusal costs nothing.
 
-/** What became of a message given to `step()`. Anything but `accepted` changed nothing that matters. */
+/** Result of `step()`. */
 export type StepOutcome =
   | 'accepted'
-  /** Of an older term, a repetition, or of no interest in this role: the network's ordinary noise. */
+  /** Of an older term, repeated, or without effect in this role. */
   | 'ignored'
-  /** A vote request that was not heard because a leader is alive (leader stickiness). */
+  /** A vote request that was ignored because a leader is alive (leader stickiness). */
   | 'leaderAlive'
-  /** From a node that is not a member, where only a member may speak. */
+  /** From a node that is not a member, and of a type that only members may send. */
   | 'unknownPeer'
   /** Addressed to another node, or from this one. */
   | 'misrouted'
   /** Of no known type, or with fields that no correct node sends. */
   | 'malformed'
-  /** A read, proposal or transfer came to a node that cannot serve it. */
+  /** A read, proposal or transfer that only a leader can serve. */
   | 'notLeader'
   /**
-   * The leader counts on entries that this node does not have, or contradicts entries that it knows to be committed: a
-   * disk lost what was acknowledged, here or there. The caller has to stop the node; it must not go on silently.
+   * The leader expects entries that this node does not have, or conflicts with committed entries: acknowledged data was lost
+   * on one of the two disks. The caller has to stop the node.
    */
   | 'diverged'
 
-/** What became of `campaign()`. */
+/** Result of `campaign()`. */
 export type CampaignOutcome =
   | 'started'
   | 'alreadyLeader'
   /** A learner, a removed node, or one that is installing a snapshot. */
   | 'notPromotable'
-  /** A committed change of configuration has to be applied first. */
+  /** A committed configuration change has to be applied first. */
   | 'unappliedConfChange'
-  /** With `readOnly: 'lease'`: this node has promised a leader not to elect another one yet. */
-  | 'leaderAlive'
 
-/** What became of `readIndex(context)`. */
+/** Result of `readIndex(context)`. */
 export type ReadIndexOutcome =
-  /** A ReadState or a dropped read with this context will come with a Ready, if the caller keeps ticking. */
+  /** A later Ready has a ReadState or a dropped read with this context, if the caller keeps calling `tick()`. */
   | 'accepted'
-  /** No leader is known: nobody to ask. Retry after an election. */
+  /** No leader is known. Retry after an election. */
   | 'noLeader'
 
-/** What became of `transferLeader(target)`. */
+/** Result of `transferLeader(target)`. */
 export type TransferOutcome =
   | 'started'
-  /** This node is not the leader: it passed the request on, and will not hear what became of it. */
+  /** The request was forwarded to the leader, which does not report the result. */
   | 'forwarded'
   | 'noLeader'
   | 'alreadyLeader'

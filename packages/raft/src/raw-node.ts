@@ -1,12 +1,12 @@
-// RawNode: the whole of the library as one object. It has no clock, does no I/O and waits for nothing: its caller
-// tells it what happened and does what its Readys ask, as README.md says.
+// RawNode, the interface of this package. It has no clock and does no I/O. The caller reports events and processes the
+// Readys, as README.md describes.
 
 import { AppendQueue } from './append-queue.ts'
 import { assert } from './assert.ts'
-import { campaign, resumeDeferredCampaign, tickElection } from './candidate.ts'
-import { type ConfChange, encodeConfChange, isValidConfChange } from './conf-change.ts'
+import { campaign, resumeDeferredCampaign, tickElection } from './roles/candidate.ts'
+import { type ConfChange, isValidConfChange } from './membership/conf-change.ts'
 import { type RaftConfig, resolveConfig } from './config.ts'
-import { Core } from './core.ts'
+import { Raft } from './raft.ts'
 import {
   type ConfState,
   type Entry,
@@ -15,130 +15,108 @@ import {
   NO_NODE,
   type NodeId,
   type Term,
-} from './entry.ts'
+} from './log/entry.ts'
 import { ConfChangeRefusedError, NotLeaderError } from './errors.ts'
-import { flushFollower, retryForwardedReads } from './follower.ts'
+import { flushFollower, retryForwardedReads } from './roles/follower.ts'
 import {
-  addRead,
   flushLeader,
-  holdsLease,
   leaveJointIfDue,
   proposeChange,
   proposeEntries,
   tickLeader,
   transferTo,
-} from './leader.ts'
+} from './roles/leader.ts'
 import { type Message, MessageType } from './message.ts'
 import type { CampaignOutcome, ReadIndexOutcome, StepOutcome, TransferOutcome } from './outcomes.ts'
-import { wake } from './quiescence.ts'
 import type { Ready, Role, SoftState } from './ready.ts'
-import { applyConfChange } from './reconfigure.ts'
-import { shareCommit } from './replication.ts'
-import { describe, type RaftStatus } from './status.ts'
-import { step } from './step.ts'
+import { applyConfChange } from './roles/reconfigure.ts'
+import { shareCommit } from './roles/replication.ts'
+import { createStatus, type RaftStatus } from './status.ts'
+import { step } from './roles/step.ts'
 
 export class RawNode {
-  readonly #core: Core
+  readonly #raft: Raft
   #softState: SoftState
   readonly #appends: AppendQueue
 
   /**
    * @throws InvalidConfigError
-   * @throws StorageInconsistentError if what storage holds cannot be what a node wrote that kept the contract
+   * @throws StorageInconsistentError if the stored state is inconsistent
    */
   constructor(config: RaftConfig) {
-    const core = new Core(resolveConfig(config))
-    this.#core = core
-    this.#softState = { leader: core.leader, role: core.role }
-    this.#appends = new AppendQueue(core, config.storage.initialState().hardState)
+    const raft = new Raft(resolveConfig(config))
+    this.#raft = raft
+    this.#softState = { leader: raft.leader, role: raft.role }
+    this.#appends = new AppendQueue(raft, config.storage.initialState().hardState)
   }
 
   get id(): NodeId {
-    return this.#core.id
+    return this.#raft.id
   }
 
   get role(): Role {
-    return this.#core.role
+    return this.#raft.role
   }
 
   get term(): Term {
-    return this.#core.term
+    return this.#raft.term
   }
 
-  /** Who leads in this term, as far as this node knows; 0 if it does not. */
+  /** The leader of this term; 0 if this node does not know it. */
   get leader(): NodeId {
-    return this.#core.leader
+    return this.#raft.leader
   }
 
   get commit(): Index {
-    return this.#core.log.committed
+    return this.#raft.log.committed
   }
 
   get applied(): Index {
-    return this.#core.log.applied
+    return this.#raft.log.applied
   }
 
   get lastIndex(): Index {
-    return this.#core.log.lastIndex()
+    return this.#raft.log.lastIndex()
   }
 
-  /** The group has no work and rests (`quiesceTicks`). While that is so, `tick()` does nothing and may be left out. */
-  get isResting(): boolean {
-    return this.#core.isResting
-  }
-
-  /**
-   * Whether reads may still be answered by lease (`readOnly: 'lease'`), as of the ticks counted so far. A process may be
-   * paused between a ReadState and the end of the read: a caller that cannot exclude it counts the ticks that have passed
-   * by its clock when the read is done, asks this, and throws the result away if the answer is no.
-   */
-  get holdsLease(): boolean {
-    return holdsLease(this.#core)
-  }
-
-  /** One unit of time has passed. */
+  /** Advances the time by one unit. */
   tick(): void {
-    const core = this.#core
-    core.ticks++
-    if (core.isResting) {
-      return
-    }
-    if (core.role === 'leader') {
-      tickLeader(core)
+    const raft = this.#raft
+    raft.ticks++
+    if (raft.role === 'leader') {
+      tickLeader(raft)
     } else {
-      retryForwardedReads(core)
-      tickElection(core)
+      retryForwardedReads(raft)
+      tickElection(raft)
     }
   }
 
-  /** A message from a peer. Never throws because of what a peer sent. */
+  /** Processes a message from a peer. No message causes an exception. */
   step(message: Message): StepOutcome {
-    return step(this.#core, message)
+    return step(this.#raft, message)
   }
 
-  /** Starts an election now, with pre-vote if that is on. */
+  /** Starts an election, with pre-votes if they are enabled. */
   campaign(): CampaignOutcome {
-    return campaign(this.#core, 'timeout')
+    return campaign(this.#raft, 'timeout')
   }
 
   /**
-   * Appends one entry or several; the node owns the bytes from now on. Returns the index of the first, in the current
-   * `term`, or 0 if they were forwarded to the leader.
+   * Appends one or several entries. Do not change the bytes afterwards. Returns the index of the first, in the current
+   * `term`.
    * @throws NotLeaderError
    * @throws ProposalDroppedError
    */
   propose(data: Uint8Array | readonly Uint8Array[]): Index {
     const list = data instanceof Uint8Array ? [data] : data
     assert(list.length > 0, 'a proposal has at least one entry')
-    if (this.#core.role !== 'leader') {
-      return this.#forward(EntryType.normal, list)
-    }
-    return orThrow(proposeEntries(this.#core, EntryType.normal, list))
+    this.#requireLeader()
+    return orThrow(proposeEntries(this.#raft, EntryType.normal, list))
   }
 
   /**
-   * Appends a change of configuration; it takes effect when it is applied. An automatic change without changes leaves
-   * the joint configuration. Returns as `propose` does.
+   * Appends a configuration change, which takes effect when it is applied. An empty `auto` change leaves a joint
+   * configuration. Returns the same as `propose`.
    * @throws NotLeaderError
    * @throws ProposalDroppedError
    * @throws ConfChangeRefusedError
@@ -147,45 +125,42 @@ export class RawNode {
     if (!isValidConfChange(change)) {
       throw new ConfChangeRefusedError('malformed')
     }
-    const data = encodeConfChange(change)
-    if (this.#core.role !== 'leader') {
-      return this.#forward(EntryType.confChange, [data])
-    }
-    return orThrow(proposeChange(this.#core, change, data))
+    this.#requireLeader()
+    return orThrow(proposeChange(this.#raft, change))
   }
 
   /**
-   * The caller applies a committed change of configuration, `decodeConfChange(entry.data)`. Returns the configuration
-   * in force, to be kept with the applied index. Never throws: a change that has no effect leaves it as it was.
+   * Applies a committed configuration change, `decodeConfChange(entry.data)`. Returns the resulting configuration, which the
+   * caller stores with the applied index. An invalid change has no effect.
    */
   applyConfChange(change: ConfChange | undefined): ConfState {
-    return applyConfChange(this.#core, change)
+    return applyConfChange(this.#raft, change)
   }
 
-  /** Whether `ready()` has anything to ask. */
+  /** Whether `ready()` would return anything to do. */
   hasReady(): boolean {
-    const core = this.#core
+    const raft = this.#raft
     return (
-      core.messages.length > 0 ||
-      core.appendsDue ||
-      (core.reads.hasWaiting && core.hasCommittedInTerm()) ||
-      core.forwardedReads.hasWaiting ||
-      core.readStates.length > 0 ||
-      core.droppedReads.length > 0 ||
-      core.log.hasNextCommitted() ||
-      this.#softState.leader !== core.leader ||
-      this.#softState.role !== core.role ||
+      raft.messages.length > 0 ||
+      raft.appendsDue ||
+      (raft.reads.hasWaiting && raft.hasCommittedInTerm()) ||
+      raft.forwardedReads.hasWaiting ||
+      raft.readStates.length > 0 ||
+      raft.droppedReads.length > 0 ||
+      raft.log.hasNextCommitted() ||
+      this.#softState.leader !== raft.leader ||
+      this.#softState.role !== raft.role ||
       this.#appends.hasNext()
     )
   }
 
-  /** Takes what is to be done. README.md numbers the duties that come with it. */
+  /** Returns what the caller has to do next. README.md describes the duties for each field. */
   ready(): Ready {
-    const core = this.#core
-    if (core.role === 'leader') {
-      flushLeader(core)
+    const raft = this.#raft
+    if (raft.role === 'leader') {
+      flushLeader(raft)
     } else {
-      flushFollower(core)
+      flushFollower(raft)
     }
     const append = this.#appends.take()
     const committedEntries = this.#takeCommitted()
@@ -196,160 +171,150 @@ export class RawNode {
       snapshot: append.snapshot,
       mustSync: append.mustSync,
       appendSequence: append.sequence,
-      messages: core.takeMessages(),
+      messages: raft.takeMessages(),
       messagesAfterAppend: append.messages,
       committedEntries,
-      readStates: core.takeReadStates(),
-      droppedReads: core.takeDroppedReads(),
+      readStates: raft.takeReadStates(),
+      droppedReads: raft.takeDroppedReads(),
     }
   }
 
   /**
-   * The write with this number (`Ready.appendSequence`) is durable, and a snapshot in it is installed. Writes are
-   * acknowledged in the order in which they were handed out.
+   * Reports that the write with this number (`Ready.appendSequence`) is durable and its snapshot installed. Call it in the
+   * order of the Readys.
    */
   acknowledgeAppend(sequence: number): void {
     this.#appends.acknowledge(sequence)
   }
 
-  /** Everything handed out up to and including this index is applied. */
+  /** Reports that all committed entries up to and including this index are applied. */
   acknowledgeApply(index: Index): void {
-    const core = this.#core
-    core.log.appliedTo(index)
-    resumeDeferredCampaign(core)
-    leaveJointIfDue(core)
+    const raft = this.#raft
+    raft.log.appliedTo(index)
+    resumeDeferredCampaign(raft)
+    leaveJointIfDue(raft)
   }
 
-  /** All that was handed out is written and applied: both acknowledgements in one, for a synchronous caller. */
+  /** Reports that the last Ready is written and applied: both acknowledgements in one, for synchronous callers. */
   advance(): void {
-    const { applying } = this.#core.log
+    const { applying } = this.#raft.log
     this.#appends.acknowledgeAll()
     this.acknowledgeApply(applying)
   }
 
   /**
-   * Asks for an index at which a linearizable read may run: it comes as a ReadState, or among `droppedReads`.
-   * `context` is a safe integer from 1, never used before by this node, also not before a restart (begin at random).
+   * Requests an index at which a linearizable read may run. A later Ready has it in `readStates`, or the context in
+   * `droppedReads`. `context` is a safe integer from 1 that this node never used before, not even before a restart (start
+   * at a random number).
    */
   readIndex(context: number): ReadIndexOutcome {
     assert(Number.isSafeInteger(context) && context > 0, 'a read context is an integer from 1')
-    const core = this.#core
-    if (core.role === 'leader') {
-      addRead(core, core.id, context)
+    const raft = this.#raft
+    if (raft.role === 'leader') {
+      raft.reads.add({ from: raft.id, context })
       return 'accepted'
     }
-    if (core.leader === NO_NODE) {
+    if (raft.leader === NO_NODE) {
       return 'noLeader'
     }
-    wake(core)
-    core.forwardedReads.add(context)
+    raft.forwardedReads.add(context)
     return 'accepted'
   }
 
   /**
-   * With `deferCommits`: tells the followers for which it is news what is committed, now. Some milliseconds after a
-   * commit is a good time: the next entries have told them by then, or there are none. Does nothing on others.
+   * With `deferCommits`: sends the commit index to all followers that do not know it. Call it some milliseconds after a
+   * commit, when no further entries have carried it. Does nothing on followers.
    */
   shareCommit(): void {
-    if (this.#core.role === 'leader') {
-      shareCommit(this.#core)
+    if (this.#raft.role === 'leader') {
+      shareCommit(this.#raft)
     }
   }
 
-  /** Hands the leadership over. Proposals are refused meanwhile; given up after `electionTicks`. */
+  /** Transfers the leadership. Proposals are refused meanwhile. Aborted after `electionTicks`. */
   transferLeader(target: NodeId): TransferOutcome {
-    const core = this.#core
-    if (core.role === 'leader') {
-      return transferTo(core, target)
+    const raft = this.#raft
+    if (raft.role === 'leader') {
+      return transferTo(raft, target)
     }
-    if (core.leader === NO_NODE) {
+    if (raft.leader === NO_NODE) {
       return 'noLeader'
     }
-    if (core.leader === target) {
+    if (raft.leader === target) {
       return 'alreadyLeader'
     }
-    wake(core)
-    core.send(MessageType.transferLeader, core.leader, 0).context = target
+    raft.send(MessageType.transferLeader, raft.leader, 0).context = target
     return 'forwarded'
   }
 
   /**
-   * The leader is known to be gone: this follower votes for, and with `campaign()` becomes, another at once. False if
-   * there was no leader to forget, or reads rely on loyalty to it (`readOnly: 'lease'`).
+   * Forgets a leader that is known to have failed, so that this follower votes for another one, or campaigns, without
+   * waiting. Returns false if no leader is known.
    */
   forgetLeader(): boolean {
-    const core = this.#core
-    if (core.role !== 'follower' || core.leader === NO_NODE || core.config.readOnly === 'lease') {
+    const raft = this.#raft
+    if (raft.role !== 'follower' || raft.leader === NO_NODE) {
       return false
     }
-    core.leader = NO_NODE
-    core.dropReads()
-    wake(core)
+    raft.leader = NO_NODE
+    raft.dropReads()
     return true
   }
 
-  /** A message to this peer was lost, or may have been: send no more ahead of its answers. */
+  /** Reports that a message to this peer was or may have been lost. Stops pipelining until the peer responds. */
   reportUnreachable(peer: NodeId): void {
-    const progress = this.#core.tracker.get(peer)
-    if (this.#core.role === 'leader' && progress?.state === 'replicate') {
-      wake(this.#core)
+    const progress = this.#raft.tracker.get(peer)
+    if (this.#raft.role === 'leader' && progress?.state === 'replicate') {
       progress.becomeProbe()
     }
   }
 
-  /** What became of the snapshot that this peer was sent. Without this call nothing else is sent to it. */
+  /** Reports the result of sending a snapshot to this peer. Until then nothing else is sent to it. */
   reportSnapshot(peer: NodeId, outcome: 'finished' | 'failed'): void {
-    const progress = this.#core.tracker.get(peer)
-    if (this.#core.role !== 'leader' || progress?.state !== 'snapshot') {
+    const progress = this.#raft.tracker.get(peer)
+    if (this.#raft.role !== 'leader' || progress?.state !== 'snapshot') {
       return
     }
     if (outcome === 'failed') {
       progress.pendingSnapshot = 0
     }
     progress.becomeProbe()
-    // Its acknowledgement, or the next heartbeat's, shows that it is ready for more.
+    // Its acknowledgement, or the next heartbeat response, ends the pause.
     progress.paused = true
   }
 
-  /** Replaces the election timeout drawn at random, until the next draw. */
+  /** Replaces the current random election timeout. The next term draws a new one. */
   setRandomizedElectionTimeout(ticks: number): void {
-    const { electionTicks, readOnly } = this.#core.config
-    const least = readOnly === 'lease' ? electionTicks : 1
-    assert(Number.isSafeInteger(ticks) && ticks >= least, 'the election timeout is too small')
-    this.#core.randomizedElectionTimeout = ticks
+    assert(Number.isSafeInteger(ticks) && ticks >= 1, 'the election timeout is too small')
+    this.#raft.randomizedElectionTimeout = ticks
   }
 
   status(): RaftStatus {
-    return describe(this.#core)
+    return createStatus(this.#raft)
   }
 
-  #forward(type: EntryType, list: readonly Uint8Array[]): Index {
-    const core = this.#core
-    // Whoever asks here may know that the leader does not answer.
-    wake(core)
-    if (core.config.disableProposalForwarding || core.leader === NO_NODE) {
-      throw new NotLeaderError(core.leader)
+  #requireLeader(): void {
+    const { role, leader } = this.#raft
+    if (role !== 'leader') {
+      throw new NotLeaderError(leader)
     }
-    const message = core.send(MessageType.propose, core.leader, 0)
-    message.entries = list.map((data) => ({ index: 0, term: 0, type, data }))
-    return 0
   }
 
   #takeCommitted(): readonly Entry[] {
-    const core = this.#core
-    const entries = core.log.takeCommitted()
-    if (core.uncommittedBytes > 0) {
+    const raft = this.#raft
+    const entries = raft.log.takeCommitted()
+    if (raft.uncommittedBytes > 0) {
       for (const { term, data } of entries) {
-        // Only what was appended in this term was counted.
-        core.uncommittedBytes -= term === core.term ? data.length : 0
+        // Only entries of this term were counted.
+        raft.uncommittedBytes -= term === raft.term ? data.length : 0
       }
-      assert(core.uncommittedBytes >= 0, 'more bytes were committed than proposed')
+      assert(raft.uncommittedBytes >= 0, 'more bytes were committed than proposed')
     }
     return entries
   }
 
   #takeSoftState(): SoftState | undefined {
-    const { leader, role } = this.#core
+    const { leader, role } = this.#raft
     if (this.#softState.leader === leader && this.#softState.role === role) {
       return undefined
     }

@@ -1,24 +1,24 @@
-// A view of the core for metrics and for the management of members.
+// The status of a Raft node, for metrics and the management of members.
 
-import type { Core } from './core.ts'
-import type { ConfState, Index, NodeId, Term } from './entry.ts'
-import type { Progress, ProgressState } from './progress.ts'
+import type { Raft } from './raft.ts'
+import type { ConfState, Index, NodeId, Term } from './log/entry.ts'
+import type { Progress, ProgressState } from './membership/progress.ts'
 import type { Role } from './ready.ts'
-import { isRecentlyActive } from './replication.ts'
+import { isRecentlyActive } from './roles/replication.ts'
 
-/** What the leader knows of one member, itself included. */
+/** The progress of one member, as the leader knows it. Includes the leader. */
 export interface PeerStatus {
   readonly id: NodeId
   readonly state: ProgressState
   readonly match: Index
   readonly next: Index
-  /** What the member has said it knows to be committed. */
+  /** The commit index that the member has reported. */
   readonly commit: Index
   readonly learner: boolean
-  /** The leader heard of it within the last election timeout. */
+  /** The member responded within the last election timeout. */
   readonly recentlyActive: boolean
   readonly paused: boolean
-  /** Index of the snapshot on its way, or 0. */
+  /** Index of the snapshot that is being sent, or 0. */
   readonly pendingSnapshot: Index
   readonly inflightMessages: number
   readonly inflightBytes: number
@@ -34,28 +34,26 @@ export interface RaftStatus {
   readonly applied: Index
   readonly firstIndex: Index
   readonly lastIndex: Index
-  /** Up to here the log is durable on this node. */
+  /** The last index that is durable on this node. */
   readonly stableIndex: Index
-  /** What is committed above this cannot be applied before this node's disk has got further. */
+  /** The last index that may be applied. Committed entries above it are not durable on this node yet. */
   readonly appliableIndex: Index
   readonly confState: ConfState
-  /** The group has no work and rests: whether its leader is alive is not known (`quiesceTicks`). */
-  readonly resting: boolean
-  /** Whom the leadership is being transferred to, or 0. */
+  /** The target of the current leadership transfer, or 0. */
   readonly transferTarget: NodeId
   readonly uncommittedBytes: number
   /** Sorted by id; empty unless this node leads. */
   readonly peers: readonly PeerStatus[]
 }
 
-export function describe(core: Core): RaftStatus {
-  const { log, tracker } = core
+export function createStatus(raft: Raft): RaftStatus {
+  const { log, tracker } = raft
   return {
-    id: core.id,
-    role: core.role,
-    term: core.term,
-    vote: core.vote,
-    leader: core.leader,
+    id: raft.id,
+    role: raft.role,
+    term: raft.term,
+    vote: raft.vote,
+    leader: raft.leader,
     commit: log.committed,
     applied: log.applied,
     firstIndex: log.firstIndex(),
@@ -63,22 +61,21 @@ export function describe(core: Core): RaftStatus {
     stableIndex: log.stableIndex(),
     appliableIndex: log.maxAppliable(),
     confState: tracker.conf,
-    resting: core.isResting,
-    transferTarget: core.transferTarget,
-    uncommittedBytes: core.uncommittedBytes,
-    peers: core.role === 'leader' ? tracker.peers.map((peer) => describePeer(core, peer)) : [],
+    transferTarget: raft.transferTarget,
+    uncommittedBytes: raft.uncommittedBytes,
+    peers: raft.role === 'leader' ? tracker.peers.map((peer) => describePeer(raft, peer)) : [],
   }
 }
 
-function describePeer(core: Core, progress: Progress): PeerStatus {
+function describePeer(raft: Raft, progress: Progress): PeerStatus {
   return {
     id: progress.id,
     state: progress.state,
     match: progress.match,
     next: progress.next,
-    commit: progress.id === core.id ? core.log.committed : progress.commit,
+    commit: progress.id === raft.id ? raft.log.committed : progress.commit,
     learner: progress.isLearner,
-    recentlyActive: progress.id === core.id || isRecentlyActive(core, progress),
+    recentlyActive: progress.id === raft.id || isRecentlyActive(raft, progress),
     paused: progress.isPaused(),
     pendingSnapshot: progress.pendingSnapshot,
     inflightMessages: progress.inflights.count,

@@ -1,4 +1,4 @@
-/** Holds for us, not for the world: a failure is a bug of this package. */
+/** Checks an internal invariant. A failure is a bug, never bad input. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message)
 }

@@ -1,5 +1,4 @@
-// The errors of this package. SqliteError is SQLite's own answer; the others are ours, each with a stable string code that
-// the node maps onto the codes of the wire.
+// The errors of this package. SqliteError has SQLite's result code, the others have string codes.
 import { resultCodeName } from './result-codes.ts'
 
 /** Why SQLite stopped a statement with SQLITE_INTERRUPT. */
@@ -8,15 +7,15 @@ export type InterruptReason = 'flag' | 'time-limit' | 'step-limit'
 export interface SqliteErrorDetails {
   /** Extended result code: https://sqlite.org/rescode.html */
   readonly code: number
-  /** Index into the SQL text, in UTF-16 code units, of the token that the error is about. */
+  /** Offset of the wrong token in the SQL text, in UTF-16 code units. */
   readonly offset?: number | undefined
-  /** Set when the connection's profile refused the statement: what was refused, and why. */
+  /** Set if the connection's profile refused the statement. */
   readonly deniedReason?: string | undefined
   /** Set with SQLITE_INTERRUPT. */
   readonly interruptedBy?: InterruptReason | undefined
 }
 
-/** SQLite refused or failed. `name` is the symbol of the extended result code, as `SQLITE_CONSTRAINT_UNIQUE`. */
+/** `name` is the symbol of the extended result code, for example `SQLITE_CONSTRAINT_UNIQUE`. */
 export class SqliteError extends Error {
   readonly code: number
   readonly offset: number | undefined
@@ -44,7 +43,7 @@ export type ParameterErrorCode =
   | 'INTEGER_OUT_OF_RANGE'
   | 'MALFORMED'
 
-/** The parameters do not fit the statement, or an integer does not fit the type it should be given as. */
+/** The parameters do not fit the statement, or an integer does not fit the requested type. */
 export class ParameterError extends Error {
   override readonly name = 'ParameterError'
   readonly code: ParameterErrorCode
@@ -58,7 +57,7 @@ export class ParameterError extends Error {
 /** Why an engine, store, pin, connection or statement can no longer be used. */
 export type ClosedReason = 'disposed' | 'aborted' | 'imported' | 'evicted' | 'failed'
 
-/** The object was closed, by its owner or because the state that it saw is gone. Nothing was done. */
+/** The object was closed, and the call had no effect. */
 export class ClosedError extends Error {
   override readonly name = 'ClosedError'
   readonly code = 'CLOSED'
@@ -71,32 +70,32 @@ export class ClosedError extends Error {
 }
 
 const CLOSED_REASONS: Readonly<Record<ClosedReason, string>> = {
-  disposed: 'it was disposed, or what it belongs to',
-  aborted: 'it saw a version that was aborted',
+  disposed: 'it, or its owner, was disposed',
+  aborted: 'it used a version that was aborted',
   imported: 'the database was replaced by an import',
-  evicted: 'its snapshot was given up to free memory',
-  failed: 'the WebAssembly module failed and cannot be used any more',
+  evicted: 'its snapshot was evicted to free memory',
+  failed: 'the WebAssembly module failed',
 }
 
 export type PageStoreErrorCode =
-  /** The bytes are no commit. */
+  /** The bytes are not an encoded commit. */
   | 'MALFORMED'
-  /** The commit belongs onto another content than the store has. */
+  /** The commit is based on other content than the store has. */
   | 'BASE_MISMATCH'
-  /** The content that results has another checksum than promised. */
+  /** The resulting content does not match the expected checksum. */
   | 'DIVERGED'
-  /** A page does not have the hash that was stored with it. */
+  /** A page does not match its stored hash. */
   | 'PAGE_DAMAGED'
-  /** A store of that name exists. */
+  /** A store with this name exists. */
   | 'EXISTS'
-  /** Not legal now: speculative versions exist, a write transaction or an import is open, pages are there. */
+  /** Not possible now: speculative versions exist, a write transaction or an import is open, or the store has pages. */
   | 'STATE'
-  /** A page number that cannot be. */
+  /** The page number is out of range. */
   | 'OUT_OF_RANGE'
   | 'NO_MEMORY'
   | 'UNSUPPORTED_DATABASE_FILE'
 
-/** The page store refused; it is as it was before the call. */
+/** The page store refused the call, and is unchanged. */
 export class PageStoreError extends Error {
   override readonly name = 'PageStoreError'
   readonly code: PageStoreErrorCode

@@ -1,91 +1,82 @@
-// npm wa-sqlite's API over our module. Its Factory(Module) expects what Emscripten makes of C: this is that shape, over
-// the exports of quorumlite.wasm. Two places where wa-sqlite 1.0.0 would lose data are mended on the way: a text with
-// a NUL in it, and an empty blob.
-import type { Pointer } from './abi.ts'
-import { OPEN_SPECULATIVE, OPEN_WRITABLE, SQLITE_OK } from './abi.ts'
+// The part of an Emscripten module that npm wa-sqlite uses, over the exports of quorumlite.wasm. It also corrects three faults
+// of wa-sqlite 1.0.0: texts ended at their first NUL, empty blobs became NULL, and a stray semicolon ended a script.
+import { type Pointer, SQLITE_DONE, SQLITE_NULL, SQLITE_OK } from './module/abi.ts'
 import { assert } from './assert.ts'
-import { limitConnection } from './connection-limits.ts'
-import type { Engine } from './engine.ts'
-import { runtimeOf } from './engine.ts'
-import { PageStoreError } from './errors.ts'
-import { isShared } from './instantiate.ts'
-import type { Runtime } from './runtime.ts'
+import { type Connection, WasmConnection } from './connection/connection.ts'
+import { ClosedError } from './errors.ts'
+import type { Runtime } from './module/runtime.ts'
+import { type SqlFunction, SqlFunctions } from './sql-functions.ts'
+import type { WasmStatement } from './connection/statement.ts'
+
+type Argument = number | string | undefined
+/** wa-sqlite passes at most five arguments. */
+type Callable = (a?: Argument, b?: Argument, c?: Argument, d?: Argument, e?: Argument) => unknown
+type RawExports = Readonly<Record<string, (...values: unknown[]) => number | bigint>>
 
 export interface WaSqliteModuleOptions {
-  /**
-   * Connections see the speculative view and may write; every commit waits for `publish` in its store. Default: false,
-   * connections read the committed view. Inside a node only the node writes.
-   */
-  readonly writable?: boolean
+  /** Converts what SQLite and closed connections throw. Default: SqliteError and ClosedError of this package. */
+  readonly toError?: (error: unknown) => unknown
 }
 
-type Callable = (...values: (number | string)[]) => unknown
-
-/** The part of an Emscripten module that wa-sqlite uses. */
-export interface WaSqliteModule {
-  readonly HEAPU8: Uint8Array
-  readonly HEAP32: Int32Array
-  _malloc(bytes: number): Pointer
-  _free(address: Pointer): void
-  _sqlite3_malloc(bytes: number): Pointer
-  _sqlite3_free(address: Pointer): void
-  _getSqliteFree(): Pointer
-  lengthBytesUTF8(text: string): number
-  stringToUTF8(text: string, address: Pointer, bytesMax: number): number
-  getValue(address: Pointer, type: string): number | bigint
-  getTempRet0(): number
-  cwrap(
-    name: string,
-    returns: string | null,
-    parameters: readonly string[],
-    options?: { async?: boolean },
-  ): Callable
-  ccall(
-    name: string,
-    returns: string | null,
-    parameters: readonly string[],
-    values: readonly (number | string)[],
-  ): unknown
+/** Disposing it closes its connection and all statements. */
+export interface WaSqliteModule extends Disposable {
+  readonly closed: boolean
 }
 
 /**
- * What npm wa-sqlite's `Factory` takes. A connection is opened under the name of a store. Throws PageStoreError STATE if the
- * engine's memory is shared.
+ * What `Factory` of npm wa-sqlite takes, to drive a connection with its API. `open_v2` gives a handle of that connection, whatever name it is called with.
+ *
+ * `connect` is called before a statement is compiled outside a transaction. It may return another connection of the same
+ * engine, if the database of the last one is gone: functions are then registered there, too.
  *
  * @example
  * import * as SQLite from 'wa-sqlite'
- * const sqlite3 = SQLite.Factory(createWaSqliteModule(engine))
+ * const connection = store.connect({ view: 'committed', profile: 'reader' })
+ * const sqlite3 = SQLite.Factory(createWaSqliteModule(() => connection))
  * const db = await sqlite3.open_v2('main')
  */
 export function createWaSqliteModule(
-  engine: Engine,
-  options: WaSqliteModuleOptions = {},
+  connect: () => Connection,
+  { toError = (error) => error }: WaSqliteModuleOptions = {},
 ): WaSqliteModule {
-  const runtime = runtimeOf(engine)
-  if (isShared(runtime.heap.memory)) {
-    const why = 'wa-sqlite reads texts with TextDecoder, which refuses shared memory'
-    throw new PageStoreError('STATE', why)
-  }
-  return new EmscriptenLookalike(runtime, options.writable ?? false)
+  return new EmscriptenModule(connect, toError)
 }
 
-/** What these return is an address, which wa-sqlite uses to index memory: it must not be negative above 2 GiB. */
+/** The handle of the database. Statements have handles of their own, so that a closed one cannot be taken for a newer one. */
+const DATABASE = 1
+const STATEMENT_CALL = /^sqlite3_(bind_|column_|data_count$|sql$)/
+/** wa-sqlite uses the results as an index into memory: they must not be negative above 2 GiB. */
 const RETURNS_ADDRESS: ReadonlySet<string> = new Set(['sqlite3_column_blob', 'sqlite3_value_blob'])
 
-class EmscriptenLookalike implements WaSqliteModule {
+class EmscriptenModule implements WaSqliteModule {
+  readonly #connect: () => Connection
+  readonly #toError: (error: unknown) => unknown
   readonly #runtime: Runtime
-  readonly #openFlags: number
-  readonly #functions: Readonly<Record<string, unknown>>
+  readonly #exports: RawExports
   readonly #special: Readonly<Record<string, Callable>>
+  readonly #statements = new Map<number, WasmStatement>()
+  readonly #functions: SqlFunctions
+  readonly #allocated: Pointer[] = []
+  #connection: WasmConnection
+  #closed = false
+  #isInTransaction = false
+  #lastStatement = DATABASE
   /** The upper half of the 64-bit integer that was returned last. */
   #high = 0
   #lastText: { address: Pointer; bytes: number } = { address: 0, bytes: 0 }
 
-  constructor(runtime: Runtime, writable: boolean) {
-    this.#runtime = runtime
-    this.#openFlags = writable ? OPEN_SPECULATIVE | OPEN_WRITABLE : 0
-    this.#functions = runtime.exports as unknown as Readonly<Record<string, unknown>>
+  constructor(connect: () => Connection, toError: (error: unknown) => unknown) {
+    this.#connect = connect
+    this.#toError = toError
+    this.#connection = toWasm(connect())
+    this.#runtime = this.#connection.runtime
+    this.#exports = this.#runtime.exports as unknown as RawExports
+    this.#functions = new SqlFunctions(this.#runtime)
     this.#special = this.#specialFunctions()
+  }
+
+  get closed(): boolean {
+    return this.#closed
   }
 
   get HEAPU8(): Uint8Array {
@@ -93,17 +84,10 @@ class EmscriptenLookalike implements WaSqliteModule {
     return this.#runtime.heap.u8
   }
 
-  get HEAP32(): Int32Array {
-    this.#runtime.heap.refresh()
-    return this.#runtime.heap.i32
-  }
-
   _malloc(bytes: number): Pointer {
-    return this.#runtime.heap.allocate(bytes)
-  }
-
-  _free(address: Pointer): void {
-    this.#runtime.heap.free(address)
+    const address = this.#runtime.heap.allocate(bytes)
+    this.#allocated.push(address)
+    return address
   }
 
   /** Never 0 for 0 bytes: sqlite3_bind_blob would take that for NULL. */
@@ -132,34 +116,28 @@ class EmscriptenLookalike implements WaSqliteModule {
     return bytes
   }
 
-  getValue(address: Pointer, type: string): number | bigint {
-    const { heap } = this.#runtime
-    heap.refresh()
-    if (type === 'i64') return heap.view.getBigInt64(address, true)
-    return type === '*' ? heap.u32(address) : heap.view.getInt32(address, true)
+  getValue(address: Pointer): number {
+    this.#runtime.heap.refresh()
+    return this.#runtime.heap.u32(address)
   }
 
   getTempRet0(): number {
     return this.#high
   }
 
-  cwrap(
-    name: string,
-    returns: string | null,
-    parameters: readonly string[],
-    options?: { async?: boolean },
-  ): Callable {
+  cwrap(name: string, returns: string | null, parameters: readonly string[]): Callable {
     const call = this.#special[name] ?? this.#plain(name)
     const texts = parameters.flatMap((type, index) => (type === 'string' ? [index] : []))
-    const wrapped: Callable = (...values) => {
-      this.#runtime.assertOpen()
-      return this.#withTexts(values, texts, () => {
-        const result = call(...values)
+    // A fixed list of parameters is several times faster to pass on than a rest parameter.
+    return (a, b, c, d, e) => {
+      try {
+        const result =
+          texts.length === 0 ? call(a, b, c, d, e) : this.#withTexts([a, b, c, d, e], texts, call)
         return returns === 'string' ? this.#asText(result) : result
-      })
+      } catch (error) {
+        throw this.#toError(error)
+      }
     }
-    if (options?.async !== true) return wrapped
-    return (...values) => Promise.resolve(wrapped(...values))
   }
 
   ccall(
@@ -171,12 +149,30 @@ class EmscriptenLookalike implements WaSqliteModule {
     return this.cwrap(name, returns, parameters)(...values)
   }
 
-  createFunction(): never {
-    throw notOffered('create_function')
+  createFunction(
+    _db: number,
+    name: string,
+    argumentCount: number,
+    flags: number,
+    userData: unknown,
+    call: SqlFunction,
+  ): number {
+    const description = { name, argumentCount, flags }
+    try {
+      return this.#functions.add(this.#currentConnection(), description, call, userData)
+    } catch (error) {
+      throw this.#toError(error)
+    }
+  }
+
+  getFunctionUserData(): unknown {
+    return this.#functions.userData
   }
 
   createAggregate(): never {
-    throw notOffered('create_function')
+    throw new Error(
+      'aggregate functions are not supported: pass json_group_array(...) to a function',
+    )
   }
 
   createModule(): never {
@@ -199,15 +195,27 @@ class EmscriptenLookalike implements WaSqliteModule {
     throw notOffered('vfs_register')
   }
 
+  [Symbol.dispose](): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#statements.clear()
+    this.#connection[Symbol.dispose]()
+    this.#functions[Symbol.dispose]()
+    if (this.#runtime.closedReason !== undefined) return
+    for (const address of this.#allocated) this.#runtime.heap.free(address)
+  }
+
   #plain(name: string): Callable {
-    const call = this.#functions[name]
-    assert(typeof call === 'function', `the module offers ${name}`)
-    if (!RETURNS_ADDRESS.has(name)) return call as Callable
-    return (...values) => ((call as Callable)(...values) as number) >>> 0
+    const call = this.#exports[name]
+    assert(call !== undefined, `the module exports ${name}`)
+    const plain: Callable = STATEMENT_CALL.test(name)
+      ? (handle, a, b, c, d) => call(this.#statement(handle).usePointer(), a, b, c, d)
+      : call
+    return RETURNS_ADDRESS.has(name) ? (a, b) => Number(plain(a, b)) >>> 0 : plain
   }
 
   /** Puts texts into memory for the time of a call. */
-  #withTexts<T>(values: (number | string)[], texts: readonly number[], run: () => T): T {
+  #withTexts(values: Argument[], texts: readonly number[], call: Callable): unknown {
     const { heap } = this.#runtime
     const addresses = texts.map((index) => {
       const bytes = Buffer.from(`${values[index]}\0`)
@@ -217,7 +225,7 @@ class EmscriptenLookalike implements WaSqliteModule {
       return address
     })
     try {
-      return run()
+      return call(...values)
     } finally {
       for (const address of addresses) heap.free(address)
     }
@@ -229,69 +237,141 @@ class EmscriptenLookalike implements WaSqliteModule {
   }
 
   /** A text of exactly so many bytes: it may hold NULs. */
-  #sizedText(address: number, bytes: number): string {
+  #sizedText(address: unknown, bytes: unknown): string {
     const { heap } = this.#runtime
     heap.refresh()
-    const start = address >>> 0
-    return heap.text.toString('utf8', start, start + bytes)
+    const start = Number(address) >>> 0
+    return heap.text.toString('utf8', start, start + Number(bytes))
   }
 
   /** Halves a 64-bit result: the lower half is returned, the upper one waits for getTempRet0. */
-  #halve(value: bigint): number {
-    this.#high = Number(BigInt.asIntN(32, value >> 32n))
-    return Number(BigInt.asIntN(32, value))
+  #halve(value: unknown): number {
+    this.#high = Number(BigInt.asIntN(32, (value as bigint) >> 32n))
+    return Number(BigInt.asIntN(32, value as bigint))
+  }
+
+  /** wa-sqlite passes texts without their length. */
+  #bytesOf(address: Argument, bytes: Argument): number {
+    return this.#lastText.address === address ? this.#lastText.bytes : Number(bytes)
+  }
+
+  #statement(handle: Argument): WasmStatement {
+    const statement = this.#statements.get(Number(handle))
+    if (!statement) throw new ClosedError('statement', 'disposed')
+    return statement
   }
 
   /** Functions that need more than their arguments passed on. */
   #specialFunctions(): Record<string, Callable> {
-    const raw = this.#functions as Readonly<Record<string, (...values: unknown[]) => unknown>>
-    const call = (name: string, ...values: unknown[]): unknown => {
-      const f = raw[name]
-      assert(f !== undefined, `the module offers ${name}`)
-      return f(...values)
-    }
-    const int64 = (low: number | string, high: number | string): bigint =>
-      (BigInt(Number(high) | 0) << 32n) | BigInt(Number(low) >>> 0)
+    const { sqlite3_column_int64, sqlite3_column_text, sqlite3_column_bytes } = this.#exports
+    const { sqlite3_value_int64, sqlite3_value_text, sqlite3_value_bytes } = this.#exports
+    const { sqlite3_bind_int64, sqlite3_bind_text } = this.#exports
+    const { sqlite3_result_int64, sqlite3_result_text } = this.#exports
+    const { sqlite3_limit, sqlite3_errmsg, sqlite3_value_type } = this.#exports
+    const pointerOf = (handle: Argument): Pointer => this.#statement(handle).usePointer()
     return {
-      sqlite3_column_int64: (stmt, column) =>
-        this.#halve(call('sqlite3_column_int64', stmt, column) as bigint),
-      sqlite3_value_int64: (value) => this.#halve(call('sqlite3_value_int64', value) as bigint),
-      sqlite3_bind_int64: (stmt, index, low = 0, high = 0) =>
-        call('sqlite3_bind_int64', stmt, index, int64(low, high)),
-      sqlite3_result_int64: (context, low = 0, high = 0) =>
-        call('sqlite3_result_int64', context, int64(low, high)),
-      sqlite3_column_text: (stmt, column) => {
-        const address = call('sqlite3_column_text', stmt, column) as number
-        return this.#sizedText(address, call('sqlite3_column_bytes', stmt, column) as number)
+      RegisterExtensionFunctions: () => SQLITE_OK,
+      sqlite3_open_v2: (_name, out) => this.#open(Number(out)),
+      sqlite3_close: () => (this[Symbol.dispose](), SQLITE_OK),
+      sqlite3_changes: () => this.#connection.changes,
+      sqlite3_get_autocommit: () => Number(this.#connection.autocommit),
+      sqlite3_limit: (_db, limit, value) =>
+        sqlite3_limit!(this.#connection.usePointer(), limit, value),
+      sqlite3_errmsg: () => sqlite3_errmsg!(this.#connection.usePointer()),
+      sqlite3_prepare_v2: (_db, sql, _bytes, out, tail) =>
+        this.#prepare(Number(sql), Number(out), Number(tail)),
+      sqlite3_step: (handle) => this.#step(this.#statement(handle)),
+      // The step has thrown the error that SQLite returns again here.
+      sqlite3_reset: (handle) => (this.#exports['sqlite3_reset']!(pointerOf(handle)), SQLITE_OK),
+      sqlite3_finalize: (handle) => this.#finalize(Number(handle)),
+      sqlite3_column_int64: (handle, column) =>
+        this.#halve(sqlite3_column_int64!(pointerOf(handle), column)),
+      sqlite3_column_text: (handle, column) => {
+        const pointer = pointerOf(handle)
+        const address = sqlite3_column_text!(pointer, column)
+        return this.#sizedText(address, sqlite3_column_bytes!(pointer, column))
       },
+      // An argument that the caller did not give.
+      sqlite3_value_type: (value) => (value ? sqlite3_value_type!(value) : SQLITE_NULL),
+      sqlite3_value_int64: (value) => this.#halve(sqlite3_value_int64!(value)),
       sqlite3_value_text: (value) => {
-        const address = call('sqlite3_value_text', value) as number
-        return this.#sizedText(address, call('sqlite3_value_bytes', value) as number)
+        const address = sqlite3_value_text!(value)
+        return this.#sizedText(address, sqlite3_value_bytes!(value))
       },
-      sqlite3_bind_text: (stmt, index, address, bytes, destructor) => {
-        const known = bytes === -1 && this.#lastText.address === address
-        const length = known ? this.#lastText.bytes : bytes
-        return call('sqlite3_bind_text', stmt, index, address, length, destructor)
-      },
-      sqlite3_step: (stmt) => {
-        this.#runtime.interrupts.begin()
-        return call('sqlite3_step', stmt)
-      },
-      RegisterExtensionFunctions: (connection) => this.#setUp(Number(connection)),
+      sqlite3_bind_int64: (handle, index, low, high) =>
+        sqlite3_bind_int64!(pointerOf(handle), index, joinInt64(low, high)),
+      sqlite3_result_int64: (context, low, high) =>
+        sqlite3_result_int64!(context, joinInt64(low, high)),
+      sqlite3_bind_text: (handle, index, address, bytes, free) =>
+        sqlite3_bind_text!(pointerOf(handle), index, address, this.#bytesOf(address, bytes), free),
+      sqlite3_result_text: (context, address, bytes, free) =>
+        sqlite3_result_text!(context, address, this.#bytesOf(address, bytes), free),
     }
   }
 
-  /** wa-sqlite calls this once for every connection that it opened, well or not. */
-  #setUp(connection: Pointer): void {
-    const { exports } = this.#runtime
-    if (connection === 0 || exports.sqlite3_extended_errcode(connection) !== SQLITE_OK) return
-    const code = exports.ql_conn_setup(connection, this.#openFlags)
-    assert(code === SQLITE_OK, 'a connection that opened can be set up')
-    limitConnection(exports, connection, undefined)
+  #open(out: Pointer): number {
+    this.#currentConnection()
+    this.#runtime.heap.refresh()
+    this.#runtime.heap.view.setUint32(out, DATABASE, true)
+    return SQLITE_OK
+  }
+
+  #prepare(address: Pointer, out: Pointer, tail: Pointer): number {
+    const connection = this.#currentConnection()
+    const { heap } = this.#runtime
+    const sql = heap.readText(address) ?? ''
+    const { statement, tailOffset } = connection.prepare(sql)
+    heap.refresh()
+    heap.view.setUint32(out, statement ? ++this.#lastStatement : 0, true)
+    heap.view.setUint32(tail, address + Buffer.byteLength(sql.slice(0, tailOffset)), true)
+    if (statement) this.#statements.set(this.#lastStatement, statement as WasmStatement)
+    return SQLITE_OK
+  }
+
+  #currentConnection(): WasmConnection {
+    if (this.#closed) throw new ClosedError('connection', 'disposed')
+    if (this.#isInTransaction) {
+      if (!this.#connection.closed) return this.#connection
+      this.#isInTransaction = false
+      throw new ClosedError('transaction', 'imported')
+    }
+    const connection = toWasm(this.#connect())
+    if (connection === this.#connection) return connection
+    this.#functions.copyTo(connection)
+    this.#connection = connection
+    return connection
+  }
+
+  #step(statement: WasmStatement): number {
+    this.#functions.thrown = undefined
+    try {
+      const code = statement.stepOnce()
+      if (code === SQLITE_DONE) this.#isInTransaction = !this.#connection.autocommit
+      return code
+    } catch (error) {
+      const { thrown } = this.#functions
+      if (thrown !== undefined) (error as Error).cause = thrown
+      throw error
+    }
+  }
+
+  /** Does not throw: wa-sqlite does not wait for the result. */
+  #finalize(handle: number): number {
+    this.#statements.get(handle)?.[Symbol.dispose]()
+    this.#statements.delete(handle)
+    return SQLITE_OK
   }
 }
 
-/** They would have SQLite call JavaScript, which this module has no table of functions for. */
+function toWasm(connection: Connection): WasmConnection {
+  assert(connection instanceof WasmConnection, 'a connection of this package')
+  return connection
+}
+
+function joinInt64(low: number | string = 0, high: number | string = 0): bigint {
+  return (BigInt(Number(high) | 0) << 32n) | BigInt(Number(low) >>> 0)
+}
+
 function notOffered(name: string): Error {
-  return new Error(`wa-sqlite's ${name} is not offered over this module`)
+  return new Error(`wa-sqlite's ${name} is not supported over this module`)
 }

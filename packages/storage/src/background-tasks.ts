@@ -1,4 +1,4 @@
-// Work that nobody waits for: deleting what was compacted or replaced. One task at a time, off the path of appends.
+// Runs deletions and compactions in the background, one at a time.
 
 import type { WriteSequencer } from './write-sequencer.ts'
 
@@ -11,7 +11,7 @@ export class BackgroundTasks {
     this.#sequencer = sequencer
   }
 
-  /** Tasks look at it between their steps. */
+  /** Tasks check it between their steps, and end early. */
   get stopping(): boolean {
     return this.#stopping || this.#sequencer.failed !== undefined
   }
@@ -22,18 +22,18 @@ export class BackgroundTasks {
       try {
         await task()
       } catch (error) {
-        // Nobody waits for the task, so its error becomes everybody's: a disk that cannot be read or written any more.
+        // No caller awaits the task. Its error means that the disk cannot be used, so all writes are rejected with it.
         this.#sequencer.fail(error)
       }
     })
   }
 
-  /** Resolves when every task so far is done. */
+  /** Resolves when all tasks that were started are done. */
   settled(): Promise<void> {
     return this.#last
   }
 
-  /** The present task ends after its step; what is left over is found again at the next start. */
+  /** Waits for the current step. The next start finds the remaining work. */
   async stop(): Promise<void> {
     this.#stopping = true
     await this.#last

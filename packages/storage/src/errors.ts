@@ -1,14 +1,14 @@
-// What can go wrong with a disk, as QuorumliteErrors: which part, why, and what a person can do.
+// Errors of disks and databases as QuorumliteErrors, which say what to do.
 
 import { QuorumliteError } from '@quorumlite/wire'
 
 const REJOIN =
-  'Something acknowledged is lost on this disk, so this node must not go on from it: move the data directory away, ' +
+  'Acknowledged data was lost on this disk, so the node must not continue with it: move the data directory away, ' +
   'and let the node rejoin from a peer under a new id.'
 
-/** `what` names the row, record or file; the node refuses to use any of it. */
-export function damaged(what: string, why: string, cause?: unknown): QuorumliteError {
-  return new QuorumliteError('STORAGE_DAMAGED', `${what} is damaged: ${why}`, {
+/** `what` names the row, record or file; `why` completes the sentence. */
+export function corrupted(what: string, why: string, cause?: unknown): QuorumliteError {
+  return new QuorumliteError('STORAGE_DAMAGED', `${what} is corrupt: ${why}`, {
     hint: REJOIN,
     ...(cause === undefined ? {} : { cause }),
   })
@@ -17,12 +17,12 @@ export function damaged(what: string, why: string, cause?: unknown): QuorumliteE
 export function locked(location: string, cause: unknown): QuorumliteError {
   return new QuorumliteError('STORAGE_LOCKED', `the data directory ${location} is in use`, {
     cause,
-    hint: 'Another process, or another node in this one, has it open: stop that one, or use a directory of its own.',
+    hint: 'Another process, or another node in this process, has opened it: stop that node, or use another directory.',
   })
 }
 
-export function checkpointOvertaken(): QuorumliteError {
-  const message = 'a snapshot was installed while the checkpoint was written'
+export function checkpointSuperseded(): QuorumliteError {
+  const message = 'a snapshot was installed during the checkpoint'
   const hint = 'Drop this checkpoint; the installed snapshot is newer.'
   return new QuorumliteError('ABORTED', message, { hint })
 }
@@ -31,31 +31,29 @@ export function closed(): QuorumliteError {
   return new QuorumliteError('CLOSED', 'the storage is closed')
 }
 
-/** Why the storage failed for good. */
+/** The error with which all later writes are rejected. */
 export function writeFailed(cause: unknown): QuorumliteError {
   if (cause instanceof QuorumliteError) return cause
   if (isDiskFull(cause)) {
-    return new QuorumliteError('DISK_FULL', `a write found the disk full: ${messageOf(cause)}`, {
-      cause,
-    })
+    return new QuorumliteError('DISK_FULL', `the disk is full: ${messageOf(cause)}`, { cause })
   }
   return new QuorumliteError('NODE_FAILED', `a write failed: ${messageOf(cause)}`, {
     cause,
     retryable: false,
     hint:
-      'Nothing is written any more, as it is unknown what reached the disk. Check the disk, then restart the node: it ' +
+      'It is unknown what reached the disk, so nothing more is written. Check the disk, then restart the node: it ' +
       'recovers from its log.',
   })
 }
 
-/** Why the database could not be opened; the deepest cause decides. */
+/** Classifies the innermost cause of an error from opening the storage. */
 export function openFailed(location: string, error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   const cause = rootCause(error)
   const code = (cause as { code?: unknown }).code
   const message = messageOf(cause)
   if (code === 'LEVEL_LOCKED') return locked(location, cause)
-  if (code === 'LEVEL_CORRUPTION') return damaged(`the database in ${location}`, message, cause)
+  if (code === 'LEVEL_CORRUPTION') return corrupted(`the database in ${location}`, message, cause)
   if (isDiskFull(cause)) {
     return new QuorumliteError('DISK_FULL', `cannot open ${location}: ${message}`, { cause })
   }
@@ -68,7 +66,7 @@ export function openFailed(location: string, error: unknown): QuorumliteError {
   if (code === 'ENOTDIR' || code === 'EEXIST' || code === 'EROFS') {
     return new QuorumliteError('INVALID_ARGUMENT', `cannot open ${location}: ${message}`, {
       cause,
-      hint: 'The data directory has to be a directory that can be written to.',
+      hint: 'The data directory has to be a writable directory.',
     })
   }
   return new QuorumliteError('NODE_FAILED', `cannot open ${location}: ${message}`, {
@@ -78,12 +76,12 @@ export function openFailed(location: string, error: unknown): QuorumliteError {
   })
 }
 
-/** What LevelDB throws when it cannot make sense of a table it reads from. */
+/** `what` names the row or record that could not be read. */
 export function readFailed(what: string, error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   const code = (error as { code?: unknown }).code
   if (code === 'LEVEL_DATABASE_NOT_OPEN' || code === 'LEVEL_ITERATOR_NOT_OPEN') return closed()
-  if (code === 'LEVEL_CORRUPTION') return damaged(what, messageOf(error), error)
+  if (code === 'LEVEL_CORRUPTION') return corrupted(what, messageOf(error), error)
   return new QuorumliteError('NODE_FAILED', `cannot read ${what}: ${messageOf(error)}`, {
     cause: error,
     retryable: false,

@@ -1,31 +1,38 @@
-// One group's durable state: appends go to the journal, everything else through the node's sequencer to LevelDB.
+// The durable state of one Raft group. Appends go to the journal, all other writes to LevelDB.
 
 import assert from 'node:assert/strict'
 
-import type { ConfState, Entry, HardState, Index, Snapshot, Term } from '@quorumlite/raft'
-import { SnapshotTemporarilyUnavailableError } from '@quorumlite/raft'
+import {
+  type ConfState,
+  type Entry,
+  type HardState,
+  type Index,
+  type Snapshot,
+  type Term,
+  SnapshotTemporarilyUnavailableError,
+} from '@quorumlite/raft'
 
-import { assertAppend } from './append-rules.ts'
 import type { BackgroundTasks } from './background-tasks.ts'
-import type { PagePosition } from './coverage.ts'
-import { checkpointOvertaken } from './errors.ts'
-import type { GroupHead } from './group-head.ts'
-import { encodeHead } from './group-head.ts'
-import { GroupLog } from './group-log.ts'
+import { checkpointSuperseded } from './errors.ts'
 import type { RecoveredGroup } from './group-recovery.ts'
-import type { GenerationKind, KeyRange } from './keys.ts'
-import { generationRange, headKey, pageRange, stagingKey } from './keys.ts'
+import { GroupWriter } from './group-writer.ts'
 import type { Journal } from './journal/journal.ts'
-import { appendToJournal } from './log-append.ts'
-import { LogIndex } from './log-index.ts'
-import type { PageBatch } from './page-batches.ts'
-import { PageBatches } from './page-batches.ts'
-import { mergeGeneration } from './page-merge.ts'
-import { CheckpointPin, inspectPageRows, listDatabases, readPageRows } from './page-reading.ts'
-import type { StagingRow } from './rows.ts'
-import { copyCheckpoint, encodeCheckpoint } from './rows.ts'
-import type { InstallHost } from './snapshot-installs.ts'
-import { SnapshotInstalls } from './snapshot-installs.ts'
+import { GroupLog } from './log/group-log.ts'
+import { appendToJournal, assertAppend } from './log/log-append.ts'
+import { LogIndex } from './log/log-index.ts'
+import { PageBatches } from './pages/page-batches.ts'
+import {
+  CheckpointPin,
+  inspectPageRows,
+  listDatabases,
+  readPageRows,
+} from './pages/page-reading.ts'
+import { SpaceReclaimer } from './pages/space-reclaimer.ts'
+import { type KeyRange, pageRange, stagingKey } from './rows/keys.ts'
+import type { StagingRow } from './rows/rows.ts'
+import type { SuperblockChange } from './rows/superblock.ts'
+import type { PagePosition } from './snapshots/staged-ranges.ts'
+import { SnapshotInstalls } from './snapshots/snapshot-installs.ts'
 import type {
   AppendWrite,
   Checkpoint,
@@ -37,8 +44,7 @@ import type {
   StorageLevel,
   StoredPage,
 } from './storage.ts'
-import { TrimmedSpace } from './trimmed-space.ts'
-import type { NumberedBatch, WritePriority, WriteSequencer } from './write-sequencer.ts'
+import type { WriteSequencer } from './write-sequencer.ts'
 
 const NO_CONF_STATE: ConfState = {
   voters: [],
@@ -48,71 +54,77 @@ const NO_CONF_STATE: ConfState = {
   autoLeave: false,
 }
 
-/** What the groups of a node share. */
-export interface GroupEnvironment {
+/** The parts of a node's storage that all groups use. */
+export interface SharedStorage {
   readonly level: StorageLevel
   readonly sequencer: WriteSequencer
   readonly journal: Journal
-  /** Gives up the segments that no group needs. */
-  readonly trimJournal: () => Promise<void>
   readonly tasks: BackgroundTasks
-  /** To both, since the start. */
-  readonly writtenBytes: () => number
-  readonly counters: { appends: number; appendedEntries: number; writtenPages: number }
   readonly logCacheBytes: number
 }
 
-export type HeadChange = Partial<Omit<GroupHead, 'writeNumber' | 'journalRecord'>>
-
-export class LevelGroup implements GroupStorage {
+export class LevelGroupStorage implements GroupStorage {
   readonly id: number
-  readonly #environment: GroupEnvironment
-  #head: GroupHead
-  #log: GroupLog
-  #checkpoint: Checkpoint | undefined
-  /** The commit index that is on disk: it may lag behind the one in memory. */
-  #writtenCommit: Index
-  /** The segment of the journal that has the hard state; undefined if the head on disk has it. */
-  #stateSegment: number | undefined
-  #appending = false
-  /** What is being appended is in no earlier segment. */
-  #appendsFrom = Infinity
+  readonly #shared: SharedStorage
+  readonly #onLogShortened: () => Promise<void>
+  readonly #writer: GroupWriter
+  readonly #reclaimer: SpaceReclaimer
   readonly #installs: SnapshotInstalls
-  readonly #trimmedSpace: TrimmedSpace
+  #log: GroupLog
+  #appending = false
+  /** The first journal segment that the running append may use; Infinity if there is none. */
+  #appendSegment = Infinity
+  #appends = 0
+  #appendedEntries = 0
 
-  constructor(environment: GroupEnvironment, recovered: RecoveredGroup) {
+  /** `onLogShortened`: called when journal segments may have become obsolete. */
+  constructor(
+    shared: SharedStorage,
+    recovered: RecoveredGroup,
+    onLogShortened: () => Promise<void>,
+  ) {
     this.id = recovered.id
-    this.#environment = environment
-    this.#head = recovered.head
-    this.#writtenCommit = recovered.head.hardState.commit
-    this.#checkpoint = recovered.checkpoint
-    this.#stateSegment = recovered.stateSegment
-    this.#trimmedSpace = new TrimmedSpace(environment)
-    this.#installs = new SnapshotInstalls(this.#installHost(), recovered)
-    this.#log = new GroupLog(environment.journal, recovered.log)
-    for (const range of recovered.obsoleteRanges) this.#clearLater(range)
+    this.#shared = shared
+    this.#onLogShortened = onLogShortened
+    this.#writer = new GroupWriter(shared.sequencer, recovered)
+    this.#reclaimer = new SpaceReclaimer(this.#writer, shared)
+    this.#installs = new SnapshotInstalls(
+      shared.level,
+      this.#writer,
+      this.#reclaimer,
+      recovered,
+      (staged, checkpoint, hardState) => this.#switchTo(staged, checkpoint, hardState),
+    )
+    this.#log = new GroupLog(shared.journal, recovered.log)
+    for (const range of recovered.obsoleteRanges) this.#reclaimer.deleteLater(range)
   }
 
-  get written(): boolean {
-    return this.#head.writeNumber > 0 || this.#head.journalRecord > 0
+  get hasDurableState(): boolean {
+    const { writeNumber, journalRecord } = this.#writer.superblock
+    return writeNumber > 0 || journalRecord > 0
   }
 
-  /** The first segment of the journal that is needed; Infinity if none is. */
+  get counters(): { appends: number; appendedEntries: number; writtenPages: number } {
+    const { writtenPages } = this.#writer
+    return { appends: this.#appends, appendedEntries: this.#appendedEntries, writtenPages }
+  }
+
+  /** The first journal segment that this group needs; Infinity if it needs none. */
   get firstSegment(): number {
-    const [log, state] = [this.#log.firstSegment, this.#stateSegment]
-    return Math.min(log ?? Infinity, state ?? Infinity, this.#appendsFrom)
+    const [log, hardState] = [this.#log.firstSegment, this.#writer.hardStateSegment]
+    return Math.min(log ?? Infinity, hardState ?? Infinity, this.#appendSegment)
   }
 
-  /** Makes segments before this one free of the hard state. */
-  async moveState(segment: number): Promise<void> {
-    if ((this.#stateSegment ?? Infinity) < segment) await this.write('background', () => ({}))
+  releaseSegmentsBefore(segment: number): Promise<void> {
+    return this.#writer.releaseSegmentsBefore(segment)
   }
 
   initialState(): { hardState: HardState; confState: ConfState } {
-    const { term, vote, commit } = this.#head.hardState
-    // What a checkpoint holds was committed, whatever the commit index says that lagged behind.
-    const hardState = { term, vote, commit: Math.max(commit, this.#checkpoint?.index ?? 0) }
-    return { hardState, confState: this.#checkpoint?.confState ?? NO_CONF_STATE }
+    const { term, vote, commit } = this.#writer.superblock.hardState
+    const { checkpoint } = this
+    // The commit index on disk may be old, but everything in a checkpoint is committed.
+    const hardState = { term, vote, commit: Math.max(commit, checkpoint?.index ?? 0) }
+    return { hardState, confState: checkpoint?.confState ?? NO_CONF_STATE }
   }
 
   entries(lo: Index, hi: Index, maxBytes: number): readonly Entry[] {
@@ -132,142 +144,119 @@ export class LevelGroup implements GroupStorage {
   }
 
   snapshot(): Snapshot {
-    if (this.#checkpoint === undefined) throw new SnapshotTemporarilyUnavailableError()
-    const { index, term, confState } = this.#checkpoint
+    if (this.checkpoint === undefined) throw new SnapshotTemporarilyUnavailableError()
+    const { index, term, confState } = this.checkpoint
     return { metadata: { index, term, confState } }
   }
 
   get checkpoint(): Checkpoint | undefined {
-    return this.#checkpoint
+    return this.#writer.checkpoint
   }
 
   get checkpointTarget(): Index | undefined {
-    return this.#head.checkpointTarget === 0 ? undefined : this.#head.checkpointTarget
+    const { checkpointTarget } = this.#writer.superblock
+    return checkpointTarget === 0 ? undefined : checkpointTarget
   }
 
   async append({ hardState, entries = [], mustSync = false }: AppendWrite): Promise<void> {
-    assert(!this.#appending, 'at most one append is outstanding')
-    assertAppend(this.#head, { hardState, entries })
-    const { term, vote } = this.#head.hardState
+    assert(!this.#appending, 'one append runs at a time')
+    const { superblock } = this.#writer
+    assertAppend(superblock, { hardState, entries })
+    const { term, vote } = superblock.hardState
     const onlyCommit =
       hardState === undefined || (hardState.term === term && hardState.vote === vote)
     if (entries.length === 0 && onlyCommit && !mustSync) {
-      const { failed } = this.#environment.sequencer
-      if (failed !== undefined) throw failed
-      if (hardState !== undefined) this.#head = { ...this.#head, hardState }
+      this.#writer.deferHardState(hardState ?? superblock.hardState)
       return
     }
     this.#appending = true
     try {
-      await this.#append(hardState ?? this.#head.hardState, entries)
+      await this.#append(hardState ?? superblock.hardState, entries)
     } finally {
       this.#appending = false
-      this.#appendsFrom = Infinity
+      this.#appendSegment = Infinity
     }
-    this.#environment.counters.appends += 1
-    this.#environment.counters.appendedEntries += entries.length
+    this.#appends += 1
+    this.#appendedEntries += entries.length
   }
 
   async #append(hardState: HardState, entries: readonly Entry[]): Promise<void> {
-    const { journal } = this.#environment
-    const { logGeneration: generation, lastIndex } = this.#head
-    this.#appendsFrom = journal.lastSegment
+    const { journal } = this.#shared
+    const { logGeneration: generation, lastIndex } = this.#writer.superblock
+    this.#appendSegment = journal.lastSegment
     const end = { group: this.id, generation, lastIndex }
     const appended = await appendToJournal(journal, end, hardState, entries)
-    const { journalRecord } = appended
-    this.#head = { ...this.#head, hardState, lastIndex: appended.lastIndex, journalRecord }
-    this.#writtenCommit = hardState.commit
-    this.#stateSegment = appended.segment
+    this.#writer.applyAppend(hardState, appended)
     if (appended.records.length > 0) this.#log.replace(appended.records)
   }
 
   async beginCheckpoint(targetIndex: Index): Promise<void> {
+    assert(targetIndex <= this.lastIndex(), 'the log contains the target, to be replayed to it')
+    assert(targetIndex >= (this.checkpoint?.index ?? 0), 'checkpoints move forward')
+    // Pages may be as new as the target of an unfinished checkpoint.
     assert(
-      targetIndex <= this.lastIndex(),
-      'the log must be durable up to the target, to replay it',
+      targetIndex >= this.#writer.superblock.checkpointTarget,
+      'a checkpoint includes the target of an unfinished one',
     )
-    assert(targetIndex >= (this.#checkpoint?.index ?? 0), 'checkpoints move forward')
-    // Pages may be as new as the target of an unfinished checkpoint, so the next one cannot stop short of it.
-    assert(targetIndex >= this.#head.checkpointTarget, 'an unfinished checkpoint is overtaken')
-    assert(targetIndex > 0, 'there is something to check-point')
-    await this.write('background', () => ({ checkpointTarget: targetIndex }))
+    assert(targetIndex > 0, 'a checkpoint has a log index')
+    await this.#writer.write('background', () => ({ checkpointTarget: targetIndex }))
   }
 
   async writeNewPages(targetIndex: Index, pages: readonly PageWrite[]): Promise<void> {
-    const { checkpointWrite, generation } = this.#head
-    assert(targetIndex > this.#head.checkpointTarget, 'what is new is not in older checkpoints')
-    const batches = new PageBatches(this.id, generation, pages, targetIndex, 'noRow')
-    await this.#writeBatches(batches, () => {
-      if (this.#head.checkpointWrite !== checkpointWrite) throw checkpointOvertaken()
+    const { checkpointTarget, checkpointWrite, generation } = this.#writer.superblock
+    assert(targetIndex > checkpointTarget, 'new databases are not in an older checkpoint')
+    await this.#writer.writePages(new PageBatches(this.id, generation, pages, targetIndex), () => {
+      if (this.#writer.superblock.checkpointWrite !== checkpointWrite) throw checkpointSuperseded()
     })
   }
 
   async writePages(pages: readonly PageWrite[]): Promise<void> {
-    const { checkpointTarget, generation } = this.#head
-    assert(checkpointTarget > 0, 'pages run ahead only under a marker')
-    const batches = new PageBatches(this.id, generation, pages, checkpointTarget, 'noRow')
-    await this.#writeBatches(batches, () => {
-      if (this.#head.checkpointTarget !== checkpointTarget) throw checkpointOvertaken()
-    })
-  }
-
-  /** For checkpoints and staged snapshots alike. `check` is called when a batch has its turn. */
-  async #writeBatches(batches: Iterable<PageBatch>, check: () => void): Promise<void> {
-    for (const batch of batches) {
-      await this.write('background', (writer) => {
-        check()
-        batch.putInto(writer)
-        return {}
-      })
-      this.#environment.counters.writtenPages += batch.pageCount
-    }
+    const { checkpointTarget, generation } = this.#writer.superblock
+    assert(checkpointTarget > 0, 'pages are written after beginCheckpoint')
+    const batches = new PageBatches(this.id, generation, pages, checkpointTarget)
+    await this.#writer.writePages(batches, () => this.#assertTarget(checkpointTarget))
   }
 
   async finishCheckpoint(checkpoint: Checkpoint): Promise<void> {
-    const { generation, checkpointTarget } = this.#head
+    const { generation, checkpointTarget } = this.#writer.superblock
     assert(checkpoint.index === checkpointTarget, 'the checkpoint is at its target')
-    assert(
-      this.term(checkpoint.index) === checkpoint.term,
-      'the checkpoint has the term of the log',
-    )
-    const kept = copyCheckpoint(checkpoint)
-    await this.write(
-      'background',
-      (batch) => {
-        if (this.#head.checkpointTarget !== checkpointTarget) throw checkpointOvertaken()
-        const row = encodeCheckpoint(this.id, generation, kept, batch.number)
-        batch.put(row.key, row.bytes)
-        return { checkpointWrite: batch.number, checkpointTarget: 0 }
-      },
-      () => {
-        this.#checkpoint = kept
-      },
-    )
+    assert(this.term(checkpoint.index) === checkpoint.term, 'log and checkpoint have the same term')
+    await this.#writer.writeCheckpoint('background', checkpoint, generation, () => {
+      this.#assertTarget(checkpointTarget)
+      return {}
+    })
+  }
+
+  /** Throws ABORTED if a snapshot was installed since the checkpoint began. */
+  #assertTarget(checkpointTarget: Index): void {
+    if (this.#writer.superblock.checkpointTarget !== checkpointTarget) throw checkpointSuperseded()
   }
 
   async dropDatabasePages(database: number): Promise<void> {
-    const range = pageRange(this.id, this.#head.generation, database)
-    await this.#trimmedSpace.clear(this, range, () => false)
+    await this.#reclaimer.delete(this.#pagesOf(database))
   }
 
   databasesWithPages(): Promise<readonly number[]> {
-    return listDatabases(this.#environment.level, this.id, this.#head.generation)
+    return listDatabases(this.#shared.level, this.id, this.#writer.superblock.generation)
   }
 
   readPages(database: number): AsyncIterable<readonly StoredPage[]> {
-    const range = pageRange(this.id, this.#head.generation, database)
-    return readPageRows(this.#environment.level, range)
+    return readPageRows(this.#shared.level, this.#pagesOf(database))
+  }
+
+  #pagesOf(database: number): KeyRange {
+    return pageRange(this.id, this.#writer.superblock.generation, database)
   }
 
   inspectPages(after: PagePosition | undefined, rowsMax: number): Promise<InspectedPages> {
-    const { level } = this.#environment
-    return inspectPageRows(level, this.id, this.#head.generation, after, rowsMax)
+    const { generation } = this.#writer.superblock
+    return inspectPageRows(this.#shared.level, this.id, generation, after, rowsMax)
   }
 
   pinCheckpoint(): PinnedCheckpoint | undefined {
-    const { generation, checkpointTarget, mergingGeneration } = this.#head
-    if (!this.#checkpoint || checkpointTarget > 0 || mergingGeneration > 0) return undefined
-    return new CheckpointPin(this.#environment.level, this.id, generation, this.#checkpoint)
+    const { generation, checkpointTarget, mergingGeneration } = this.#writer.superblock
+    if (!this.checkpoint || checkpointTarget > 0 || mergingGeneration > 0) return undefined
+    return new CheckpointPin(this.#shared.level, this.id, generation, this.checkpoint)
   }
 
   indexBeforeBytes(bytesMax: number, index: Index): Index {
@@ -275,11 +264,8 @@ export class LevelGroup implements GroupStorage {
   }
 
   async compact(throughIndex: Index): Promise<void> {
-    assert(
-      throughIndex <= (this.#checkpoint?.index ?? 0),
-      'only what a checkpoint holds is dropped',
-    )
-    await this.write(
+    assert(throughIndex <= (this.checkpoint?.index ?? 0), 'a checkpoint contains deleted entries')
+    await this.#writer.write(
       'background',
       () => {
         if (throughIndex < this.firstIndex()) return {}
@@ -289,7 +275,15 @@ export class LevelGroup implements GroupStorage {
         if (throughIndex >= this.firstIndex()) this.#log.compact(throughIndex)
       },
     )
-    await this.#environment.trimJournal()
+    await this.#onLogShortened()
+  }
+
+  reclaimSpace(writtenBytesMax: number): void {
+    this.#reclaimer.reclaim(writtenBytesMax)
+  }
+
+  reclaimReplacedPages(pages: readonly PagePosition[]): void {
+    this.#reclaimer.addPages(pages)
   }
 
   beginInstall(options: { readonly merge?: boolean } = {}): Promise<SnapshotStaging> {
@@ -300,18 +294,9 @@ export class LevelGroup implements GroupStorage {
     return this.#installs.resume()
   }
 
-  #installHost(): InstallHost {
-    const { level } = this.#environment
-    return {
-      id: this.id,
-      level,
-      generation: () => this.#head.generation,
-      checkpointIndex: () => this.#checkpoint?.index,
-      write: (fill) => this.write('background', fill),
-      writeBatches: (batches, check) => this.#writeBatches(batches, check),
-      clearLater: (generation) => this.#clearGenerationLater(generation, ['page']),
-      switchTo: (staged, checkpoint, hardState) => this.#switchTo(staged, checkpoint, hardState),
-    }
+  /** Completes an installation that a crash interrupted after its switch. */
+  completeInstall(): Promise<void> {
+    return this.#installs.completeMerge()
   }
 
   async #switchTo(
@@ -319,24 +304,20 @@ export class LevelGroup implements GroupStorage {
     checkpoint: Checkpoint,
     hardState?: HardState,
   ): Promise<void> {
+    const { superblock: replaced } = this.#writer
     const merges = mergesInto !== undefined
-    assert(
-      !merges || mergesInto === this.#head.generation,
-      'the pages are for those that are there',
-    )
-    const isOfLog = hardState !== undefined
-    assert(!isOfLog || !this.#appending, 'no append is outstanding while a snapshot is installed')
-    assert(checkpoint.index >= (this.#checkpoint?.index ?? 0), 'a snapshot never goes back')
+    assert(!merges || mergesInto === replaced.generation, 'changes fit the current pages')
+    const replacesLog = hardState !== undefined
+    assert(!replacesLog || !this.#appending, 'no append runs while a snapshot is installed')
+    assert(checkpoint.index >= (this.checkpoint?.index ?? 0), 'a snapshot is not older')
     const { index, term } = checkpoint
-    // Dissertation 5.1: a log that holds the snapshot's last entry goes on from there. Raft itself asks for no such
-    // snapshot, but a node does that repairs its pages from a peer.
+    // Raft dissertation, 5.1: a log that contains the snapshot's last entry keeps the entries after it. Raft does not
+    // request such a snapshot, but a node that repairs its pages does.
     const keepsLog = index <= this.lastIndex() && this.term(index) === term
-    assert(keepsLog || index > this.#head.hardState.commit, 'what is committed is never dropped')
-    assert(keepsLog || isOfLog, 'pages alone are replaced by those of a state that the log holds')
-    const kept = copyCheckpoint(checkpoint)
-    const replaced = this.#head
+    assert(keepsLog || index > replaced.hardState.commit, 'committed entries are never deleted')
+    assert(keepsLog || replacesLog, 'without a hard state, the log contains the checkpoint')
     const generation = merges ? replaced.generation : staged
-    const logChange: HeadChange = {
+    const logChange: SuperblockChange = {
       ...(!keepsLog && { logGeneration: staged, lastIndex: index }),
       ...(hardState && {
         hardState: { ...hardState, commit: Math.max(hardState.commit, index) },
@@ -344,98 +325,40 @@ export class LevelGroup implements GroupStorage {
         compactedTerm: term,
       }),
     }
-    if (isOfLog) this.#appending = true
+    if (replacesLog) this.#appending = true
     try {
-      await this.write(
+      await this.#writer.writeCheckpoint(
         'urgent',
+        checkpoint,
+        generation,
         (batch) => {
-          const row = encodeCheckpoint(this.id, generation, kept, batch.number)
-          batch.put(row.key, row.bytes)
           batch.del(stagingKey(this.id))
-          return {
-            ...logChange,
-            generation,
-            mergingGeneration: merges ? staged : 0,
-            checkpointWrite: batch.number,
-            checkpointTarget: 0,
-          }
+          return { ...logChange, generation, mergingGeneration: merges ? staged : 0 }
         },
         () => {
-          this.#checkpoint = kept
-          this.#installs.forgotten()
-          if (!isOfLog) return
+          this.#installs.noteInstalled()
+          if (!replacesLog) return
           if (keepsLog) this.#log.compact(index)
           else this.#log = this.#emptyLog(index, term)
         },
       )
       await this.completeInstall()
     } finally {
-      if (isOfLog) this.#appending = false
+      if (replacesLog) this.#appending = false
     }
-    if (!merges) this.#clearGenerationLater(replaced.generation, ['checkpoint', 'page'])
-    if (isOfLog) await this.#environment.trimJournal()
-  }
-
-  /** Moves the pages of a snapshot that goes over the present pages to where they belong. */
-  async completeInstall(): Promise<void> {
-    const { generation, mergingGeneration } = this.#head
-    if (mergingGeneration === 0) return
-    await mergeGeneration(this.#environment.level, this, mergingGeneration, generation)
-    this.#trimmedSpace.add(generationRange(this.id, 'page', mergingGeneration))
+    if (!merges) {
+      this.#reclaimer.deleteGenerationLater(replaced.generation, ['checkpoint', 'page'])
+    }
+    if (replacesLog) await this.#onLogShortened()
   }
 
   #emptyLog(index: Index, term: Term): GroupLog {
-    const { journal, logCacheBytes } = this.#environment
+    const { journal, logCacheBytes } = this.#shared
     return new GroupLog(journal, new LogIndex(index, term, logCacheBytes))
   }
 
-  /** One numbered write of this group to LevelDB; it carries the head with the change that `fill` returns. */
-  write(
-    priority: WritePriority,
-    fill: (batch: NumberedBatch) => HeadChange,
-    applied: () => void = () => {},
-  ): Promise<void> {
-    let change: HeadChange = {}
-    let written = this.#head
-    return this.#environment.sequencer.write({
-      priority,
-      owner: this.id,
-      fill: (batch) => {
-        change = fill(batch)
-        written = { ...this.#head, ...change, writeNumber: batch.number }
-        batch.put(headKey(this.id), encodeHead(this.id, written))
-      },
-      applied: (writeNumber) => {
-        this.#head = { ...this.#head, ...change, writeNumber }
-        // Unless something was appended meanwhile.
-        if (written.journalRecord === this.#head.journalRecord) {
-          this.#writtenCommit = written.hardState.commit
-          this.#stateSegment = undefined
-        }
-        applied()
-      },
-    })
-  }
-
-  giveBackSpace(writtenBytesMax: number): void {
-    this.#trimmedSpace.giveBack(writtenBytesMax)
-  }
-
-  leaveBehind(damaged: readonly PagePosition[]): void {
-    this.#trimmedSpace.addPages(this.id, this.#head.generation, damaged)
-  }
-
-  /** Writes the commit index that waits for the next write. */
-  async flush(): Promise<void> {
-    if (this.#head.hardState.commit !== this.#writtenCommit) await this.write('urgent', () => ({}))
-  }
-
-  #clearGenerationLater(generation: number, kinds: readonly GenerationKind[]): void {
-    for (const kind of kinds) this.#clearLater(generationRange(this.id, kind, generation))
-  }
-
-  #clearLater(range: KeyRange): void {
-    const { tasks } = this.#environment
-    tasks.run(() => this.#trimmedSpace.clear(this, range, () => tasks.stopping))
+  /** Writes the commit index if it is not durable yet. */
+  flush(): Promise<void> {
+    return this.#writer.flush()
   }
 }

@@ -1,17 +1,20 @@
-// All of a node's durable state: the directory row, the groups, and how it is opened and closed.
+// All durable state of a node: the directory row, the journal and the groups.
 
 import assert from 'node:assert/strict'
 
 import { BackgroundTasks } from './background-tasks.ts'
-import { emptyGroup } from './group-recovery.ts'
-import type { RecoveredGroup } from './group-recovery.ts'
-import { LevelGroup } from './group-storage.ts'
+import { type RecoveredGroup, emptyGroup } from './group-recovery.ts'
+import { type SharedStorage, LevelGroupStorage } from './group-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import { Journal } from './journal/journal.ts'
-import { directoryKey, GROUP_ID_MAX } from './keys.ts'
-import { DIRECTORY_OWNER, encodeDirectory } from './rows.ts'
-import type { Owner, RecoveredStorage, RecoveryOptions } from './storage-recovery.ts'
-import { recoverStorage } from './storage-recovery.ts'
+import { directoryKey, GROUP_ID_MAX } from './rows/keys.ts'
+import { DIRECTORY_OWNER, encodeDirectory } from './rows/rows.ts'
+import {
+  type DirectoryOwner,
+  type RecoveredStorage,
+  type RecoveryOptions,
+  recoverStorage,
+} from './storage-recovery.ts'
 import type {
   GroupStorage,
   NodeIdentity,
@@ -21,50 +24,43 @@ import type {
 } from './storage.ts'
 import { WriteSequencer } from './write-sequencer.ts'
 
-export class LevelStorage implements NodeStorage {
-  readonly #level: StorageLevel
-  readonly #sequencer: WriteSequencer
-  readonly #journal: Journal
-  readonly #tasks: BackgroundTasks
-  readonly #logCacheBytes: number
-  readonly #groups = new Map<number, LevelGroup>()
-  readonly #counters = { appends: 0, appendedEntries: 0, writtenPages: 0 }
-  #owner: Owner
+export class LevelNodeStorage implements NodeStorage {
+  readonly #shared: SharedStorage
+  readonly #groups = new Map<number, LevelGroupStorage>()
+  #owner: DirectoryOwner
   #closing: Promise<void> | undefined
 
   private constructor(
     level: StorageLevel,
     files: JournalFiles,
-    { lastWrite, owner, journal, groups }: RecoveredStorage,
-    options: RecoveryOptions,
+    { lastWrite, owner, journal: recovered, groups }: RecoveredStorage,
+    { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
+    const { storageId } = owner
     const sequencer = new WriteSequencer(level, lastWrite)
-    this.#level = level
-    this.#sequencer = sequencer
-    this.#tasks = new BackgroundTasks(sequencer)
-    this.#logCacheBytes = options.logCacheBytes
+    const saveRange = (): Promise<void> => this.#writeDirectory()
+    const journal = new Journal({
+      files,
+      storageId,
+      sequencer,
+      recovered,
+      segmentBytes,
+      saveRange,
+    })
+    const tasks = new BackgroundTasks(sequencer)
+    this.#shared = { level, sequencer, journal, tasks, logCacheBytes }
     this.#owner = owner
-    const host = {
-      storageId: owner.storageId,
-      get failed(): Error | undefined {
-        return sequencer.failed
-      },
-      fail: (cause: unknown) => sequencer.fail(cause),
-      lastLevelWrite: () => sequencer.lastNumber,
-      writeRange: () => this.#writeDirectory(),
-    }
-    this.#journal = new Journal(files, host, journal, options.segmentBytes)
     for (const group of groups) this.#addGroup(group)
   }
 
-  /** Reads everything back, or throws STORAGE_DAMAGED. The database is open; it stays the caller's if this throws. */
+  /** Throws STORAGE_DAMAGED; the caller then closes `level`. */
   static async recover(
     level: StorageLevel,
     files: JournalFiles,
     options: RecoveryOptions,
-  ): Promise<LevelStorage> {
+  ): Promise<LevelNodeStorage> {
     const recovered = await recoverStorage(level, files, options)
-    const storage = new LevelStorage(level, files, recovered, options)
+    const storage = new LevelNodeStorage(level, files, recovered, options)
     if (recovered.lastWrite === 0) await storage.#writeDirectory()
     for (const group of storage.#groups.values()) await group.completeInstall()
     return storage
@@ -79,16 +75,22 @@ export class LevelStorage implements NodeStorage {
   }
 
   get failed(): Error | undefined {
-    return this.#sequencer.failed
+    return this.#shared.sequencer.failed
   }
 
   get counters(): StorageCounters {
-    const syncedWrites = this.#sequencer.syncedWrites + this.#journal.records
-    return { ...this.#counters, syncedWrites }
+    const { sequencer, journal } = this.#shared
+    const total = { appends: 0, appendedEntries: 0, writtenPages: 0 }
+    for (const { counters } of this.#groups.values()) {
+      total.appends += counters.appends
+      total.appendedEntries += counters.appendedEntries
+      total.writtenPages += counters.writtenPages
+    }
+    return { ...total, syncedWrites: sequencer.syncedWrites + journal.records }
   }
 
   async writeIdentity(identity: NodeIdentity): Promise<void> {
-    // A copy, through the form in which it is kept: later changes of the caller's object are not ours.
+    // Copied, because the caller may change its object.
     const copy = JSON.parse(JSON.stringify(identity)) as NodeIdentity
     await this.#writeDirectory({ storageId: this.storageId, identity: copy })
   }
@@ -98,16 +100,16 @@ export class LevelStorage implements NodeStorage {
       Number.isSafeInteger(id) && id >= 0 && id <= GROUP_ID_MAX,
       'a group id is a 32-bit number',
     )
-    return this.#groups.get(id) ?? this.#addGroup(emptyGroup(id, this.#logCacheBytes))
+    return this.#groups.get(id) ?? this.#addGroup(emptyGroup(id, this.#shared.logCacheBytes))
   }
 
   groups(): readonly number[] {
-    const written = [...this.#groups.values()].filter((group) => group.written)
+    const written = [...this.#groups.values()].filter((group) => group.hasDurableState)
     return written.map(({ id }) => id).sort((a, b) => a - b)
   }
 
   settled(): Promise<void> {
-    return this.#tasks.settled()
+    return this.#shared.tasks.settled()
   }
 
   close(): Promise<void> {
@@ -120,56 +122,44 @@ export class LevelStorage implements NodeStorage {
   }
 
   async #close(): Promise<void> {
-    await this.#tasks.stop()
-    await this.#journal.close()
+    const { level, sequencer, journal, tasks } = this.#shared
+    await tasks.stop()
+    await journal.close()
     try {
       if (this.failed === undefined && this.counters.syncedWrites > 0) {
         for (const group of this.#groups.values()) await group.flush()
-        // The last record of LevelDB's log is the only one whose damage looks like a torn write. Let it be one that says
-        // nothing new, but for how far the journal goes, whose last record is like that, too.
+        // A corrupt last record of LevelDB's log looks like a torn write and is dropped. So the last write contains no new
+        // data, only the number of the journal's last record, for which the same holds.
         await this.#writeDirectory()
       }
     } finally {
-      await this.#sequencer.close()
-      await this.#level.close()
+      await sequencer.close()
+      await level.close()
     }
   }
 
-  #addGroup(recovered: RecoveredGroup): LevelGroup {
-    const group = new LevelGroup(
-      {
-        level: this.#level,
-        sequencer: this.#sequencer,
-        journal: this.#journal,
-        trimJournal: () => this.#trimJournal(),
-        writtenBytes: () => this.#sequencer.writtenBytes + this.#journal.writtenBytes,
-        tasks: this.#tasks,
-        counters: this.#counters,
-        logCacheBytes: this.#logCacheBytes,
-      },
-      recovered,
-    )
+  #addGroup(recovered: RecoveredGroup): LevelGroupStorage {
+    const group = new LevelGroupStorage(this.#shared, recovered, () => this.#trimJournal())
     this.#groups.set(recovered.id, group)
     return group
   }
 
   async #trimJournal(): Promise<void> {
-    const { lastSegment } = this.#journal
+    const { journal } = this.#shared
+    const { lastSegment } = journal
     const groups = [...this.#groups.values()]
-    // A group that is hardly ever written to would keep an old segment for its last vote.
-    for (const group of groups) await group.moveState(lastSegment)
-    await this.#journal.trim(
-      Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)),
-    )
+    // Otherwise a group that is rarely written would keep an old segment for its last vote.
+    for (const group of groups) await group.releaseSegmentsBefore(lastSegment)
+    await journal.trim(Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)))
   }
 
-  #writeDirectory(owner: Owner = this.#owner): Promise<void> {
-    return this.#sequencer.write({
+  #writeDirectory(owner: DirectoryOwner = this.#owner): Promise<void> {
+    const { sequencer, journal } = this.#shared
+    return sequencer.write({
       priority: 'urgent',
       owner: DIRECTORY_OWNER,
       fill: (batch) => {
-        const { range, lastRecord } = this.#journal
-        const row = { ...owner, journal: { ...range, lastRecord } }
+        const row = { ...owner, journal: { ...journal.range, lastRecord: journal.lastRecord } }
         batch.put(directoryKey(), encodeDirectory(row, batch.number))
       },
       applied: () => {

@@ -1,4 +1,4 @@
-// Opening a node's storage: a LevelDB directory, or whatever abstract-level database the caller brings.
+// Opens a node's storage: in a directory, or on a given abstract-level database.
 
 import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
@@ -10,8 +10,8 @@ import { ClassicLevel } from 'classic-level'
 import { openFailed } from './errors.ts'
 import { journalDirectory, syncDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
-import { verifyLevelDirectory } from './leveldb-directory.ts'
-import { LevelStorage } from './node-storage.ts'
+import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
+import { LevelNodeStorage } from './node-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
 
@@ -19,11 +19,11 @@ const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }
 
 /**
- * Opens the durable state of one node, and makes it if the directory is new.
+ * Opens the durable state of one node, or creates it if the directory is new. Reads and verifies every file, which takes
+ * about 1.5 s for each GB.
  *
- * Throws QuorumliteError: STORAGE_LOCKED if another process has the directory, STORAGE_DAMAGED if anything that was
- * acknowledged is missing or altered (the message names it), DISK_FULL, INVALID_ARGUMENT if the directory cannot be
- * used by this user. Costs a scan of LevelDB's log (some 10 ms) and the reading of the Raft log.
+ * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory, STORAGE_DAMAGED if acknowledged data
+ * is missing or altered, DISK_FULL, INVALID_ARGUMENT if this user cannot use the directory.
  *
  * @example
  * await using storage = await openStorage({ location: '/var/lib/app/quorumlite' })
@@ -38,26 +38,26 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
   try {
     assertByteEncodings(level)
     await level.open()
-    return await LevelStorage.recover(level, files, {
+    return await LevelNodeStorage.recover(level, files, {
       logCacheBytes: options.logCacheBytes ?? LOG_CACHE_BYTES,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       random: options.random ?? SYSTEM_RANDOM,
     })
   } catch (error) {
-    // The error is what counts; a database that does not close either has nothing to add.
+    // An error of close() would hide the cause.
     await level.close().catch(() => {})
     throw openFailed(location, error)
   }
 }
 
-/** Directories that this process has open: its own lock on a file would not keep it from opening the file again. */
+/** Directories that this process has opened: a file lock does not apply to the process that holds it. */
 const openHere = new Set<string>()
 
 export function isOpenHere(location: string): boolean {
   return openHere.has(resolve(location))
 }
 
-/** The journal's directory in that of LevelDB, which leaves alone what it does not know. */
+/** LevelDB ignores this subdirectory. */
 export function journalLocation(location: string): string {
   return join(location, 'journal')
 }
@@ -68,7 +68,7 @@ async function openDirectory(
   const journal = journalLocation(location)
   try {
     const created = await mkdir(journal, { recursive: true, mode: 0o700 })
-    if (created !== undefined) await syncNames(resolve(created), resolve(journal))
+    if (created !== undefined) await syncNewDirectories(resolve(created), resolve(journal))
     await verifyLevelDirectory(location)
   } catch (error) {
     throw openFailed(location, error)
@@ -87,8 +87,8 @@ export function openLevelDirectory(location: string): StorageLevel {
   })
 }
 
-/** Makes the names of new directories durable: LevelDB does so for what is inside, but the way there is ours. */
-async function syncNames(first: string, last: string): Promise<void> {
+/** Makes the names of new directories durable, from `first` down to `last`. */
+async function syncNewDirectories(first: string, last: string): Promise<void> {
   for (let directory = last; ; directory = dirname(directory)) {
     await syncDirectory(dirname(directory))
     if (directory === first) return

@@ -1,69 +1,72 @@
-// Checks the storage of a node that does not run, without a change to it. LevelDB has no way to open a database for
-// reading only: it replays its log into new tables and deletes the old files. So it is given a directory of its own, with
-// copies of the small files and links to the tables, which it never writes to. Linked, too, is the file whose lock says
-// that a process has the database: whoever holds it keeps this out, and while this goes on no node can start.
+// Verifies the storage of a stopped node without changing it. LevelDB cannot open a database for reading only: it would
+// rewrite its log as tables and delete old files. So it opens a scratch directory with copies of the small files and links to
+// the tables, which are never modified. The lock file is linked too, so that a running node is detected, and no node can
+// start meanwhile.
 
 import { copyFile, link, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { QuorumliteError } from '@quorumlite/wire'
 
-import { damaged, locked, openFailed } from './errors.ts'
-import { decodeHead } from './group-head.ts'
-import { readRange } from './group-recovery.ts'
-import { describeKey, parseKey } from './keys.ts'
-import { fingerprint, inspectLevelFiles } from './leveldb-directory.ts'
+import { corrupted, locked, openFailed } from './errors.ts'
+import { fingerprint, inspectLevelFiles } from './leveldb/leveldb-directory.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
-import { LevelStorage } from './node-storage.ts'
+import { LevelNodeStorage } from './node-storage.ts'
 import { isOpenHere, journalLocation, openLevelDirectory } from './open-storage.ts'
+import { parseKey, unexpectedKey } from './rows/keys.ts'
+import { readRange } from './rows/read-rows.ts'
 import {
   decodeCheckpoint,
   decodeDirectory,
   decodePageRow,
   decodeStaging,
   decodeWriteRow,
-} from './rows.ts'
+} from './rows/rows.ts'
+import { decodeSuperblock } from './rows/superblock.ts'
 import type { NodeStorage, StorageLevel } from './storage.ts'
 
 export interface InspectionProgress {
   readonly phase: 'files' | 'rows' | 'databases'
   readonly done: number
-  /** 0: not known. */
+  /** 0 if unknown. */
   readonly total: number
 }
 
 export interface InspectionOptions {
   readonly onProgress?: (progress: InspectionProgress) => void
-  /** Looks into what was recovered, if it could be; what it throws is a finding. Nothing may be written. */
-  readonly within?: (storage: NodeStorage, report: (error: unknown) => void) => Promise<void>
+  /** Checks the content if the storage can be recovered. A thrown error becomes a finding. It must not write. */
+  readonly inspectContent?: (
+    storage: NodeStorage,
+    report: (error: unknown) => void,
+  ) => Promise<void>
 }
 
 export interface StorageInspection {
-  /** What is wrong, as STORAGE_DAMAGED or whatever it was found by; at most `FINDINGS_MAX` of them. */
+  /** The first 100 errors, usually STORAGE_DAMAGED. */
   readonly findings: readonly QuorumliteError[]
-  /** Also those that are not listed. */
+  /** Includes errors that are not listed. */
   readonly findingsTotal: number
   readonly tables: number
   readonly rows: number
 }
 
-export const FINDINGS_MAX = 100
-const SCRATCH = '.verify-'
+const FINDINGS_MAX = 100
+const SCRATCH_PREFIX = '.verify-'
 const ROWS_PER_REPORT = 4_096
 
 /**
- * Looks at every file, every row and at how they fit together. Finds all damaged tables and rows, and the first place where
- * the rest does not fit. Takes space for a copy of LevelDB's log, some MiB, for as long as it lasts.
+ * Verifies every file and every row, then recovers the storage as a start does. Lists all corrupt tables and rows, but only
+ * the first error of the recovery. Needs disk space for a copy of LevelDB's log, a few MiB.
  *
- * Throws QuorumliteError: STORAGE_LOCKED if a process has the directory open, INVALID_ARGUMENT if there is no storage in it
- * or no permission.
+ * Throws QuorumliteError: STORAGE_LOCKED if a process has opened the directory, INVALID_ARGUMENT if it contains no storage
+ * or cannot be read.
  */
 export async function inspectStorage(
   location: string,
   options: InspectionOptions = {},
 ): Promise<StorageInspection> {
-  if (isOpenHere(location)) throw locked(location, new Error('this process has it open'))
+  if (isOpenHere(location)) throw locked(location, new Error('this process has opened it'))
   const names = await readdir(location).catch((error: unknown) => {
     throw notThere(location, error)
   })
@@ -74,7 +77,7 @@ export async function inspectStorage(
   const files = await inspectLevelFiles(location, report, (done, total) =>
     onProgress?.({ phase: 'files', done, total }),
   )
-  const scratch = await mkdtemp(join(location, SCRATCH)).catch((error: unknown) => {
+  const scratch = await mkdtemp(join(location, SCRATCH_PREFIX)).catch((error: unknown) => {
     throw openFailed(location, error)
   })
   try {
@@ -84,11 +87,11 @@ export async function inspectStorage(
       },
     )
     try {
-      if ((await fingerprint(location, SCRATCH)) !== files.fingerprint) {
-        throw locked(location, new Error('its files changed while they were looked at'))
+      if ((await fingerprint(location, SCRATCH_PREFIX)) !== files.fingerprint) {
+        throw locked(location, new Error('its files changed during the inspection'))
       }
       const rows = level ? await inspectRows(level, options, report) : 0
-      if (level && findings.isEmpty) await inspectWhole(level, location, options, report)
+      if (level && findings.isEmpty) await inspectContent(level, location, options, report)
       return {
         findings: findings.listed,
         findingsTotal: findings.total,
@@ -103,7 +106,7 @@ export async function inspectStorage(
   }
 }
 
-/** Undefined if LevelDB would make nothing of it, or stumble; the lock is looked at all the same. */
+/** Undefined if the files are corrupt: then LevelDB opens an empty directory, only to check the lock. */
 async function openCopy(
   location: string,
   names: readonly string[],
@@ -129,7 +132,7 @@ async function openCopy(
 }
 
 async function linkOrCopy(from: string, to: string, name: string): Promise<void> {
-  // Some file systems have no links; what is missing then is the lock, and the comparison of the files remains.
+  // Some file systems do not support links. Then only the comparison of the files detects a running node.
   await link(join(from, name), join(to, name)).catch(() =>
     copyFile(join(from, name), join(to, name)),
   )
@@ -159,7 +162,7 @@ async function inspectRows(
   return rows
 }
 
-/** Its own checksum and its fields. */
+/** Verifies checksum and fields. */
 function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
   const name = parseKey(key)
   switch (name?.kind) {
@@ -167,8 +170,8 @@ function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
       return void decodeDirectory(bytes)
     case 'write':
       return void decodeWriteRow(key, bytes)
-    case 'head':
-      return void decodeHead(name.group, bytes)
+    case 'superblock':
+      return void decodeSuperblock(name.group, bytes)
     case 'checkpoint':
       return void decodeCheckpoint(key, bytes)
     case 'page':
@@ -176,31 +179,31 @@ function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
     case 'staging':
       return void decodeStaging(name.group, bytes)
     case undefined:
-      throw damaged(describeKey(key), 'it is none of ours')
+      throw unexpectedKey(key)
   }
 }
 
-/** As a start does: write numbers, heads, the journal; then what the caller knows of it. */
-async function inspectWhole(
+/** Recovers the storage as a start does, then calls the caller's checks. */
+async function inspectContent(
   level: StorageLevel,
   location: string,
-  { within }: InspectionOptions,
+  { inspectContent: inspect }: InspectionOptions,
   report: (error: unknown) => void,
 ): Promise<void> {
   try {
     const files = journalDirectory(journalLocation(location), { readOnly: true })
     const options = { logCacheBytes: 0, segmentBytes: SEGMENT_BYTES, random: NO_RANDOM }
-    await using storage = await LevelStorage.recover(level, files, options)
-    await within?.(storage, report)
+    await using storage = await LevelNodeStorage.recover(level, files, options)
+    await inspect?.(storage, report)
   } catch (error) {
     report(error)
   }
 }
 
-/** A new storage would need some; one that is looked at has been new before. */
+/** Only a new storage needs randomness. */
 const NO_RANDOM = {
   bytes: (): Uint8Array => {
-    throw damaged('the database', 'it is empty')
+    throw corrupted('the database', 'it is empty')
   },
 }
 
@@ -218,14 +221,14 @@ class Findings {
     this.listed.push(
       error instanceof QuorumliteError
         ? error
-        : damaged('the storage', error instanceof Error ? error.message : String(error), error),
+        : corrupted('the storage', error instanceof Error ? error.message : String(error), error),
     )
   }
 }
 
 function notThere(location: string, cause?: unknown): QuorumliteError {
-  return new QuorumliteError('INVALID_ARGUMENT', `there is no storage of a node in ${location}`, {
+  return new QuorumliteError('INVALID_ARGUMENT', `${location} contains no storage of a node`, {
     cause,
-    hint: "Name the directory that was given to the node as --data (or 'dataDir').",
+    hint: "Pass the directory that the node uses as --data (or 'dataDir').",
   })
 }

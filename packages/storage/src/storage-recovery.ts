@@ -1,17 +1,21 @@
-// Reads back all of a node's durable state, and holds its parts against each other: LevelDB and the journal each know how far
-// the other went.
+// Reads all durable state when a node starts. LevelDB and the journal record each other's last write, so that a write that
+// either of them lost is detected.
 
-import { damaged } from './errors.ts'
-import { EMPTY_HEAD } from './group-head.ts'
-import { getRow, readHeads, readRange, recoverGroup } from './group-recovery.ts'
-import type { RecoveredGroup } from './group-recovery.ts'
+import { corrupted } from './errors.ts'
+import { type RecoveredGroup, readSuperblocks, recoverGroup } from './group-recovery.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
-import type { RecoveredJournal } from './journal/journal-recovery.ts'
-import { recoverJournal } from './journal/journal-recovery.ts'
-import { describeKey, directoryKey, headKey, WRITE_ROWS, writeKey } from './keys.ts'
-import { LogReplay } from './log-replay.ts'
-import type { DirectoryRow } from './rows.ts'
-import { decodeDirectory, decodeWriteRow, DIRECTORY_OWNER, WRITE_RING } from './rows.ts'
+import { type RecoveredJournal, recoverJournal } from './journal/journal-recovery.ts'
+import { LogReplay } from './log/log-replay.ts'
+import { describeKey, directoryKey, superblockKey, WRITE_ROWS, writeKey } from './rows/keys.ts'
+import { getRow, readRange } from './rows/read-rows.ts'
+import {
+  type DirectoryRow,
+  decodeDirectory,
+  decodeWriteRow,
+  DIRECTORY_OWNER,
+  WRITE_RING,
+} from './rows/rows.ts'
+import { EMPTY_SUPERBLOCK } from './rows/superblock.ts'
 import type { StorageLevel } from './storage.ts'
 
 export interface RecoveryOptions {
@@ -22,17 +26,17 @@ export interface RecoveryOptions {
 
 const STORAGE_ID_BYTES = 16
 
-/** What the directory row says, but for the journal. */
-export type Owner = Omit<DirectoryRow, 'journal'>
+/** The directory row without the journal. */
+export type DirectoryOwner = Omit<DirectoryRow, 'journal'>
 
 export interface RecoveredStorage {
   readonly lastWrite: number
-  readonly owner: Owner
+  readonly owner: DirectoryOwner
   readonly journal: RecoveredJournal
   readonly groups: readonly RecoveredGroup[]
 }
 
-/** Reads everything back, or throws STORAGE_DAMAGED; makes the beginnings of a new storage. */
+/** Creates the journal if the storage is new. Throws STORAGE_DAMAGED. */
 export async function recoverStorage(
   level: StorageLevel,
   files: JournalFiles,
@@ -40,42 +44,49 @@ export async function recoverStorage(
 ): Promise<RecoveredStorage> {
   const { lastWrite, lastWriteOf } = await readWriteNumbers(level)
   const directoryBytes = await getRow(level, directoryKey())
-  const heads = await readHeads(level)
-  if (lastWrite === 0 && directoryBytes === undefined && heads.size === 0) {
+  const superblocks = await readSuperblocks(level)
+  if (lastWrite === 0 && directoryBytes === undefined && superblocks.size === 0) {
     return await createStorage(files, options)
   }
-  if (directoryBytes === undefined) throw damaged(describeKey(directoryKey()), 'it is missing')
+  if (directoryBytes === undefined) throw corrupted(describeKey(directoryKey()), 'it is missing')
   const { storageId, identity, journal: known, writeNumber } = decodeDirectory(directoryBytes)
-  const replays = new Map([...heads].map(([id, head]) => [id, new LogReplay(id, head)]))
+  const replays = new Map([...superblocks].map(([id, block]) => [id, new LogReplay(id, block)]))
   let lastLevelWrite = 0
   const journal = await recoverJournal(
     files,
     storageId,
     known,
     options.segmentBytes,
-    (record, place) => {
+    (record, location) => {
       const { group, levelWrite } = record
-      const replay = replays.get(group) ?? new LogReplay(group, EMPTY_HEAD)
+      const replay = replays.get(group) ?? new LogReplay(group, EMPTY_SUPERBLOCK)
       replays.set(group, replay)
-      replay.add(record, place)
+      replay.add(record, location)
       lastLevelWrite = levelWrite
     },
   )
   if (lastLevelWrite > lastWrite) {
-    throw damaged(`write ${lastLevelWrite}`, 'it is missing, though the journal went on after it')
+    throw corrupted(
+      `write ${lastLevelWrite}`,
+      'it is missing, but the journal has records after it',
+    )
   }
-  const knownRecord = Math.max(known.lastRecord, ...[...heads.values()].map((h) => h.journalRecord))
+  const journalRecords = [...superblocks.values()].map(({ journalRecord }) => journalRecord)
+  const knownRecord = Math.max(known.lastRecord, ...journalRecords)
   if (knownRecord > journal.lastRecord) {
-    throw damaged(`record ${knownRecord} of the journal`, 'it is missing, though it was synced')
+    throw corrupted(`record ${knownRecord} of the journal`, 'it is missing, but it was synced')
   }
-  const expectOwner = (key: Uint8Array, owner: number, written: number): void => {
+  const checkOwner = (key: Uint8Array, owner: number, written: number): void => {
     checkLastWrite(describeKey(key), written, lastWriteOf.get(owner), lastWrite)
     lastWriteOf.delete(owner)
   }
-  expectOwner(directoryKey(), DIRECTORY_OWNER, writeNumber)
-  for (const [id, head] of heads) expectOwner(headKey(id), id, head.writeNumber)
+  checkOwner(directoryKey(), DIRECTORY_OWNER, writeNumber)
+  for (const [id, superblock] of superblocks) {
+    checkOwner(superblockKey(id), id, superblock.writeNumber)
+  }
   for (const [owner, number] of lastWriteOf) {
-    throw damaged(describeKey(headKey(owner)), `it is missing, though write ${number} wrote it`)
+    const key = superblockKey(owner)
+    throw corrupted(describeKey(key), `it is missing, but write ${number} wrote it`)
   }
   const groups: RecoveredGroup[] = []
   for (const [id, replay] of replays) {
@@ -89,14 +100,12 @@ async function createStorage(
   { random }: RecoveryOptions,
 ): Promise<RecoveredStorage> {
   const storageId = Buffer.from(random.bytes(STORAGE_ID_BYTES)).toString('hex')
-  const orphan = (await files.list()).find(({ size }) => size > 0)
-  if (orphan !== undefined) {
-    throw damaged(
-      'the database',
-      `it is empty, though segment ${orphan.number} of the journal is there`,
-    )
+  const existing = (await files.list()).find(({ size }) => size > 0)
+  if (existing !== undefined) {
+    const why = `it is empty, but segment ${existing.number} of the journal exists`
+    throw corrupted('the database', why)
   }
-  // It gets its size as it is written: most new storages are never as large.
+  // The first segment grows as it is written: most new storages stay small.
   await files.create(1, 0)
   const sizes = new Map([[1, 0]])
   const journal = { range: { first: 1, last: 1 }, lastRecord: 0, segmentInUse: 1, end: 0, sizes }
@@ -104,7 +113,7 @@ async function createStorage(
   return { lastWrite: 0, owner, journal: { ...journal, lastPage: new Uint8Array(0) }, groups: [] }
 }
 
-/** The ring of write numbers: consecutive, or LevelDB lost one of the writes. */
+/** Reads the ring of write numbers. They are consecutive, unless LevelDB lost a write. */
 async function readWriteNumbers(
   level: StorageLevel,
 ): Promise<{ lastWrite: number; lastWriteOf: Map<number, number> }> {
@@ -119,28 +128,25 @@ async function readWriteNumbers(
   }
   for (let number = lastWrite; number > Math.max(0, lastWrite - WRITE_RING); number--) {
     if (!numbers.has(number)) {
-      const slot = describeKey(writeKey(number % WRITE_RING))
-      throw damaged(
-        `write ${number}`,
-        `it is missing (${slot}), though write ${lastWrite} is there`,
-      )
+      const row = describeKey(writeKey(number % WRITE_RING))
+      throw corrupted(`write ${number}`, `it is missing (${row}), but write ${lastWrite} exists`)
     }
   }
   return { lastWrite, lastWriteOf }
 }
 
-/** A row that each write of its owner rewrites must be of the last one. */
+/** Every write rewrites the row of its owner, so the row must be from the owner's last write. */
 function checkLastWrite(
   row: string,
   written: number,
-  ownersLast: number | undefined,
+  lastOfOwner: number | undefined,
   lastWrite: number,
 ): void {
   const inRing = written > lastWrite - WRITE_RING
-  if (written > lastWrite || (ownersLast === undefined && inRing)) {
-    throw damaged(`write ${written}`, `its number is missing, though ${row} is of that write`)
+  if (written > lastWrite || (lastOfOwner === undefined && inRing)) {
+    throw corrupted(`write ${written}`, `its number is missing, but ${row} is from that write`)
   }
-  if (ownersLast !== undefined && written !== ownersLast) {
-    throw damaged(row, `it is of write ${written}, but write ${ownersLast} changed it`)
+  if (lastOfOwner !== undefined && written !== lastOfOwner) {
+    throw corrupted(row, `it is from write ${written}, but write ${lastOfOwner} changed it`)
   }
 }

@@ -1,39 +1,38 @@
-// What a node keeps on disk, as the node sees it. What is appended goes to the journal, files of our own; all the rest is in
-// one LevelDB database. docs/formats.md has the bytes. Every write is synced; to each of the two, one at a time.
+// The interfaces of this package. docs/formats.md has the bytes on disk.
 
 import type { AbstractLevel } from 'abstract-level'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
 
-import type { Coverage, PagePosition } from './coverage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
+import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
 
 /** Any abstract-level database with `view` (or `buffer`) encodings of keys and values. */
 export type StorageLevel = AbstractLevel<Buffer | Uint8Array | string, Uint8Array, Uint8Array>
 
 interface OpenOptions {
-  /** Bytes of recent log entries that are kept in memory per group, to serve followers that keep up, at most. Default: 6 MiB. */
+  /** Maximum size of the recent log entries that each group keeps in memory, in bytes. Default: 6 MiB. */
   readonly logCacheBytes?: number
-  /** What the journal's files grow to before the next one is begun, in bytes. Default: 8 MiB. */
+  /** Size of a journal segment in bytes. Default: 8 MiB. */
   readonly segmentBytes?: number
-  /** Where the storage id of a new directory comes from. Default: the system's. */
+  /** Generates the storage id of a new directory. Default: the system's randomness. */
   readonly random?: { bytes(count: number): Uint8Array }
 }
 
 export interface DirectoryOptions extends OpenOptions {
-  /** A directory of its own, made (0700) if it is absent. */
+  /** A directory that nothing else uses. It is created with mode 0700 if it does not exist. */
   readonly location: string
 }
 
 export interface LevelOptions extends OpenOptions {
-  /** An opened or opening database; closed together with the storage. */
+  /** An opened or opening database. The storage closes it. */
   readonly level: StorageLevel
-  /** Where the journal is. One storage at a time has them. */
+  /** The journal's files. Only one storage at a time may use them. */
   readonly files: JournalFiles
 }
 
 export type StorageOptions = DirectoryOptions | LevelOptions
 
-/** A member as this node last knew it: whom to dial before the log has been replayed. */
+/** A member as this node last knew it: its addresses are dialled before the log has been replayed. */
 export interface KnownMember {
   readonly nodeId: number
   readonly peerId: string
@@ -42,7 +41,7 @@ export interface KnownMember {
   readonly name: string
 }
 
-/** Who this node is. Written when it bootstraps or joins, and whenever the member list changed. */
+/** Written when the node bootstraps or joins a cluster, and when the list of members changes. */
 export interface NodeIdentity {
   readonly nodeId: number
   /** Hexadecimal. */
@@ -51,202 +50,201 @@ export interface NodeIdentity {
   readonly members: readonly KnownMember[]
 }
 
-/** The replicated state at one index, but for the pages. */
+/** The replicated state at one log index, without the pages. */
 export interface Checkpoint {
   readonly index: Index
   readonly term: Term
   readonly confState: ConfState
-  /** An encoded ReplicatedState; opaque here. */
+  /** An encoded state machine. This package does not decode it. */
   readonly state: Uint8Array
 }
 
-/** A page to be written. `data` is copied before the call returns. */
+/** A page to write. `data` is copied before the call returns. */
 export interface PageWrite {
   readonly database: number
   readonly pgno: number
-  /** Undefined: the page is gone, its row is deleted. */
+  /** Undefined deletes the page. */
   readonly data: Uint8Array | undefined
-  /** 8 bytes; kept beside the page, not interpreted. Undefined if the page is gone. */
+  /** 8 bytes, stored with the page and not verified here. Undefined for a deleted page. */
   readonly hash: Uint8Array | undefined
-  /** The page did not change after the entry with this index. Default: that of the checkpoint. */
+  /** No entry after this index changed the page. Default: the checkpoint's index. */
   readonly changedIndex?: Index
 }
 
-/** A page as it was found; its row's own checksum has been verified. */
+/** A page as read from disk. The checksum of its row was verified. */
 export interface StoredPage {
   readonly pgno: number
   readonly data: Uint8Array
   readonly hash: Uint8Array
-  /** The page did not change after the entry with this index. */
+  /** No entry after this index changed the page. */
   readonly changedIndex: Index
 }
 
-/** A page under its database. */
-export interface PlacedPage extends StoredPage {
+export interface DatabasePage extends StoredPage {
   readonly database: number
 }
 
-/** Some rows of pages, looked at without trust. */
 export interface InspectedPages {
-  readonly pages: readonly PlacedPage[]
-  /** Rows that are not what was written there. */
-  readonly damaged: readonly PagePosition[]
-  /** Where to go on; undefined at the end. */
+  readonly pages: readonly DatabasePage[]
+  /** Pages whose rows do not match their checksums. */
+  readonly corrupt: readonly PagePosition[]
+  /** Pass it as `after` to continue. Undefined at the end. */
   readonly next: PagePosition | undefined
 }
 
 export interface AppendWrite {
   readonly hardState?: HardState | undefined
-  /** Consecutive. They replace what the log has from the index of the first on. */
+  /** Consecutive. They replace the log from the index of the first one on. */
   readonly entries?: readonly Entry[] | undefined
-  /** The write has to be durable although it moves only the commit index: Raft's `mustSync`. */
+  /** Raft's `mustSync`: makes the write durable even if it only moves the commit index. */
   readonly mustSync?: boolean | undefined
 }
 
 /**
- * Everything durable of one node. Asynchronous methods reject with QuorumliteError:
- * DISK_FULL or NODE_FAILED after a failed write (never retried: from then on every write rejects with the same cause,
- * and the node has to stop and recover from its log), STORAGE_DAMAGED when a value is not what was written, CLOSED.
+ * All durable state of one node. Asynchronous methods reject with QuorumliteError:
+ * - DISK_FULL or NODE_FAILED after a failed write. Later writes reject with the same error: the node has to stop and
+ *   recover from its log.
+ * - STORAGE_DAMAGED if a value does not match its checksum.
+ * - CLOSED.
  */
 export interface NodeStorage extends AsyncDisposable {
-  /** 32 hexadecimal digits, made with the directory: a wiped directory has another. */
+  /** 32 hexadecimal digits, generated with the directory: a wiped directory gets another one. */
   readonly storageId: string
-  /** Undefined until this node bootstrapped or joined. */
+  /** Undefined until this node has bootstrapped or joined a cluster. */
   readonly identity: NodeIdentity | undefined
   writeIdentity(identity: NodeIdentity): Promise<void>
-  /** The same object for the same id. A group that was never written to is empty. */
+  /** Returns the same object for the same id. A group that was never written to is empty. */
   group(id: number): GroupStorage
   /** Ids of the groups that have durable state. */
   groups(): readonly number[]
-  /** Why no write is possible any more. */
+  /** The error of the first failed write; no write is possible after it. */
   readonly failed: Error | undefined
-  /** What was done since opening, for metrics and tests. */
+  /** Counted since the storage was opened. */
   readonly counters: StorageCounters
-  /** Resolves when nothing is left to clear in the background (old generations). */
+  /** Resolves when the background deletions that were started are done. */
   settled(): Promise<void>
   /** Waits for the write in progress, then closes. Idempotent. */
   close(): Promise<void>
 }
 
 export interface StorageCounters {
-  /** Synced writes that were acknowledged, to LevelDB or to the journal. */
+  /** Durable writes to LevelDB and to the journal. */
   readonly syncedWrites: number
-  /** Those of them that came from `append`. */
+  /** Completed calls of `append` that wrote to the journal. */
   readonly appends: number
   readonly appendedEntries: number
   readonly writtenPages: number
 }
 
-/** The durable state of one Raft group. Synchronous reads are of what is durable, never of what is being written. */
+/** The durable state of one Raft group. Synchronous reads return only what is durable. */
 export interface GroupStorage extends RaftStorage {
   readonly id: number
 
   /**
-   * Writes entries and hard state; resolves when durable. At most one outstanding (asserted). That is one synced write, or one for
-   * each MiB.
-   * A hard state that moves only the commit index costs no write: it goes with the next one, as Raft may lose it. Unless
-   * `mustSync` says that it may not.
+   * Writes entries and hard state; resolves when they are durable. Only one call at a time (asserted). It takes one
+   * synced write for each MiB. A hard state that only moves the commit index is written with the next append, unless
+   * `mustSync` is set: Raft may lose it.
    */
   append(write: AppendWrite): Promise<void>
 
-  /** The last one that was completed. */
+  /** The last completed checkpoint. */
   readonly checkpoint: Checkpoint | undefined
-  /** Pages may be newer than the checkpoint, up to the state at this index: replay to it before trusting them. */
+  /** The index of an unfinished checkpoint. Pages may be newer than `checkpoint`, up to this index: replay the log to it. */
   readonly checkpointTarget: Index | undefined
 
   /**
-   * As `writePages`, for a checkpoint at `targetIndex`, before the marker is written, and of databases alone that are newer than the last checkpoint and than the
-   * target of an unfinished one: recovery takes them for what they are only under the next marker.
+   * Writes pages of new databases before `beginCheckpoint(targetIndex)`. The databases must not exist in the last
+   * checkpoint or at the target of an unfinished one: until the marker is written, recovery ignores these pages.
    */
   writeNewPages(targetIndex: Index, pages: readonly PageWrite[]): Promise<void>
-  /** Writes the marker. From here to `finishCheckpoint` pages may run ahead. `targetIndex` is at most `lastIndex()`. */
+  /** Writes the marker that allows pages to be newer than the checkpoint. `targetIndex` is at most `lastIndex()`. */
   beginCheckpoint(targetIndex: Index): Promise<void>
-  /** Synced in batches of 256 KiB, while appends go on. Rejects with ABORTED if a snapshot was installed. */
+  /** Writes synced batches of 256 KiB; appends continue in between. Rejects with ABORTED if a snapshot was installed. */
   writePages(pages: readonly PageWrite[]): Promise<void>
-  /** State, position and the removal of the marker, atomically. `checkpoint.index` is the target. */
+  /** Replaces the checkpoint and removes the marker in one atomic write. `checkpoint.index` is the target. */
   finishCheckpoint(checkpoint: Checkpoint): Promise<void>
 
-  /** Only within a checkpoint, or of a database that the checkpoint does not have, any more or yet. */
+  /** Allowed during a checkpoint, or for a database that the last checkpoint does not contain. */
   dropDatabasePages(database: number): Promise<void>
-  /** Databases that have page rows, also those whose dropping was interrupted. */
+  /** Databases with page rows, including those whose deletion was interrupted. */
   databasesWithPages(): Promise<readonly number[]>
-  /** All pages of the database in the order of their numbers, in bounded batches. */
+  /** All pages of the database in the order of their numbers, in batches of limited size. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
   /**
-   * Looks at the rows of pages after that position (undefined: from the first), at most so many, and tells the damaged ones
-   * instead of throwing. A database whose structure is damaged rejects with STORAGE_DAMAGED all the same.
+   * Reads at most `rowsMax` pages after a position (undefined: from the first one) and lists corrupt pages instead of
+   * throwing. Rejects with STORAGE_DAMAGED if LevelDB cannot read a table.
    */
   inspectPages(after: PagePosition | undefined, rowsMax: number): Promise<InspectedPages>
 
-  /** Drops the log through that index (at most the checkpoint's). */
+  /** Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's index. */
   compact(throughIndex: Index): Promise<void>
   /**
-   * Begins to return the disk's space of what was dropped or replaced, if at most so many bytes were written since the last call.
-   * To be called at regular times: while much is written it would hold writes up, and the space returns by and by without it.
+   * Starts to return the disk space of deleted and replaced rows, unless more than `writtenBytesMax` bytes were written
+   * since the last call: under load, the compaction would delay writes. Call it at regular intervals.
    */
-  giveBackSpace(writtenBytesMax: number): void
-
+  reclaimSpace(writtenBytesMax: number): void
   /**
-   * Rows of these pages were damaged, and have been written anew: the damaged ones go with the space that is given back next. The
-   * next start would refuse the tables that still have them.
+   * Adds corrupt rows that were since written again to the next `reclaimSpace`. LevelDB still stores the old versions,
+   * and the next start would refuse the tables that contain them.
    */
-  leaveBehind(damaged: readonly PagePosition[]): void
+  reclaimReplacedPages(pages: readonly PagePosition[]): void
 
-  /** The index after which the log, up to the record that holds `index`, has at most so many bytes in whole records. */
+  /** The index after which the log, up to the record that contains `index`, has at most `bytesMax` bytes in whole records. */
   indexBeforeBytes(bytesMax: number, index: Index): Index
 
   /**
-   * The pages of the checkpoint as they are now, whatever is written later. Undefined while a checkpoint is being written,
-   * and if there is none. What is replaced meanwhile stays on disk until it is closed.
+   * A stable view of the checkpoint's pages. Undefined during a checkpoint, and if there is no checkpoint. Replaced pages
+   * stay on disk until the view is closed.
    */
   pinCheckpoint(): PinnedCheckpoint | undefined
 
   /**
-   * Stages a snapshot beside the present state, in place of one that was suspended. One at a time (asserted). With `merge`
-   * it brings only what changed: its pages go over those of the checkpoint, of which there must be one.
+   * Starts to receive a snapshot; the current state stays in use. Discards a suspended snapshot. One at a time
+   * (asserted). With `merge`, the snapshot contains only changed pages, which replace those of the existing checkpoint.
    */
   beginInstall(options?: { readonly merge?: boolean }): Promise<SnapshotStaging>
   /**
-   * What was staged before, by this process or an earlier one, and neither finished nor aborted; undefined if there is
-   * nothing that the present state could go on with.
+   * Continues a snapshot that was neither finished nor aborted, also after a restart. Undefined if there is none, or if
+   * it is older than the current state.
    */
   resumeInstall(): Promise<SnapshotStaging | undefined>
 }
 
-/** Sees one moment. Pages come in the order of database and page number. */
+/** Reads the state as of its creation, in the order of database and page number. */
 export interface PinnedCheckpoint extends AsyncDisposable {
   readonly checkpoint: Checkpoint
-  /** The next pages, at most so many; none at the end. May hold pages of databases that the checkpoint does not have. */
-  next(pagesMax: number): Promise<readonly PlacedPage[]>
+  /** The next pages, at most `pagesMax`; empty at the end. May include databases that the checkpoint does not contain. */
+  next(pagesMax: number): Promise<readonly DatabasePage[]>
   close(): Promise<void>
 }
 
+/** A snapshot that is being received. */
 export interface SnapshotStaging {
-  /** Its pages go over those that are there; otherwise they take their place. */
+  /** True if the snapshot contains only changed pages. */
   readonly merges: boolean
-  /** How new the pages are, those that are there included if it merges. */
+  /** The log index that each received page is current to. With `merges`, includes the pages of the checkpoint. */
   readonly coverage: Coverage
   /**
-   * `covered`: with these pages, all through that position are as they were at `index`. Once that was said, what is staged
-   * survives a restart.
+   * `covered`: all pages up to `through`, including these, are current to `index`. Pages that are covered survive a
+   * restart.
    */
   putPages(
     pages: readonly PageWrite[],
     covered?: { readonly through: PagePosition; readonly index: Index },
   ): Promise<void>
-  /** The pages of a database as they would be after `finish`; each row is verified. Nothing is put meanwhile. */
+  /** The pages of a database as they will be after `finish`. Must not run together with `putPages`. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
   /**
-   * The atomic switch: pages, checkpoint and hard state are the snapshot's. The log is empty after its index, unless it
-   * holds that very entry: then what follows it stays (a node that repairs its pages keeps what it acknowledged). No
-   * append may be outstanding. What was replaced is cleared in the background.
+   * Replaces pages, checkpoint and hard state in one atomic write. Entries after the snapshot's index stay if the log
+   * contains the snapshot's last entry; otherwise the log is empty. No append may be running. Replaced pages are deleted
+   * in the background.
    *
-   * Without `hardState` pages and checkpoint alone are replaced, while appends go on: the log has to hold the checkpoint's
-   * last entry, and stays as it is.
+   * Without `hardState`, only pages and checkpoint are replaced, and appends may continue. The log has to contain the
+   * checkpoint's last entry.
    */
   finish(checkpoint: Checkpoint, hardState?: HardState): Promise<void>
-  /** Gives it up to be resumed later. Idempotent; nothing happens after `finish` or `abort`. */
+  /** Stops; `resumeInstall` continues. Does nothing after `finish` or `abort`. */
   suspend(): Promise<void>
-  /** Nothing happened. Idempotent, also after `finish`. */
+  /** Discards what was received. Does nothing after `finish`. */
   abort(): Promise<void>
 }

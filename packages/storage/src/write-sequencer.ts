@@ -1,18 +1,16 @@
-// The one way to LevelDB: one batch at a time, always synced, each with the next write number.
+// Writes to LevelDB: one synced batch at a time, each with the next write number.
 //
-// Why also batches of pages are synced, though a later sync of the same file would cover them: it would not when
-// LevelDB changes to a new log file in between, as it does not sync the old one. A power loss would then keep the later
-// write and lose the earlier one. With every write synced before the next begins, what a power loss can take is exactly
-// the last write, and any other gap is damage. The same holds for deletions, so clear(), which is never synced, is not
-// used. One at a time, because concurrent ones would reach LevelDB in the order in which threads happen to run.
+// Every batch is synced before the next one begins, so a power loss can only lose the last write, and any other gap is
+// corruption. A later sync would not cover earlier batches: LevelDB does not sync its old log file when it starts a new one.
+// For the same reason, clear() is not used: it never syncs. Concurrent batches could reach LevelDB in any order.
 
 import assert from 'node:assert/strict'
 
 import { closed, writeFailed } from './errors.ts'
-import { encodeWriteRow } from './rows.ts'
+import { encodeWriteRow } from './rows/rows.ts'
 import type { StorageLevel } from './storage.ts'
 
-/** Urgent writes are those that somebody waits for. They take turns with background ones when both wait. */
+/** If both are queued, urgent and background writes alternate. */
 export type WritePriority = 'urgent' | 'background'
 
 export interface NumberedBatch {
@@ -23,11 +21,11 @@ export interface NumberedBatch {
 
 export interface WriteJob {
   readonly priority: WritePriority
-  /** Whose row in the database says that this was its latest write. */
+  /** The group whose superblock the batch contains, or DIRECTORY_OWNER. */
   readonly owner: number
-  /** Called when it is this write's turn, after the one before it has been applied. A throw rejects this write alone. */
+  /** Called after the previous write was applied. A throw rejects this write only. */
   fill(batch: NumberedBatch): void
-  /** Called once it is durable, before the next write is filled. */
+  /** Called when the batch is durable, before the next write is filled. */
   applied(number: number): void
 }
 
@@ -36,7 +34,7 @@ interface QueuedJob extends WriteJob {
   reject(error: unknown): void
 }
 
-// A constant, so that its type is not held against abstract-level's options, which do not know LevelDB's `sync`.
+// A constant, because an object literal would not fit abstract-level's types, which lack classic-level's `sync`.
 const SYNCED = { sync: true }
 
 export class WriteSequencer {
@@ -56,30 +54,26 @@ export class WriteSequencer {
     this.#lastNumber = lastNumber
   }
 
-  /** Why no write is possible any more. */
+  /** The error of the first failed write. */
   get failed(): Error | undefined {
     return this.#failed
-  }
-
-  get closed(): boolean {
-    return this.#closed
   }
 
   get syncedWrites(): number {
     return this.#syncedWrites
   }
 
-  /** Of keys and values, since the start. */
+  /** Size of the keys and values written since the start. */
   get writtenBytes(): number {
     return this.#writtenBytes
   }
 
-  /** Of the last write that was acknowledged. */
+  /** Number of the last durable write. */
   get lastNumber(): number {
     return this.#lastNumber
   }
 
-  /** Resolves when the batch is durable. After one failed write every write is rejected with the same cause. */
+  /** Resolves when the batch is durable. After a failed write, all writes are rejected with the same error. */
   write(job: WriteJob): Promise<void> {
     if (this.#failed !== undefined) return Promise.reject(this.#failed)
     if (this.#closed) return Promise.reject(closed())
@@ -97,14 +91,14 @@ export class WriteSequencer {
     })
   }
 
-  /** The state on disk is unknown or wrong: nothing is written any more. */
+  /** Rejects all queued and future writes. Returns the error of the first failure. */
   fail(cause: unknown): Error {
     const failed = (this.#failed ??= writeFailed(cause))
     for (const job of [...this.#urgent.splice(0), ...this.#background.splice(0)]) job.reject(failed)
     return failed
   }
 
-  /** No new writes; resolves when those that were queued are done. */
+  /** Rejects new writes, and waits for the queued ones. */
   async close(): Promise<void> {
     this.#closed = true
     await this.#running
@@ -118,8 +112,8 @@ export class WriteSequencer {
   }
 
   #next(): QueuedJob | undefined {
-    const backgroundsTurn = this.#lastPriority === 'urgent' || this.#urgent.length === 0
-    const queue = backgroundsTurn && this.#background.length > 0 ? this.#background : this.#urgent
+    const preferBackground = this.#lastPriority === 'urgent' || this.#urgent.length === 0
+    const queue = preferBackground && this.#background.length > 0 ? this.#background : this.#urgent
     const job = queue.shift()
     if (job !== undefined) this.#lastPriority = job.priority
     return job
@@ -127,8 +121,7 @@ export class WriteSequencer {
 
   async #execute(job: QueuedJob): Promise<void> {
     const number = this.#lastNumber + 1
-    // The chained batch copies keys and values as they are put; batch([...]) would hold up the thread for five times
-    // as long.
+    // A chained batch copies keys and values as they are put. batch([...]) would block the thread five times as long.
     const batch = this.#level.batch()
     let bytes = 0
     try {
@@ -150,12 +143,12 @@ export class WriteSequencer {
     try {
       await batch.write(SYNCED)
     } catch (error) {
-      // Whether the write will be there after a restart is unknown, and after a failed fsync the kernel may have
-      // dropped the dirty pages: a second fsync would succeed without having written anything. Never retried.
+      // It is unknown whether the write survives a restart. After a failed fsync, the kernel may have dropped the dirty
+      // pages, and a second fsync would succeed without writing them. Never retried.
       job.reject(this.fail(error))
       return
     }
-    assert(number === this.#lastNumber + 1, 'one write at a time')
+    assert(number === this.#lastNumber + 1, 'one write runs at a time')
     this.#lastNumber = number
     this.#syncedWrites += 1
     this.#writtenBytes += bytes
@@ -163,7 +156,7 @@ export class WriteSequencer {
       job.applied(number)
       job.resolve()
     } catch (error) {
-      // What is in memory and what is on disk have parted: a mistake of ours, after which nothing may be written.
+      // A bug: memory and disk differ, so nothing more may be written.
       job.reject(this.fail(error))
     }
   }

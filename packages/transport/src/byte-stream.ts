@@ -1,30 +1,30 @@
-// The ordered byte stream under a channel. libp2p's streams and the memory network's implement it, so that framing,
-// queues and closing (framed-channel.ts) are one piece of code, and the simulator runs what production runs.
+// The ordered byte stream below a channel. Streams of libp2p and of the simulated network implement it, so that both use
+// the same code for frames, queues and closing (framed-channel.ts).
 
 export interface ByteStreamEvents {
-  /** Bytes in order, in pieces of any size. Not called between `pause()` and `resume()`. */
+  /** Bytes in order, in chunks of any size. Not called between `pause()` and `resume()`. */
   onData(bytes: Uint8Array): void
-  /** The stream has sent something of what it holds: look at `needsDrain` and `unsentBytes` again. */
+  /** The stream has sent buffered bytes: `needsDrain` and `unsentBytes` may have changed. */
   onDrain(): void
-  /** The other end has closed its sending side, and everything that it sent was delivered. */
+  /** The other end has closed its sending side, and all its bytes were delivered. */
   onEnd(): void
-  /** Both sides are closed; the last event. Without an error after an orderly end, and after a vanished peer. */
+  /** Both sides are closed. The last event. There is no error after an orderly close or when the peer disappeared. */
   onClose(error: Error | undefined): void
 }
 
 export interface ByteStream {
-  /** Once, synchronously, before the turn of the event loop in which the stream was obtained ends. */
+  /** Call it once, in the same turn of the event loop in which the stream was created. */
   attach(events: ByteStreamEvents): void
-  /** Takes all of `bytes`, at once or into its buffer. Does nothing on a closed stream. */
+  /** Sends or buffers all of `bytes`. Has no effect on a closed stream. */
   write(bytes: Uint8Array): void
-  /** The stream cannot send at the moment: better keep further bytes where they are. */
+  /** The stream cannot send at the moment. Further bytes would only be buffered. */
   readonly needsDrain: boolean
-  /** Bytes that `write` has taken and the network has not. */
+  /** Bytes that `write` has buffered. */
   readonly unsentBytes: number
   pause(): void
   resume(): void
-  /** Sends what it holds, then closes the sending side. */
+  /** Sends buffered bytes, then closes the sending side. */
   closeWrite(): void
-  /** Ends both sides at once; `onClose` follows with `reason`, within the call or later. */
+  /** Closes both sides immediately. `onClose` is called with `reason`, within the call or later. */
   abort(reason: Error): void
 }

@@ -1,4 +1,4 @@
-// A channel over any byte stream: frames, the queue of a tick, backpressure in both directions, closing.
+// A channel over a byte stream: frames, batching of the writes of a tick, backpressure in both directions, closing.
 
 import assert from 'node:assert'
 import {
@@ -8,13 +8,13 @@ import {
   FrameReader,
   QuorumliteError,
 } from '@quorumlite/wire'
+import type { Clock, Timer } from '@quorumlite/runtime'
 import type { ByteStream } from './byte-stream.ts'
-import type { Clock, Timer } from './clock.ts'
 import {
   CHANNEL_CLOSE_TIMEOUT_MS,
   CHANNEL_HIGH_WATER_BYTES,
   CHANNEL_LOW_WATER_BYTES,
-  CHANNEL_OUTBOX_BYTES_MAX,
+  CHANNEL_QUEUE_BYTES_MAX,
 } from './limits.ts'
 import type { Channel } from './transport.ts'
 
@@ -24,7 +24,7 @@ export interface FramedChannelOptions {
   readonly clock: Clock
 }
 
-/** Wraps `stream`, which nobody has attached to yet. */
+/** Wraps a stream on which `attach` was not called yet. */
 export function createFramedChannel(stream: ByteStream, options: FramedChannelOptions): Channel {
   return new FramedChannel(stream, options)
 }
@@ -48,13 +48,12 @@ class FramedChannel implements Channel {
   #outbox: Uint8Array[] = []
   #outboxBytes = 0
   #flushTimer: Timer | undefined
-  /** Frames of this tick have left already. */
   #closeTimer: Timer | undefined
   #drainWaiters: DrainWaiter[] = []
 
   #reader = new FrameReader()
   #listener: ((frame: Uint8Array) => void) | undefined
-  /** Frames that came while nobody took them; at most one window's worth, since the stream is paused then. */
+  /** Received frames that are not delivered yet: at most one receive window, because the stream is paused meanwhile. */
   #inbox: Uint8Array[] = []
   #pausedByOwner = false
   #streamPaused = false
@@ -98,11 +97,11 @@ class FramedChannel implements Channel {
     this.#outbox.push(frame)
     this.#outboxBytes += FRAME_HEADER_BYTES + frame.byteLength
     const queuedBytes = this.#queuedBytes()
-    if (queuedBytes > CHANNEL_OUTBOX_BYTES_MAX) {
+    if (queuedBytes > CHANNEL_QUEUE_BYTES_MAX) {
       this.abort(
         new QuorumliteError(
           'UNAVAILABLE',
-          `peer ${this.remotePeer} left ${queuedBytes} bytes unread on ${this.protocol}`,
+          `peer ${this.remotePeer} did not read ${queuedBytes} bytes on ${this.protocol}`,
         ),
       )
       return false
@@ -130,7 +129,7 @@ class FramedChannel implements Channel {
     assert(bytesMax <= FRAME_BYTES_MAX)
     if (this.#state === 'closed') return
     if (!this.#reader.atBoundary || this.#inbox.length > 0) {
-      this.abort(new QuorumliteError('MALFORMED', 'the peer sent more than it was asked for'))
+      this.abort(new QuorumliteError('MALFORMED', 'the peer sent a frame too early'))
       return
     }
     this.#reader = new FrameReader({ bytesMax })
@@ -193,7 +192,7 @@ class FramedChannel implements Channel {
     for (const waiter of waiters) waiter.resolve()
   }
 
-  /** One write for the whole outbox: each one costs a Noise frame, several system calls and a window update. */
+  /** Writes all queued frames at once: each write costs a Noise frame, several system calls and a window update. */
   #flush(): void {
     if (this.#outbox.length === 0) return
     const bytes = encodeFrames(this.#outbox)
@@ -215,7 +214,7 @@ class FramedChannel implements Channel {
     if (!this.#deliveryScheduled) this.#deliver()
   }
 
-  /** Pauses the stream while frames cannot be delivered, and hands out what waits once they can. */
+  /** Pauses the stream while frames cannot be delivered, and delivers waiting frames when they can. */
   #adjustFlow(): void {
     if (this.#state === 'closed') return
     const pause = this.#pausedByOwner || this.#listener === undefined
@@ -224,7 +223,7 @@ class FramedChannel implements Channel {
       if (pause) this.#stream.pause()
     }
     if (pause || this.#deliveryScheduled) return
-    // Not now: the caller of onFrame() or resume() does not expect its listener to run inside the call.
+    // Asynchronous, because callers of onFrame() and resume() do not expect their listener to run inside the call.
     this.#deliveryScheduled = true
     queueMicrotask(() => {
       this.#deliveryScheduled = false
@@ -251,7 +250,7 @@ class FramedChannel implements Channel {
 
   // Closing
 
-  /** Answers the other end's close, but only after everything that it sent before was delivered. */
+  /** Closes this side after the other end has, when all its frames were delivered. */
   #endWhenDelivered(): void {
     if (!this.#remoteEnded || this.#inbox.length > 0 || this.#state !== 'open') return
     if (this.#reader.atBoundary) void this.close()

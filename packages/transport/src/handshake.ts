@@ -1,5 +1,5 @@
-// The first frames of every channel: a common version, who is who, and proof on both sides that they hold a secret of
-// the same cluster, without ever sending it.
+// The first frames of every channel: agreement on a version, the ids of both sides, and a mutual proof of a shared secret
+// that is never sent.
 //
 //   initiator                                   responder
 //   Hello(versions, ids, nonce)         ->
@@ -7,16 +7,13 @@
 //   Proof(HMAC(key, "initiator", ...))  ->
 //                                       <-      Proof(HMAC(key, "responder", ...))   or a Refusal
 //
-// The MAC covers a label, the protocol, both peer ids and both Hellos as they were sent, hence both nonces, the cluster
-// ids and the versions offered. What that buys:
-// - The channel cannot be another one. Noise has proven to each side the key behind the other's peer id. Somebody in
-//   the middle would have to show a key of its own to both; the two ends would then compute their MACs over different
-//   peer ids. (The Noise handshake hash would bind tighter, but libp2p does not hand it out; the difference matters
-//   only if a node's private key is stolen, and then its thief is that node anyway.)
-// - A proof is of no use twice, since each side's fresh nonce is in it; nor in the other direction, since the label is.
-// - Versions cannot be talked down without breaking the proof.
-// - The responder, whom anybody can reach, computes a proof only for somebody who has just given one.
-// A Refusal comes from whoever owns the peer id, and is no more trustworthy than that.
+// The MAC covers a label, the protocol, both peer ids and both Hellos, and so the nonces, cluster ids and versions:
+// - A man in the middle fails: Noise proves the key of each peer id, so both ends would use different peer ids in the MAC.
+//   (libp2p does not expose the Noise handshake hash, which would bind the channel itself.)
+// - A proof cannot be replayed, because it covers a new nonce of each side, nor reflected, because of the label.
+// - A downgrade of the version invalidates the proof.
+// - The responder sends a proof only after it has verified that of the initiator.
+// A Refusal is authenticated by the peer id only.
 
 import assert from 'node:assert'
 import { createHmac, timingSafeEqual } from 'node:crypto'
@@ -33,33 +30,32 @@ import {
   QuorumliteError,
   FRAME_BYTES_MAX,
 } from '@quorumlite/wire'
-import type { Clock } from './clock.ts'
+import type { Clock, Random } from '@quorumlite/runtime'
 import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIMEOUT_MS } from './limits.ts'
-import type { Random } from './random.ts'
 import type { Channel } from './transport.ts'
 
-/** How one side presents itself. */
+/** The identity that one side claims. */
 export interface HandshakeSide {
-  /** Empty for a client, or a node that has not joined yet: then any cluster will do. */
+  /** Empty for a client, or a node that has not joined yet: then every cluster is accepted. */
   readonly clusterId: Uint8Array
   /** 0 for a client. */
   readonly nodeId: number
-  /** Made with the data directory; empty for a client. */
+  /** Id of the data directory; empty for a client. */
   readonly storageId: string
 }
 
-/** A secret, and what its holders may do; the meaning of `role` is the caller's. */
+/** A secret, and the role of its holders, which the caller interprets. */
 export interface Credential {
   readonly role: string
   readonly key: Uint8Array
 }
 
-/** Whom the other side has proven to be. */
+/** The proven identity of the other side. */
 export interface HandshakeResult {
   readonly remote: HandshakeSide & { readonly peerId: string }
-  /** The protocol version that both sides speak from here on. */
+  /** The protocol version that both sides use. */
   readonly version: number
-  /** The credential that the proof was made with. */
+  /** The role of the credential that the initiator proved. */
   readonly role: string
 }
 
@@ -72,8 +68,8 @@ export interface HandshakeOptions {
   /** The default is `HANDSHAKE_TIMEOUT_MS`. */
   readonly timeoutMs?: number
   /**
-   * Refuses the other side by an error. The responder asks it last, when the initiator has proven itself; the initiator
-   * before it gives its own proof, when no more than the peer id is proven.
+   * Returns an error to refuse the other side. The responder calls it after the proof of the initiator. The initiator calls
+   * it before its own proof, when only the peer id is proven.
    */
   readonly admit?: (result: HandshakeResult) => QuorumliteError | undefined
 }
@@ -83,13 +79,13 @@ export interface InitiateOptions extends HandshakeOptions {
 }
 
 export interface AcceptOptions extends HandshakeOptions {
-  /** Any of them lets the initiator in. */
+  /** The initiator has to prove one of them. */
   readonly credentials: readonly Credential[]
 }
 
 /**
- * Runs the handshake on a channel that was opened from here, before anything else was sent on it. Afterwards the channel
- * has no listener: frames wait until one is set.
+ * Runs the handshake as the first exchange on a channel that this side opened. Afterwards the channel has no listener:
+ * frames wait until one is set.
  *
  * @throws QuorumliteError with the code of the refusal (AUTHENTICATION_FAILED, WRONG_CLUSTER, PROTOCOL_VERSION, REMOVED,
  *   STORAGE_ID_MISMATCH, WRONG_PEER), MALFORMED, TIMEOUT, or CLOSED; the channel is closed then.
@@ -194,7 +190,7 @@ async function exchange(
     channel.abort(
       new QuorumliteError(
         'TIMEOUT',
-        `peer ${channel.remotePeer} left a handshake unfinished for ${timeoutMs} ms`,
+        `peer ${channel.remotePeer} did not finish the handshake within ${timeoutMs} ms`,
       ),
     )
   })
@@ -212,14 +208,14 @@ async function exchange(
   }
 }
 
-/** One frame; the channel holds further ones back until they are asked for. */
+/** Receives one frame. Further ones wait in the channel. */
 async function receiveFrame(
   channel: Channel,
 ): Promise<{ readonly frame: HandshakeFrame; readonly bytes: Uint8Array }> {
   const bytes = await new Promise<Uint8Array>((resolve, reject) => {
     channel.onFrame((frame) => {
       channel.onFrame(undefined)
-      // The frame is a view of what was received, and is needed until the proofs are made.
+      // Copied, because the proofs need the bytes after this call.
       resolve(frame.slice())
     })
     void channel.closed.then((error) => {
@@ -246,21 +242,21 @@ function expectFrame<K extends 'hello' | 'proof'>(
     )
   }
   if (frame.kind !== kind) {
-    throw new QuorumliteError('MALFORMED', `a ${frame.kind} came where a ${kind} was due`)
+    throw new QuorumliteError('MALFORMED', `received a ${frame.kind} instead of a ${kind}`)
   }
   return frame.value as HandshakeFrames[K]
 }
 
-/** A refusal that came from the other side, and is not to be sent back to it. */
+/** A refusal by the other side. It is not sent back. */
 class RefusedByPeer extends QuorumliteError {}
 
-/** Tells the other side why, as far as there still is one, and closes. */
+/** Sends the reason to the other side and closes the channel. */
 function refuse(channel: Channel, error: unknown): void {
   if (error instanceof QuorumliteError && !(error instanceof RefusedByPeer)) {
     const { code, message, hint } = error
     channel.send(encodeHandshakeFrame({ kind: 'refusal', value: { code, message, hint } }))
   }
-  // Whatever it still sends is of no interest.
+  // Discards further frames.
   channel.onFrame(() => {})
   void channel.close()
 }
@@ -291,7 +287,7 @@ function proofOf(
   ]
   for (const part of parts) {
     const bytes = typeof part === 'string' ? Buffer.from(part) : part
-    // With its length in front, no part can pass for a piece of another one.
+    // The length prefix keeps the parts separate.
     const length = Buffer.alloc(4)
     length.writeUInt32LE(bytes.byteLength)
     mac.update(length).update(bytes)

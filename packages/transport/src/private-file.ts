@@ -1,4 +1,4 @@
-// Files that hold a secret: readable by their owner alone, and either whole or not there.
+// Files with secrets: readable by their owner only, and created atomically.
 
 import { randomUUID } from 'node:crypto'
 import { link, open, readFile, stat, unlink } from 'node:fs/promises'
@@ -13,12 +13,16 @@ import { QuorumliteError } from '@quorumlite/wire'
 export async function readPrivateFile(file: string): Promise<Uint8Array | undefined> {
   try {
     const { mode } = await stat(file)
-    // Windows has no such bits: Node reports what it can.
+    // Windows has no permission bits for group and others.
     if ((mode & 0o077) !== 0 && process.platform !== 'win32') {
       const octal = (mode & 0o777).toString(8)
-      throw new QuorumliteError('INVALID_ARGUMENT', `${file} is open to others (mode ${octal})`, {
-        hint: `Take back their rights: chmod 600 ${file}`,
-      })
+      throw new QuorumliteError(
+        'INVALID_ARGUMENT',
+        `${file} is accessible by other users (mode ${octal})`,
+        {
+          hint: `Restrict access to the owner: chmod 600 ${file}`,
+        },
+      )
     }
     return await readFile(file)
   } catch (error) {
@@ -45,7 +49,7 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
     await handle.writeFile(bytes)
     await handle.sync()
     await handle.close()
-    // Unlike rename(), link() fails if the name is taken: of two processes that start at once, one wins.
+    // Unlike rename(), link() fails if the file exists, so that only one of two processes creates it.
     await link(temporary, file)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false

@@ -1,22 +1,22 @@
-// The cluster's secrets: text that whoever knows it may take part. It is proven by the handshake, never sent.
+// Secrets of the cluster. The handshake proves them without sending them.
 
 import { QuorumliteError } from '@quorumlite/wire'
+import { type Random, systemRandom } from '@quorumlite/runtime'
 import { createPrivateFile, readPrivateFile } from './private-file.ts'
-import { type Random, systemRandom } from './random.ts'
 
 /**
- * A secret shorter than this could be found by trying: whoever poses as a node gets a proof to try against. Secrets
- * made here have 256 random bits in 43 characters.
+ * Shorter secrets could be guessed by an attacker who has seen a proof. `generateSecret` returns 256 random bits in 43
+ * characters.
  */
 const SECRET_LENGTH_MIN = 16
 
-/** A fresh secret, as text fit for a file, an environment variable or a command line. */
+/** Returns a new secret as text without special characters. */
 export function generateSecret(random: Random = systemRandom): string {
   return Buffer.from(random.bytes(32)).toString('base64url')
 }
 
 /**
- * Writes a fresh secret to `file` (mode 0600) and returns it.
+ * Writes a new secret to `file` (mode 0600) and returns it.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if the file exists: nodes may be using it.
  */
@@ -57,7 +57,7 @@ function toKey(secret: string | Uint8Array, what: string): Uint8Array {
     throw new QuorumliteError(
       'INVALID_ARGUMENT',
       `${what} is shorter than ${SECRET_LENGTH_MIN} bytes`,
-      { hint: 'Copy it from another member, or begin with one that `createSecretFile` made.' },
+      { hint: 'Copy it from another member, or create one with `createSecretFile`.' },
     )
   }
   return key

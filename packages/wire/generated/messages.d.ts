@@ -4,72 +4,72 @@ import * as $protobuf from "protobufjs/minimal.js";
 export namespace quorumlite {
 
     /**
-     * Properties of a Position.
-     * @deprecated Use quorumlite.Position.$Properties instead.
+     * Properties of a LogPosition.
+     * @deprecated Use quorumlite.LogPosition.$Properties instead.
      */
-    interface IPosition extends quorumlite.Position.$Properties {
+    interface ILogPosition extends quorumlite.LogPosition.$Properties {
     }
 
-    /** Represents a Position. */
-    class Position {
+    /** Represents a LogPosition. */
+    class LogPosition {
 
         /**
-         * Constructs a new Position.
+         * Constructs a new LogPosition.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.Position.$Properties);
+        constructor(properties?: quorumlite.LogPosition.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** Position group. */
+        /** LogPosition group. */
         group: number;
 
-        /** Position historyId. */
-        historyId: Uint8Array;
+        /** LogPosition timelineId. */
+        timelineId: Uint8Array;
 
-        /** Position index. */
+        /** LogPosition index. */
         index: number;
 
         /**
-         * Encodes the specified Position message. Does not implicitly {@link quorumlite.Position.verify|verify} messages.
-         * @param message Position message or plain object to encode
+         * Encodes the specified LogPosition message. Does not implicitly {@link quorumlite.LogPosition.verify|verify} messages.
+         * @param message LogPosition message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.Position.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.LogPosition.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a Position message from the specified reader or buffer.
+         * Decodes a LogPosition message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.Position & quorumlite.Position.$Shape} Position
+         * @returns {quorumlite.LogPosition & quorumlite.LogPosition.$Shape} LogPosition
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Position & quorumlite.Position.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.LogPosition & quorumlite.LogPosition.$Shape;
     }
 
-    namespace Position {
+    namespace LogPosition {
 
-        /** Properties of a Position. */
+        /** Properties of a LogPosition. */
         interface $Properties {
 
-            /** Position group */
+            /** LogPosition group */
             group?: (number|null|undefined);
 
-            /** Position historyId */
-            historyId?: (Uint8Array|null|undefined);
+            /** LogPosition timelineId */
+            timelineId?: (Uint8Array|null|undefined);
 
-            /** Position index */
+            /** LogPosition index */
             index?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a Position. */
-        type $Shape = quorumlite.Position.$Properties;
+        /** Shape of a LogPosition. */
+        type $Shape = quorumlite.LogPosition.$Properties;
     }
 
     /**
@@ -286,11 +286,11 @@ export namespace quorumlite {
         /** ClientRequest export. */
         export?: (quorumlite.ExportRequest.$Properties|null|undefined);
 
-        /** ClientRequest takePieces. */
-        takePieces?: (quorumlite.TakePiecesRequest.$Properties|null|undefined);
+        /** ClientRequest grantCredit. */
+        grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
         /** ClientRequest body. */
-        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"takePieces");
+        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
 
         /**
          * Encodes the specified ClientRequest message. Does not implicitly {@link quorumlite.ClientRequest.verify|verify} messages.
@@ -385,11 +385,11 @@ export namespace quorumlite {
             /** ClientRequest export */
             "export"?: (quorumlite.ExportRequest.$Properties|null);
 
-            /** ClientRequest takePieces */
-            takePieces?: (quorumlite.TakePiecesRequest.$Properties|null|undefined);
+            /** ClientRequest grantCredit */
+            grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
             /** ClientRequest body */
-            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"takePieces");
+            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -420,10 +420,10 @@ export namespace quorumlite {
           importChunk?: quorumlite.ImportChunk.$Shape|null;
           waitFor?: quorumlite.WaitForRequest.$Shape|null;
           "export"?: quorumlite.ExportRequest.$Shape|null;
-          takePieces?: quorumlite.TakePiecesRequest.$Shape|null;
+          grantCredit?: quorumlite.GrantCreditRequest.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status: quorumlite.StatusRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; takePieces?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; takePieces?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; takePieces?: null }|{ body?: "takePieces"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; takePieces: quorumlite.TakePiecesRequest.$Shape })
+          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status: quorumlite.StatusRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape })
         );
     }
 
@@ -450,7 +450,7 @@ export namespace quorumlite {
         request?: (quorumlite.RequestKey.$Properties|null|undefined);
 
         /** WriteRequest execute. */
-        execute?: (quorumlite.ExecuteBatch.$Properties|null|undefined);
+        execute?: (Uint8Array|null|undefined);
 
         /** WriteRequest createDatabase. */
         createDatabase?: (quorumlite.CreateDatabaseRequest.$Properties|null|undefined);
@@ -470,11 +470,11 @@ export namespace quorumlite {
         /** WriteRequest setSizeLimit. */
         setSizeLimit?: (quorumlite.SetSizeLimitRequest.$Properties|null|undefined);
 
-        /** WriteRequest executeSeries. */
-        executeSeries?: (quorumlite.ExecuteSeries.$Properties|null|undefined);
+        /** WriteRequest coalescedWrites. */
+        coalescedWrites?: (quorumlite.CoalescedWrites.$Properties|null|undefined);
 
         /** WriteRequest operation. */
-        operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"executeSeries");
+        operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"coalescedWrites");
 
         /**
          * Encodes the specified WriteRequest message. Does not implicitly {@link quorumlite.WriteRequest.verify|verify} messages.
@@ -504,7 +504,7 @@ export namespace quorumlite {
             request?: (quorumlite.RequestKey.$Properties|null|undefined);
 
             /** WriteRequest execute */
-            execute?: (quorumlite.ExecuteBatch.$Properties|null|undefined);
+            execute?: (Uint8Array|null|undefined);
 
             /** WriteRequest createDatabase */
             createDatabase?: (quorumlite.CreateDatabaseRequest.$Properties|null|undefined);
@@ -524,11 +524,11 @@ export namespace quorumlite {
             /** WriteRequest setSizeLimit */
             setSizeLimit?: (quorumlite.SetSizeLimitRequest.$Properties|null|undefined);
 
-            /** WriteRequest executeSeries */
-            executeSeries?: (quorumlite.ExecuteSeries.$Properties|null|undefined);
+            /** WriteRequest coalescedWrites */
+            coalescedWrites?: (quorumlite.CoalescedWrites.$Properties|null|undefined);
 
             /** WriteRequest operation */
-            operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"executeSeries");
+            operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"coalescedWrites");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -537,144 +537,87 @@ export namespace quorumlite {
         /** Narrowed shape of a WriteRequest. */
         type $Shape = {
           request?: quorumlite.RequestKey.$Shape|null;
-          execute?: quorumlite.ExecuteBatch.$Shape|null;
+          execute?: Uint8Array|null;
           createDatabase?: quorumlite.CreateDatabaseRequest.$Shape|null;
           dropDatabase?: quorumlite.DropDatabaseRequest.$Shape|null;
           "import"?: quorumlite.ImportRequest.$Shape|null;
           copyDatabase?: quorumlite.CopyDatabaseRequest.$Shape|null;
           executeUploaded?: quorumlite.UploadedBatch.$Shape|null;
           setSizeLimit?: quorumlite.SetSizeLimitRequest.$Shape|null;
-          executeSeries?: quorumlite.ExecuteSeries.$Shape|null;
+          coalescedWrites?: quorumlite.CoalescedWrites.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ operation?: undefined; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; executeSeries?: null }|{ operation?: "execute"; execute: quorumlite.ExecuteBatch.$Shape; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; executeSeries?: null }|{ operation?: "createDatabase"; execute?: null; createDatabase: quorumlite.CreateDatabaseRequest.$Shape; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; executeSeries?: null }|{ operation?: "dropDatabase"; execute?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabaseRequest.$Shape; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; executeSeries?: null }|{ operation?: "import"; execute?: null; createDatabase?: null; dropDatabase?: null; "import": quorumlite.ImportRequest.$Shape; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; executeSeries?: null }|{ operation?: "copyDatabase"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase: quorumlite.CopyDatabaseRequest.$Shape; executeUploaded?: null; setSizeLimit?: null; executeSeries?: null }|{ operation?: "executeUploaded"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded: quorumlite.UploadedBatch.$Shape; setSizeLimit?: null; executeSeries?: null }|{ operation?: "setSizeLimit"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit: quorumlite.SetSizeLimitRequest.$Shape; executeSeries?: null }|{ operation?: "executeSeries"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; executeSeries: quorumlite.ExecuteSeries.$Shape })
+          ({ operation?: undefined; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "execute"; execute: Uint8Array; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "createDatabase"; execute?: null; createDatabase: quorumlite.CreateDatabaseRequest.$Shape; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "dropDatabase"; execute?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabaseRequest.$Shape; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "import"; execute?: null; createDatabase?: null; dropDatabase?: null; "import": quorumlite.ImportRequest.$Shape; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "copyDatabase"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase: quorumlite.CopyDatabaseRequest.$Shape; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "executeUploaded"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded: quorumlite.UploadedBatch.$Shape; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "setSizeLimit"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit: quorumlite.SetSizeLimitRequest.$Shape; coalescedWrites?: null }|{ operation?: "coalescedWrites"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites: quorumlite.CoalescedWrites.$Shape })
         );
     }
 
     /**
-     * Properties of an ExecuteSeries.
-     * @deprecated Use quorumlite.ExecuteSeries.$Properties instead.
+     * Properties of a CoalescedWrites.
+     * @deprecated Use quorumlite.CoalescedWrites.$Properties instead.
      */
-    interface IExecuteSeries extends quorumlite.ExecuteSeries.$Properties {
+    interface ICoalescedWrites extends quorumlite.CoalescedWrites.$Properties {
     }
 
-    /** Represents an ExecuteSeries. */
-    class ExecuteSeries {
+    /** Represents a CoalescedWrites. */
+    class CoalescedWrites {
 
         /**
-         * Constructs a new ExecuteSeries.
+         * Constructs a new CoalescedWrites.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.ExecuteSeries.$Properties);
+        constructor(properties?: quorumlite.CoalescedWrites.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** ExecuteSeries database. */
+        /** CoalescedWrites database. */
         database: string;
 
-        /** ExecuteSeries count. */
+        /** CoalescedWrites count. */
         count: number;
 
-        /** ExecuteSeries statements. */
+        /** CoalescedWrites statements. */
         statements: Uint8Array;
 
         /**
-         * Encodes the specified ExecuteSeries message. Does not implicitly {@link quorumlite.ExecuteSeries.verify|verify} messages.
-         * @param message ExecuteSeries message or plain object to encode
+         * Encodes the specified CoalescedWrites message. Does not implicitly {@link quorumlite.CoalescedWrites.verify|verify} messages.
+         * @param message CoalescedWrites message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.ExecuteSeries.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.CoalescedWrites.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes an ExecuteSeries message from the specified reader or buffer.
+         * Decodes a CoalescedWrites message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.ExecuteSeries & quorumlite.ExecuteSeries.$Shape} ExecuteSeries
+         * @returns {quorumlite.CoalescedWrites & quorumlite.CoalescedWrites.$Shape} CoalescedWrites
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ExecuteSeries & quorumlite.ExecuteSeries.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.CoalescedWrites & quorumlite.CoalescedWrites.$Shape;
     }
 
-    namespace ExecuteSeries {
+    namespace CoalescedWrites {
 
-        /** Properties of an ExecuteSeries. */
+        /** Properties of a CoalescedWrites. */
         interface $Properties {
 
-            /** ExecuteSeries database */
+            /** CoalescedWrites database */
             database?: (string|null|undefined);
 
-            /** ExecuteSeries count */
+            /** CoalescedWrites count */
             count?: (number|null|undefined);
 
-            /** ExecuteSeries statements */
+            /** CoalescedWrites statements */
             statements?: (Uint8Array|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of an ExecuteSeries. */
-        type $Shape = quorumlite.ExecuteSeries.$Properties;
-    }
-
-    /**
-     * Properties of a StatementList.
-     * @deprecated Use quorumlite.StatementList.$Properties instead.
-     */
-    interface IStatementList extends quorumlite.StatementList.$Properties {
-    }
-
-    /** Represents a StatementList. */
-    class StatementList {
-
-        /**
-         * Constructs a new StatementList.
-         * @param [properties] Properties to set
-         */
-        constructor(properties?: quorumlite.StatementList.$Properties);
-
-        /** Unknown fields preserved while decoding when enabled */
-        $unknowns?: Uint8Array[];
-
-        /** StatementList statements. */
-        statements: quorumlite.Statement.$Properties[];
-
-        /**
-         * Encodes the specified StatementList message. Does not implicitly {@link quorumlite.StatementList.verify|verify} messages.
-         * @param message StatementList message or plain object to encode
-         * @param [writer] Writer to encode to
-         * @returns Writer
-         */
-        static encode(message: quorumlite.StatementList.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-
-        /**
-         * Decodes a StatementList message from the specified reader or buffer.
-         * @param reader Reader or buffer to decode from
-         * @param [length] Message length if known beforehand
-         * @returns {quorumlite.StatementList & quorumlite.StatementList.$Shape} StatementList
-         * @throws {Error} If the payload is not a reader or valid buffer
-         * @throws {$protobuf.util.ProtocolError} If required fields are missing
-         */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.StatementList & quorumlite.StatementList.$Shape;
-    }
-
-    namespace StatementList {
-
-        /** Properties of a StatementList. */
-        interface $Properties {
-
-            /** StatementList statements */
-            statements?: (readonly quorumlite.Statement.$Properties[]|null|undefined);
-
-            /** Unknown fields preserved while decoding when enabled */
-            $unknowns?: Uint8Array[];
-        }
-
-        /** Shape of a StatementList. */
-        type $Shape = quorumlite.StatementList.$Properties;
+        /** Shape of a CoalescedWrites. */
+        type $Shape = quorumlite.CoalescedWrites.$Properties;
     }
 
     /**
@@ -1235,13 +1178,13 @@ export namespace quorumlite {
         database: string;
 
         /** QueryRequest statement. */
-        statement?: (quorumlite.Statement.$Properties|null|undefined);
+        statement: Uint8Array;
 
         /** QueryRequest consistency. */
         consistency: quorumlite.Consistency;
 
         /** QueryRequest minimum. */
-        minimum?: (quorumlite.Position.$Properties|null|undefined);
+        minimum?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /** QueryRequest stalenessMaxMs. */
         stalenessMaxMs: number;
@@ -1277,13 +1220,13 @@ export namespace quorumlite {
             database?: (string|null|undefined);
 
             /** QueryRequest statement */
-            statement?: (quorumlite.Statement.$Properties|null|undefined);
+            statement?: (Uint8Array|null|undefined);
 
             /** QueryRequest consistency */
             consistency?: (quorumlite.Consistency|null|undefined);
 
             /** QueryRequest minimum */
-            minimum?: (quorumlite.Position.$Properties|null|undefined);
+            minimum?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** QueryRequest stalenessMaxMs */
             stalenessMaxMs?: (number|null|undefined);
@@ -1325,7 +1268,7 @@ export namespace quorumlite {
         consistency: quorumlite.Consistency;
 
         /** ExportRequest minimum. */
-        minimum?: (quorumlite.Position.$Properties|null|undefined);
+        minimum?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /** ExportRequest stalenessMaxMs. */
         stalenessMaxMs: number;
@@ -1364,7 +1307,7 @@ export namespace quorumlite {
             consistency?: (quorumlite.Consistency|null|undefined);
 
             /** ExportRequest minimum */
-            minimum?: (quorumlite.Position.$Properties|null|undefined);
+            minimum?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** ExportRequest stalenessMaxMs */
             stalenessMaxMs?: (number|null|undefined);
@@ -1381,66 +1324,66 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of a TakePiecesRequest.
-     * @deprecated Use quorumlite.TakePiecesRequest.$Properties instead.
+     * Properties of a GrantCreditRequest.
+     * @deprecated Use quorumlite.GrantCreditRequest.$Properties instead.
      */
-    interface ITakePiecesRequest extends quorumlite.TakePiecesRequest.$Properties {
+    interface IGrantCreditRequest extends quorumlite.GrantCreditRequest.$Properties {
     }
 
-    /** Represents a TakePiecesRequest. */
-    class TakePiecesRequest {
+    /** Represents a GrantCreditRequest. */
+    class GrantCreditRequest {
 
         /**
-         * Constructs a new TakePiecesRequest.
+         * Constructs a new GrantCreditRequest.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.TakePiecesRequest.$Properties);
+        constructor(properties?: quorumlite.GrantCreditRequest.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** TakePiecesRequest requestId. */
+        /** GrantCreditRequest requestId. */
         requestId: number;
 
-        /** TakePiecesRequest pieces. */
-        pieces: number;
+        /** GrantCreditRequest chunks. */
+        chunks: number;
 
         /**
-         * Encodes the specified TakePiecesRequest message. Does not implicitly {@link quorumlite.TakePiecesRequest.verify|verify} messages.
-         * @param message TakePiecesRequest message or plain object to encode
+         * Encodes the specified GrantCreditRequest message. Does not implicitly {@link quorumlite.GrantCreditRequest.verify|verify} messages.
+         * @param message GrantCreditRequest message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.TakePiecesRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.GrantCreditRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a TakePiecesRequest message from the specified reader or buffer.
+         * Decodes a GrantCreditRequest message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.TakePiecesRequest & quorumlite.TakePiecesRequest.$Shape} TakePiecesRequest
+         * @returns {quorumlite.GrantCreditRequest & quorumlite.GrantCreditRequest.$Shape} GrantCreditRequest
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.TakePiecesRequest & quorumlite.TakePiecesRequest.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.GrantCreditRequest & quorumlite.GrantCreditRequest.$Shape;
     }
 
-    namespace TakePiecesRequest {
+    namespace GrantCreditRequest {
 
-        /** Properties of a TakePiecesRequest. */
+        /** Properties of a GrantCreditRequest. */
         interface $Properties {
 
-            /** TakePiecesRequest requestId */
+            /** GrantCreditRequest requestId */
             requestId?: (number|null|undefined);
 
-            /** TakePiecesRequest pieces */
-            pieces?: (number|null|undefined);
+            /** GrantCreditRequest chunks */
+            chunks?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a TakePiecesRequest. */
-        type $Shape = quorumlite.TakePiecesRequest.$Properties;
+        /** Shape of a GrantCreditRequest. */
+        type $Shape = quorumlite.GrantCreditRequest.$Properties;
     }
 
     /**
@@ -1472,7 +1415,7 @@ export namespace quorumlite {
         consistency: quorumlite.Consistency;
 
         /** BeginRequest minimum. */
-        minimum?: (quorumlite.Position.$Properties|null|undefined);
+        minimum?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /** BeginRequest stalenessMaxMs. */
         stalenessMaxMs: number;
@@ -1511,7 +1454,7 @@ export namespace quorumlite {
             consistency?: (quorumlite.Consistency|null|undefined);
 
             /** BeginRequest minimum */
-            minimum?: (quorumlite.Position.$Properties|null|undefined);
+            minimum?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** BeginRequest stalenessMaxMs */
             stalenessMaxMs?: (number|null|undefined);
@@ -1547,7 +1490,7 @@ export namespace quorumlite {
         transaction: number;
 
         /** StepRequest statement. */
-        statement?: (quorumlite.Statement.$Properties|null|undefined);
+        statement: Uint8Array;
 
         /** StepRequest upload. */
         upload: number;
@@ -1580,7 +1523,7 @@ export namespace quorumlite {
             transaction?: (number|null|undefined);
 
             /** StepRequest statement */
-            statement?: (quorumlite.Statement.$Properties|null|undefined);
+            statement?: (Uint8Array|null|undefined);
 
             /** StepRequest upload */
             upload?: (number|null|undefined);
@@ -1900,11 +1843,11 @@ export namespace quorumlite {
         /** StatusRequest withoutDatabases. */
         withoutDatabases: boolean;
 
-        /** StatusRequest leaderWithinMs. */
-        leaderWithinMs: number;
+        /** StatusRequest waitForLeaderMs. */
+        waitForLeaderMs: number;
 
-        /** StatusRequest leaderBesides. */
-        leaderBesides: number;
+        /** StatusRequest unreachableLeaderId. */
+        unreachableLeaderId: number;
 
         /**
          * Encodes the specified StatusRequest message. Does not implicitly {@link quorumlite.StatusRequest.verify|verify} messages.
@@ -1933,11 +1876,11 @@ export namespace quorumlite {
             /** StatusRequest withoutDatabases */
             withoutDatabases?: (boolean|null|undefined);
 
-            /** StatusRequest leaderWithinMs */
-            leaderWithinMs?: (number|null|undefined);
+            /** StatusRequest waitForLeaderMs */
+            waitForLeaderMs?: (number|null|undefined);
 
-            /** StatusRequest leaderBesides */
-            leaderBesides?: (number|null|undefined);
+            /** StatusRequest unreachableLeaderId */
+            unreachableLeaderId?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1967,7 +1910,7 @@ export namespace quorumlite {
         $unknowns?: Uint8Array[];
 
         /** WaitForRequest position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /**
          * Encodes the specified WaitForRequest message. Does not implicitly {@link quorumlite.WaitForRequest.verify|verify} messages.
@@ -1994,7 +1937,7 @@ export namespace quorumlite {
         interface $Properties {
 
             /** WaitForRequest position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2032,6 +1975,9 @@ export namespace quorumlite {
         /** JoinRequest name. */
         name: string;
 
+        /** JoinRequest staysLearner. */
+        staysLearner: boolean;
+
         /**
          * Encodes the specified JoinRequest message. Does not implicitly {@link quorumlite.JoinRequest.verify|verify} messages.
          * @param message JoinRequest message or plain object to encode
@@ -2064,6 +2010,9 @@ export namespace quorumlite {
 
             /** JoinRequest name */
             name?: (string|null|undefined);
+
+            /** JoinRequest staysLearner */
+            staysLearner?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2108,6 +2057,9 @@ export namespace quorumlite {
         /** ChangeRoleRequest role. */
         role: quorumlite.Role;
 
+        /** ChangeRoleRequest force. */
+        force: boolean;
+
         /**
          * Encodes the specified ChangeRoleRequest message. Does not implicitly {@link quorumlite.ChangeRoleRequest.verify|verify} messages.
          * @param message ChangeRoleRequest message or plain object to encode
@@ -2137,6 +2089,9 @@ export namespace quorumlite {
 
             /** ChangeRoleRequest role */
             role?: (quorumlite.Role|null|undefined);
+
+            /** ChangeRoleRequest force */
+            force?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2168,6 +2123,9 @@ export namespace quorumlite {
         /** RemoveNodeRequest nodeId. */
         nodeId: number;
 
+        /** RemoveNodeRequest force. */
+        force: boolean;
+
         /**
          * Encodes the specified RemoveNodeRequest message. Does not implicitly {@link quorumlite.RemoveNodeRequest.verify|verify} messages.
          * @param message RemoveNodeRequest message or plain object to encode
@@ -2194,6 +2152,9 @@ export namespace quorumlite {
 
             /** RemoveNodeRequest nodeId */
             nodeId?: (number|null|undefined);
+
+            /** RemoveNodeRequest force */
+            force?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2291,8 +2252,8 @@ export namespace quorumlite {
         /** ClientResponse done. */
         done?: (quorumlite.Done.$Properties|null|undefined);
 
-        /** ClientResponse recorded. */
-        recorded?: (quorumlite.Recorded.$Properties|null|undefined);
+        /** ClientResponse writeResult. */
+        writeResult?: (quorumlite.WriteResult.$Properties|null|undefined);
 
         /** ClientResponse rows. */
         rows?: (quorumlite.Rows.$Properties|null|undefined);
@@ -2301,7 +2262,7 @@ export namespace quorumlite {
         begun?: (quorumlite.Begun.$Properties|null|undefined);
 
         /** ClientResponse stepResult. */
-        stepResult?: (quorumlite.StatementResult.$Properties|null|undefined);
+        stepResult?: (Uint8Array|null|undefined);
 
         /** ClientResponse databases. */
         databases?: (quorumlite.DatabaseList.$Properties|null|undefined);
@@ -2312,11 +2273,11 @@ export namespace quorumlite {
         /** ClientResponse joined. */
         joined?: (quorumlite.Joined.$Properties|null|undefined);
 
-        /** ClientResponse exportPiece. */
-        exportPiece?: (quorumlite.ExportPiece.$Properties|null|undefined);
+        /** ClientResponse exportChunk. */
+        exportChunk?: (quorumlite.ExportChunk.$Properties|null|undefined);
 
         /** ClientResponse body. */
-        body?: ("failure"|"sessionOpened"|"done"|"recorded"|"rows"|"begun"|"stepResult"|"databases"|"status"|"joined"|"exportPiece");
+        body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"joined"|"exportChunk");
 
         /**
          * Encodes the specified ClientResponse message. Does not implicitly {@link quorumlite.ClientResponse.verify|verify} messages.
@@ -2354,8 +2315,8 @@ export namespace quorumlite {
             /** ClientResponse done */
             done?: (quorumlite.Done.$Properties|null|undefined);
 
-            /** ClientResponse recorded */
-            recorded?: (quorumlite.Recorded.$Properties|null|undefined);
+            /** ClientResponse writeResult */
+            writeResult?: (quorumlite.WriteResult.$Properties|null|undefined);
 
             /** ClientResponse rows */
             rows?: (quorumlite.Rows.$Properties|null|undefined);
@@ -2364,7 +2325,7 @@ export namespace quorumlite {
             begun?: (quorumlite.Begun.$Properties|null|undefined);
 
             /** ClientResponse stepResult */
-            stepResult?: (quorumlite.StatementResult.$Properties|null|undefined);
+            stepResult?: (Uint8Array|null|undefined);
 
             /** ClientResponse databases */
             databases?: (quorumlite.DatabaseList.$Properties|null|undefined);
@@ -2375,11 +2336,11 @@ export namespace quorumlite {
             /** ClientResponse joined */
             joined?: (quorumlite.Joined.$Properties|null|undefined);
 
-            /** ClientResponse exportPiece */
-            exportPiece?: (quorumlite.ExportPiece.$Properties|null|undefined);
+            /** ClientResponse exportChunk */
+            exportChunk?: (quorumlite.ExportChunk.$Properties|null|undefined);
 
             /** ClientResponse body */
-            body?: ("failure"|"sessionOpened"|"done"|"recorded"|"rows"|"begun"|"stepResult"|"databases"|"status"|"joined"|"exportPiece");
+            body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"joined"|"exportChunk");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2391,17 +2352,17 @@ export namespace quorumlite {
           failure?: quorumlite.Failure.$Shape|null;
           sessionOpened?: quorumlite.SessionOpened.$Shape|null;
           done?: quorumlite.Done.$Shape|null;
-          recorded?: quorumlite.Recorded.$Shape|null;
+          writeResult?: quorumlite.WriteResult.$Shape|null;
           rows?: quorumlite.Rows.$Shape|null;
           begun?: quorumlite.Begun.$Shape|null;
-          stepResult?: quorumlite.StatementResult.$Shape|null;
+          stepResult?: Uint8Array|null;
           databases?: quorumlite.DatabaseList.$Shape|null;
           status?: quorumlite.NodeStatus.$Shape|null;
           joined?: quorumlite.Joined.$Shape|null;
-          exportPiece?: quorumlite.ExportPiece.$Shape|null;
+          exportChunk?: quorumlite.ExportChunk.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "failure"; failure: quorumlite.Failure.$Shape; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "sessionOpened"; failure?: null; sessionOpened: quorumlite.SessionOpened.$Shape; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "done"; failure?: null; sessionOpened?: null; done: quorumlite.Done.$Shape; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "recorded"; failure?: null; sessionOpened?: null; done?: null; recorded: quorumlite.Recorded.$Shape; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "rows"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows: quorumlite.Rows.$Shape; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "begun"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun: quorumlite.Begun.$Shape; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "stepResult"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult: quorumlite.StatementResult.$Shape; databases?: null; status?: null; joined?: null; exportPiece?: null }|{ body?: "databases"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases: quorumlite.DatabaseList.$Shape; status?: null; joined?: null; exportPiece?: null }|{ body?: "status"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status: quorumlite.NodeStatus.$Shape; joined?: null; exportPiece?: null }|{ body?: "joined"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined: quorumlite.Joined.$Shape; exportPiece?: null }|{ body?: "exportPiece"; failure?: null; sessionOpened?: null; done?: null; recorded?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportPiece: quorumlite.ExportPiece.$Shape })
+          ({ body?: undefined; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "failure"; failure: quorumlite.Failure.$Shape; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "sessionOpened"; failure?: null; sessionOpened: quorumlite.SessionOpened.$Shape; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "done"; failure?: null; sessionOpened?: null; done: quorumlite.Done.$Shape; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "writeResult"; failure?: null; sessionOpened?: null; done?: null; writeResult: quorumlite.WriteResult.$Shape; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "rows"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows: quorumlite.Rows.$Shape; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "begun"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun: quorumlite.Begun.$Shape; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "stepResult"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult: Uint8Array; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "databases"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases: quorumlite.DatabaseList.$Shape; status?: null; joined?: null; exportChunk?: null }|{ body?: "status"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status: quorumlite.NodeStatus.$Shape; joined?: null; exportChunk?: null }|{ body?: "joined"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined: quorumlite.Joined.$Shape; exportChunk?: null }|{ body?: "exportChunk"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk: quorumlite.ExportChunk.$Shape })
         );
     }
 
@@ -2536,7 +2497,7 @@ export namespace quorumlite {
         ttlMs: number;
 
         /** SessionOpened position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /**
          * Encodes the specified SessionOpened message. Does not implicitly {@link quorumlite.SessionOpened.verify|verify} messages.
@@ -2569,7 +2530,7 @@ export namespace quorumlite {
             ttlMs?: (number|null|undefined);
 
             /** SessionOpened position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2599,7 +2560,7 @@ export namespace quorumlite {
         $unknowns?: Uint8Array[];
 
         /** Done position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /**
          * Encodes the specified Done message. Does not implicitly {@link quorumlite.Done.verify|verify} messages.
@@ -2626,7 +2587,7 @@ export namespace quorumlite {
         interface $Properties {
 
             /** Done position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2637,72 +2598,72 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of a Recorded.
-     * @deprecated Use quorumlite.Recorded.$Properties instead.
+     * Properties of a WriteResult.
+     * @deprecated Use quorumlite.WriteResult.$Properties instead.
      */
-    interface IRecorded extends quorumlite.Recorded.$Properties {
+    interface IWriteResult extends quorumlite.WriteResult.$Properties {
     }
 
-    /** Represents a Recorded. */
-    class Recorded {
+    /** Represents a WriteResult. */
+    class WriteResult {
 
         /**
-         * Constructs a new Recorded.
+         * Constructs a new WriteResult.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.Recorded.$Properties);
+        constructor(properties?: quorumlite.WriteResult.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** Recorded position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        /** WriteResult position. */
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
-        /** Recorded result. */
+        /** WriteResult result. */
         result: Uint8Array;
 
-        /** Recorded count. */
+        /** WriteResult count. */
         count: number;
 
         /**
-         * Encodes the specified Recorded message. Does not implicitly {@link quorumlite.Recorded.verify|verify} messages.
-         * @param message Recorded message or plain object to encode
+         * Encodes the specified WriteResult message. Does not implicitly {@link quorumlite.WriteResult.verify|verify} messages.
+         * @param message WriteResult message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.Recorded.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.WriteResult.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a Recorded message from the specified reader or buffer.
+         * Decodes a WriteResult message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.Recorded & quorumlite.Recorded.$Shape} Recorded
+         * @returns {quorumlite.WriteResult & quorumlite.WriteResult.$Shape} WriteResult
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Recorded & quorumlite.Recorded.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.WriteResult & quorumlite.WriteResult.$Shape;
     }
 
-    namespace Recorded {
+    namespace WriteResult {
 
-        /** Properties of a Recorded. */
+        /** Properties of a WriteResult. */
         interface $Properties {
 
-            /** Recorded position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            /** WriteResult position */
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
-            /** Recorded result */
+            /** WriteResult result */
             result?: (Uint8Array|null|undefined);
 
-            /** Recorded count */
+            /** WriteResult count */
             count?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a Recorded. */
-        type $Shape = quorumlite.Recorded.$Properties;
+        /** Shape of a WriteResult. */
+        type $Shape = quorumlite.WriteResult.$Properties;
     }
 
     /**
@@ -3014,7 +2975,7 @@ export namespace quorumlite {
         last: boolean;
 
         /** Rows position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /** Rows nodeId. */
         nodeId: number;
@@ -3059,7 +3020,7 @@ export namespace quorumlite {
             last?: (boolean|null|undefined);
 
             /** Rows position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** Rows nodeId */
             nodeId?: (number|null|undefined);
@@ -3076,90 +3037,90 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of an ExportPiece.
-     * @deprecated Use quorumlite.ExportPiece.$Properties instead.
+     * Properties of an ExportChunk.
+     * @deprecated Use quorumlite.ExportChunk.$Properties instead.
      */
-    interface IExportPiece extends quorumlite.ExportPiece.$Properties {
+    interface IExportChunk extends quorumlite.ExportChunk.$Properties {
     }
 
-    /** Represents an ExportPiece. */
-    class ExportPiece {
+    /** Represents an ExportChunk. */
+    class ExportChunk {
 
         /**
-         * Constructs a new ExportPiece.
+         * Constructs a new ExportChunk.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.ExportPiece.$Properties);
+        constructor(properties?: quorumlite.ExportChunk.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** ExportPiece offset. */
+        /** ExportChunk offset. */
         offset: number;
 
-        /** ExportPiece data. */
+        /** ExportChunk data. */
         data: Uint8Array;
 
-        /** ExportPiece last. */
+        /** ExportChunk last. */
         last: boolean;
 
-        /** ExportPiece bytesTotal. */
+        /** ExportChunk bytesTotal. */
         bytesTotal: number;
 
-        /** ExportPiece position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        /** ExportChunk position. */
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
-        /** ExportPiece nodeId. */
+        /** ExportChunk nodeId. */
         nodeId: number;
 
         /**
-         * Encodes the specified ExportPiece message. Does not implicitly {@link quorumlite.ExportPiece.verify|verify} messages.
-         * @param message ExportPiece message or plain object to encode
+         * Encodes the specified ExportChunk message. Does not implicitly {@link quorumlite.ExportChunk.verify|verify} messages.
+         * @param message ExportChunk message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.ExportPiece.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.ExportChunk.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes an ExportPiece message from the specified reader or buffer.
+         * Decodes an ExportChunk message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.ExportPiece & quorumlite.ExportPiece.$Shape} ExportPiece
+         * @returns {quorumlite.ExportChunk & quorumlite.ExportChunk.$Shape} ExportChunk
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ExportPiece & quorumlite.ExportPiece.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ExportChunk & quorumlite.ExportChunk.$Shape;
     }
 
-    namespace ExportPiece {
+    namespace ExportChunk {
 
-        /** Properties of an ExportPiece. */
+        /** Properties of an ExportChunk. */
         interface $Properties {
 
-            /** ExportPiece offset */
+            /** ExportChunk offset */
             offset?: (number|null|undefined);
 
-            /** ExportPiece data */
+            /** ExportChunk data */
             data?: (Uint8Array|null|undefined);
 
-            /** ExportPiece last */
+            /** ExportChunk last */
             last?: (boolean|null|undefined);
 
-            /** ExportPiece bytesTotal */
+            /** ExportChunk bytesTotal */
             bytesTotal?: (number|null|undefined);
 
-            /** ExportPiece position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            /** ExportChunk position */
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
-            /** ExportPiece nodeId */
+            /** ExportChunk nodeId */
             nodeId?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of an ExportPiece. */
-        type $Shape = quorumlite.ExportPiece.$Properties;
+        /** Shape of an ExportChunk. */
+        type $Shape = quorumlite.ExportChunk.$Properties;
     }
 
     /**
@@ -3185,7 +3146,7 @@ export namespace quorumlite {
         transaction: number;
 
         /** Begun position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /** Begun nodeId. */
         nodeId: number;
@@ -3218,7 +3179,7 @@ export namespace quorumlite {
             transaction?: (number|null|undefined);
 
             /** Begun position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** Begun nodeId */
             nodeId?: (number|null|undefined);
@@ -3254,7 +3215,7 @@ export namespace quorumlite {
         databases: quorumlite.DatabaseState.$Properties[];
 
         /** DatabaseList position. */
-        position?: (quorumlite.Position.$Properties|null|undefined);
+        position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
         /** DatabaseList databasePagesMax. */
         databasePagesMax: number;
@@ -3287,7 +3248,7 @@ export namespace quorumlite {
             databases?: (readonly quorumlite.DatabaseState.$Properties[]|null|undefined);
 
             /** DatabaseList position */
-            position?: (quorumlite.Position.$Properties|null|undefined);
+            position?: (quorumlite.LogPosition.$Properties|null|undefined);
 
             /** DatabaseList databasePagesMax */
             databasePagesMax?: (number|null|undefined);
@@ -3397,8 +3358,8 @@ export namespace quorumlite {
         /** NodeStatus clusterId. */
         clusterId: Uint8Array;
 
-        /** NodeStatus historyId. */
-        historyId: Uint8Array;
+        /** NodeStatus timelineId. */
+        timelineId: Uint8Array;
 
         /** NodeStatus role. */
         role: string;
@@ -3499,8 +3460,8 @@ export namespace quorumlite {
             /** NodeStatus clusterId */
             clusterId?: (Uint8Array|null|undefined);
 
-            /** NodeStatus historyId */
-            historyId?: (Uint8Array|null|undefined);
+            /** NodeStatus timelineId */
+            timelineId?: (Uint8Array|null|undefined);
 
             /** NodeStatus role */
             role?: (string|null|undefined);
@@ -4165,8 +4126,8 @@ export namespace quorumlite {
         /** EntryPayload dropDatabase. */
         dropDatabase?: (quorumlite.DropDatabase.$Properties|null|undefined);
 
-        /** EntryPayload part. */
-        part?: (quorumlite.Part.$Properties|null|undefined);
+        /** EntryPayload fragment. */
+        fragment?: (quorumlite.Fragment.$Properties|null|undefined);
 
         /** EntryPayload copyDatabase. */
         copyDatabase?: (quorumlite.CopyDatabase.$Properties|null|undefined);
@@ -4178,7 +4139,7 @@ export namespace quorumlite {
         groupCommit?: (quorumlite.GroupCommit.$Properties|null|undefined);
 
         /** EntryPayload body. */
-        body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"part"|"copyDatabase"|"setSizeLimit"|"groupCommit");
+        body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit");
 
         /**
          * Encodes the specified EntryPayload message. Does not implicitly {@link quorumlite.EntryPayload.verify|verify} messages.
@@ -4228,8 +4189,8 @@ export namespace quorumlite {
             /** EntryPayload dropDatabase */
             dropDatabase?: (quorumlite.DropDatabase.$Properties|null|undefined);
 
-            /** EntryPayload part */
-            part?: (quorumlite.Part.$Properties|null|undefined);
+            /** EntryPayload fragment */
+            fragment?: (quorumlite.Fragment.$Properties|null|undefined);
 
             /** EntryPayload copyDatabase */
             copyDatabase?: (quorumlite.CopyDatabase.$Properties|null|undefined);
@@ -4241,7 +4202,7 @@ export namespace quorumlite {
             groupCommit?: (quorumlite.GroupCommit.$Properties|null|undefined);
 
             /** EntryPayload body */
-            body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"part"|"copyDatabase"|"setSizeLimit"|"groupCommit");
+            body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4257,13 +4218,13 @@ export namespace quorumlite {
           notExecuted?: quorumlite.NotExecuted.$Shape|null;
           createDatabase?: quorumlite.CreateDatabase.$Shape|null;
           dropDatabase?: quorumlite.DropDatabase.$Shape|null;
-          part?: quorumlite.Part.$Shape|null;
+          fragment?: quorumlite.Fragment.$Shape|null;
           copyDatabase?: quorumlite.CopyDatabase.$Shape|null;
           setSizeLimit?: quorumlite.SetSizeLimit.$Shape|null;
           groupCommit?: quorumlite.GroupCommit.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "commit"; commit: quorumlite.Commit.$Shape; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "openSession"; commit?: null; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "keepSessions"; commit?: null; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "closeSession"; commit?: null; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "notExecuted"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted: quorumlite.NotExecuted.$Shape; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "createDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase: quorumlite.CreateDatabase.$Shape; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "dropDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabase.$Shape; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "part"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part: quorumlite.Part.$Shape; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "copyDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase: quorumlite.CopyDatabase.$Shape; setSizeLimit?: null; groupCommit?: null }|{ body?: "setSizeLimit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit: quorumlite.SetSizeLimit.$Shape; groupCommit?: null }|{ body?: "groupCommit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; part?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit: quorumlite.GroupCommit.$Shape })
+          ({ body?: undefined; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "commit"; commit: quorumlite.Commit.$Shape; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "openSession"; commit?: null; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "keepSessions"; commit?: null; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "closeSession"; commit?: null; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "notExecuted"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted: quorumlite.NotExecuted.$Shape; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "createDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase: quorumlite.CreateDatabase.$Shape; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "dropDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabase.$Shape; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "fragment"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment: quorumlite.Fragment.$Shape; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "copyDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase: quorumlite.CopyDatabase.$Shape; setSizeLimit?: null; groupCommit?: null }|{ body?: "setSizeLimit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit: quorumlite.SetSizeLimit.$Shape; groupCommit?: null }|{ body?: "groupCommit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit: quorumlite.GroupCommit.$Shape })
         );
     }
 
@@ -4289,11 +4250,11 @@ export namespace quorumlite {
         /** RequestKey session. */
         session: number;
 
-        /** RequestKey number. */
-        number: number;
+        /** RequestKey sequenceNumber. */
+        sequenceNumber: number;
 
-        /** RequestKey acknowledgedFloor. */
-        acknowledgedFloor: number;
+        /** RequestKey lowWatermark. */
+        lowWatermark: number;
 
         /**
          * Encodes the specified RequestKey message. Does not implicitly {@link quorumlite.RequestKey.verify|verify} messages.
@@ -4322,11 +4283,11 @@ export namespace quorumlite {
             /** RequestKey session */
             session?: (number|null|undefined);
 
-            /** RequestKey number */
-            number?: (number|null|undefined);
+            /** RequestKey sequenceNumber */
+            sequenceNumber?: (number|null|undefined);
 
-            /** RequestKey acknowledgedFloor */
-            acknowledgedFloor?: (number|null|undefined);
+            /** RequestKey lowWatermark */
+            lowWatermark?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4373,8 +4334,8 @@ export namespace quorumlite {
         /** Commit pages. */
         pages: Uint8Array;
 
-        /** Commit parts. */
-        parts: number;
+        /** Commit fragments. */
+        fragments: number;
 
         /** Commit commitId. */
         commitId: number;
@@ -4424,8 +4385,8 @@ export namespace quorumlite {
             /** Commit pages */
             pages?: (Uint8Array|null|undefined);
 
-            /** Commit parts */
-            parts?: (number|null|undefined);
+            /** Commit fragments */
+            fragments?: (number|null|undefined);
 
             /** Commit commitId */
             commitId?: (number|null|undefined);
@@ -4464,7 +4425,7 @@ export namespace quorumlite {
         commit?: (quorumlite.Commit.$Properties|null|undefined);
 
         /** GroupCommit others. */
-        others: quorumlite.Answer.$Properties[];
+        others: quorumlite.RequestOutcome.$Properties[];
 
         /**
          * Encodes the specified GroupCommit message. Does not implicitly {@link quorumlite.GroupCommit.verify|verify} messages.
@@ -4494,7 +4455,7 @@ export namespace quorumlite {
             commit?: (quorumlite.Commit.$Properties|null|undefined);
 
             /** GroupCommit others */
-            others?: (readonly quorumlite.Answer.$Properties[]|null|undefined);
+            others?: (readonly quorumlite.RequestOutcome.$Properties[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4505,153 +4466,153 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of an Answer.
-     * @deprecated Use quorumlite.Answer.$Properties instead.
+     * Properties of a RequestOutcome.
+     * @deprecated Use quorumlite.RequestOutcome.$Properties instead.
      */
-    interface IAnswer extends quorumlite.Answer.$Properties {
+    interface IRequestOutcome extends quorumlite.RequestOutcome.$Properties {
     }
 
-    /** Represents an Answer. */
-    class Answer {
+    /** Represents a RequestOutcome. */
+    class RequestOutcome {
 
         /**
-         * Constructs a new Answer.
+         * Constructs a new RequestOutcome.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.Answer.$Properties);
+        constructor(properties?: quorumlite.RequestOutcome.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** Answer request. */
+        /** RequestOutcome request. */
         request?: (quorumlite.RequestKey.$Properties|null|undefined);
 
-        /** Answer result. */
+        /** RequestOutcome result. */
         result: Uint8Array;
 
-        /** Answer count. */
+        /** RequestOutcome count. */
         count: number;
 
         /**
-         * Encodes the specified Answer message. Does not implicitly {@link quorumlite.Answer.verify|verify} messages.
-         * @param message Answer message or plain object to encode
+         * Encodes the specified RequestOutcome message. Does not implicitly {@link quorumlite.RequestOutcome.verify|verify} messages.
+         * @param message RequestOutcome message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.Answer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.RequestOutcome.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes an Answer message from the specified reader or buffer.
+         * Decodes a RequestOutcome message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.Answer & quorumlite.Answer.$Shape} Answer
+         * @returns {quorumlite.RequestOutcome & quorumlite.RequestOutcome.$Shape} RequestOutcome
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Answer & quorumlite.Answer.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RequestOutcome & quorumlite.RequestOutcome.$Shape;
     }
 
-    namespace Answer {
+    namespace RequestOutcome {
 
-        /** Properties of an Answer. */
+        /** Properties of a RequestOutcome. */
         interface $Properties {
 
-            /** Answer request */
+            /** RequestOutcome request */
             request?: (quorumlite.RequestKey.$Properties|null|undefined);
 
-            /** Answer result */
+            /** RequestOutcome result */
             result?: (Uint8Array|null|undefined);
 
-            /** Answer count */
+            /** RequestOutcome count */
             count?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of an Answer. */
-        type $Shape = quorumlite.Answer.$Properties;
+        /** Shape of a RequestOutcome. */
+        type $Shape = quorumlite.RequestOutcome.$Properties;
     }
 
     /**
-     * Properties of a Part.
-     * @deprecated Use quorumlite.Part.$Properties instead.
+     * Properties of a Fragment.
+     * @deprecated Use quorumlite.Fragment.$Properties instead.
      */
-    interface IPart extends quorumlite.Part.$Properties {
+    interface IFragment extends quorumlite.Fragment.$Properties {
     }
 
-    /** Represents a Part. */
-    class Part {
+    /** Represents a Fragment. */
+    class Fragment {
 
         /**
-         * Constructs a new Part.
+         * Constructs a new Fragment.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.Part.$Properties);
+        constructor(properties?: quorumlite.Fragment.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** Part database. */
+        /** Fragment database. */
         database: number;
 
-        /** Part term. */
+        /** Fragment term. */
         term: number;
 
-        /** Part commitId. */
+        /** Fragment commitId. */
         commitId: number;
 
-        /** Part ordinal. */
+        /** Fragment ordinal. */
         ordinal: number;
 
-        /** Part pages. */
+        /** Fragment pages. */
         pages: Uint8Array;
 
         /**
-         * Encodes the specified Part message. Does not implicitly {@link quorumlite.Part.verify|verify} messages.
-         * @param message Part message or plain object to encode
+         * Encodes the specified Fragment message. Does not implicitly {@link quorumlite.Fragment.verify|verify} messages.
+         * @param message Fragment message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.Part.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.Fragment.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a Part message from the specified reader or buffer.
+         * Decodes a Fragment message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.Part & quorumlite.Part.$Shape} Part
+         * @returns {quorumlite.Fragment & quorumlite.Fragment.$Shape} Fragment
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Part & quorumlite.Part.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Fragment & quorumlite.Fragment.$Shape;
     }
 
-    namespace Part {
+    namespace Fragment {
 
-        /** Properties of a Part. */
+        /** Properties of a Fragment. */
         interface $Properties {
 
-            /** Part database */
+            /** Fragment database */
             database?: (number|null|undefined);
 
-            /** Part term */
+            /** Fragment term */
             term?: (number|null|undefined);
 
-            /** Part commitId */
+            /** Fragment commitId */
             commitId?: (number|null|undefined);
 
-            /** Part ordinal */
+            /** Fragment ordinal */
             ordinal?: (number|null|undefined);
 
-            /** Part pages */
+            /** Fragment pages */
             pages?: (Uint8Array|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a Part. */
-        type $Shape = quorumlite.Part.$Properties;
+        /** Shape of a Fragment. */
+        type $Shape = quorumlite.Fragment.$Properties;
     }
 
     /**
@@ -4733,8 +4694,8 @@ export namespace quorumlite {
         /** KeepSessions sessions. */
         sessions: number[];
 
-        /** KeepSessions acknowledgedFloors. */
-        acknowledgedFloors: number[];
+        /** KeepSessions lowWatermarks. */
+        lowWatermarks: number[];
 
         /**
          * Encodes the specified KeepSessions message. Does not implicitly {@link quorumlite.KeepSessions.verify|verify} messages.
@@ -4763,8 +4724,8 @@ export namespace quorumlite {
             /** KeepSessions sessions */
             sessions?: (readonly number[]|null|undefined);
 
-            /** KeepSessions acknowledgedFloors */
-            acknowledgedFloors?: (readonly number[]|null|undefined);
+            /** KeepSessions lowWatermarks */
+            lowWatermarks?: (readonly number[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5216,6 +5177,9 @@ export namespace quorumlite {
         /** Member name. */
         name: string;
 
+        /** Member staysLearner. */
+        staysLearner: boolean;
+
         /**
          * Encodes the specified Member message. Does not implicitly {@link quorumlite.Member.verify|verify} messages.
          * @param message Member message or plain object to encode
@@ -5254,6 +5218,9 @@ export namespace quorumlite {
 
             /** Member name */
             name?: (string|null|undefined);
+
+            /** Member staysLearner */
+            staysLearner?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5390,8 +5357,8 @@ export namespace quorumlite {
         /** SessionState lastActiveMs. */
         lastActiveMs: number;
 
-        /** SessionState acknowledgedFloor. */
-        acknowledgedFloor: number;
+        /** SessionState lowWatermark. */
+        lowWatermark: number;
 
         /** SessionState records. */
         records: quorumlite.SessionRecord.$Properties[];
@@ -5429,8 +5396,8 @@ export namespace quorumlite {
             /** SessionState lastActiveMs */
             lastActiveMs?: (number|null|undefined);
 
-            /** SessionState acknowledgedFloor */
-            acknowledgedFloor?: (number|null|undefined);
+            /** SessionState lowWatermark */
+            lowWatermark?: (number|null|undefined);
 
             /** SessionState records */
             records?: (readonly quorumlite.SessionRecord.$Properties[]|null|undefined);
@@ -5462,8 +5429,8 @@ export namespace quorumlite {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** SessionRecord number. */
-        number: number;
+        /** SessionRecord sequenceNumber. */
+        sequenceNumber: number;
 
         /** SessionRecord index. */
         index: number;
@@ -5495,8 +5462,8 @@ export namespace quorumlite {
         /** Properties of a SessionRecord. */
         interface $Properties {
 
-            /** SessionRecord number */
-            number?: (number|null|undefined);
+            /** SessionRecord sequenceNumber */
+            sequenceNumber?: (number|null|undefined);
 
             /** SessionRecord index */
             index?: (number|null|undefined);
@@ -5567,8 +5534,8 @@ export namespace quorumlite {
         /** ReplicatedState clusterId. */
         clusterId: Uint8Array;
 
-        /** ReplicatedState historyId. */
-        historyId: Uint8Array;
+        /** ReplicatedState timelineId. */
+        timelineId: Uint8Array;
 
         /** ReplicatedState databasePagesMax. */
         databasePagesMax: number;
@@ -5633,8 +5600,8 @@ export namespace quorumlite {
             /** ReplicatedState clusterId */
             clusterId?: (Uint8Array|null|undefined);
 
-            /** ReplicatedState historyId */
-            historyId?: (Uint8Array|null|undefined);
+            /** ReplicatedState timelineId */
+            timelineId?: (Uint8Array|null|undefined);
 
             /** ReplicatedState databasePagesMax */
             databasePagesMax?: (number|null|undefined);
@@ -5765,9 +5732,6 @@ export namespace quorumlite {
         /** RaftMessage snapshot. */
         snapshot?: (quorumlite.SnapshotMetadata.$Properties|null|undefined);
 
-        /** RaftMessage priority. */
-        priority: number;
-
         /**
          * Encodes the specified RaftMessage message. Does not implicitly {@link quorumlite.RaftMessage.verify|verify} messages.
          * @param message RaftMessage message or plain object to encode
@@ -5827,9 +5791,6 @@ export namespace quorumlite {
 
             /** RaftMessage snapshot */
             snapshot?: (quorumlite.SnapshotMetadata.$Properties|null|undefined);
-
-            /** RaftMessage priority */
-            priority?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6375,8 +6336,8 @@ export namespace quorumlite {
         /** SnapshotFrame offer. */
         offer?: (quorumlite.SnapshotOffer.$Properties|null|undefined);
 
-        /** SnapshotFrame want. */
-        want?: (quorumlite.SnapshotWant.$Properties|null|undefined);
+        /** SnapshotFrame request. */
+        request?: (quorumlite.SnapshotRequest.$Properties|null|undefined);
 
         /** SnapshotFrame begin. */
         begin?: (quorumlite.SnapshotBegin.$Properties|null|undefined);
@@ -6387,11 +6348,11 @@ export namespace quorumlite {
         /** SnapshotFrame end. */
         end?: (quorumlite.SnapshotEnd.$Properties|null|undefined);
 
-        /** SnapshotFrame answer. */
-        answer?: (quorumlite.SnapshotAnswer.$Properties|null|undefined);
+        /** SnapshotFrame response. */
+        response?: (quorumlite.SnapshotResponse.$Properties|null|undefined);
 
         /** SnapshotFrame body. */
-        body?: ("offer"|"want"|"begin"|"pages"|"end"|"answer");
+        body?: ("offer"|"request"|"begin"|"pages"|"end"|"response");
 
         /**
          * Encodes the specified SnapshotFrame message. Does not implicitly {@link quorumlite.SnapshotFrame.verify|verify} messages.
@@ -6420,8 +6381,8 @@ export namespace quorumlite {
             /** SnapshotFrame offer */
             offer?: (quorumlite.SnapshotOffer.$Properties|null|undefined);
 
-            /** SnapshotFrame want */
-            want?: (quorumlite.SnapshotWant.$Properties|null|undefined);
+            /** SnapshotFrame request */
+            request?: (quorumlite.SnapshotRequest.$Properties|null|undefined);
 
             /** SnapshotFrame begin */
             begin?: (quorumlite.SnapshotBegin.$Properties|null|undefined);
@@ -6432,11 +6393,11 @@ export namespace quorumlite {
             /** SnapshotFrame end */
             end?: (quorumlite.SnapshotEnd.$Properties|null|undefined);
 
-            /** SnapshotFrame answer */
-            answer?: (quorumlite.SnapshotAnswer.$Properties|null|undefined);
+            /** SnapshotFrame response */
+            response?: (quorumlite.SnapshotResponse.$Properties|null|undefined);
 
             /** SnapshotFrame body */
-            body?: ("offer"|"want"|"begin"|"pages"|"end"|"answer");
+            body?: ("offer"|"request"|"begin"|"pages"|"end"|"response");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6445,14 +6406,14 @@ export namespace quorumlite {
         /** Narrowed shape of a SnapshotFrame. */
         type $Shape = {
           offer?: quorumlite.SnapshotOffer.$Shape|null;
-          want?: quorumlite.SnapshotWant.$Shape|null;
+          request?: quorumlite.SnapshotRequest.$Shape|null;
           begin?: quorumlite.SnapshotBegin.$Shape|null;
           pages?: quorumlite.SnapshotPages.$Shape|null;
           end?: quorumlite.SnapshotEnd.$Shape|null;
-          answer?: quorumlite.SnapshotAnswer.$Shape|null;
+          response?: quorumlite.SnapshotResponse.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; offer?: null; want?: null; begin?: null; pages?: null; end?: null; answer?: null }|{ body?: "offer"; offer: quorumlite.SnapshotOffer.$Shape; want?: null; begin?: null; pages?: null; end?: null; answer?: null }|{ body?: "want"; offer?: null; want: quorumlite.SnapshotWant.$Shape; begin?: null; pages?: null; end?: null; answer?: null }|{ body?: "begin"; offer?: null; want?: null; begin: quorumlite.SnapshotBegin.$Shape; pages?: null; end?: null; answer?: null }|{ body?: "pages"; offer?: null; want?: null; begin?: null; pages: quorumlite.SnapshotPages.$Shape; end?: null; answer?: null }|{ body?: "end"; offer?: null; want?: null; begin?: null; pages?: null; end: quorumlite.SnapshotEnd.$Shape; answer?: null }|{ body?: "answer"; offer?: null; want?: null; begin?: null; pages?: null; end?: null; answer: quorumlite.SnapshotAnswer.$Shape })
+          ({ body?: undefined; offer?: null; request?: null; begin?: null; pages?: null; end?: null; response?: null }|{ body?: "offer"; offer: quorumlite.SnapshotOffer.$Shape; request?: null; begin?: null; pages?: null; end?: null; response?: null }|{ body?: "request"; offer?: null; request: quorumlite.SnapshotRequest.$Shape; begin?: null; pages?: null; end?: null; response?: null }|{ body?: "begin"; offer?: null; request?: null; begin: quorumlite.SnapshotBegin.$Shape; pages?: null; end?: null; response?: null }|{ body?: "pages"; offer?: null; request?: null; begin?: null; pages: quorumlite.SnapshotPages.$Shape; end?: null; response?: null }|{ body?: "end"; offer?: null; request?: null; begin?: null; pages?: null; end: quorumlite.SnapshotEnd.$Shape; response?: null }|{ body?: "response"; offer?: null; request?: null; begin?: null; pages?: null; end?: null; response: quorumlite.SnapshotResponse.$Shape })
         );
     }
 
@@ -6526,96 +6487,96 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of a SnapshotWant.
-     * @deprecated Use quorumlite.SnapshotWant.$Properties instead.
+     * Properties of a SnapshotRequest.
+     * @deprecated Use quorumlite.SnapshotRequest.$Properties instead.
      */
-    interface ISnapshotWant extends quorumlite.SnapshotWant.$Properties {
+    interface ISnapshotRequest extends quorumlite.SnapshotRequest.$Properties {
     }
 
-    /** Represents a SnapshotWant. */
-    class SnapshotWant {
+    /** Represents a SnapshotRequest. */
+    class SnapshotRequest {
 
         /**
-         * Constructs a new SnapshotWant.
+         * Constructs a new SnapshotRequest.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.SnapshotWant.$Properties);
+        constructor(properties?: quorumlite.SnapshotRequest.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** SnapshotWant group. */
+        /** SnapshotRequest group. */
         group: number;
 
-        /** SnapshotWant from. */
+        /** SnapshotRequest from. */
         from: number;
 
-        /** SnapshotWant ranges. */
+        /** SnapshotRequest ranges. */
         ranges: quorumlite.CoveredRange.$Properties[];
 
-        /** SnapshotWant restIndex. */
+        /** SnapshotRequest restIndex. */
         restIndex: number;
 
-        /** SnapshotWant newestIndex. */
+        /** SnapshotRequest newestIndex. */
         newestIndex: number;
 
-        /** SnapshotWant codecs. */
+        /** SnapshotRequest codecs. */
         codecs: number[];
 
-        /** SnapshotWant damaged. */
-        damaged: quorumlite.DamagedPages.$Properties[];
+        /** SnapshotRequest corrupt. */
+        corrupt: quorumlite.CorruptPages.$Properties[];
 
         /**
-         * Encodes the specified SnapshotWant message. Does not implicitly {@link quorumlite.SnapshotWant.verify|verify} messages.
-         * @param message SnapshotWant message or plain object to encode
+         * Encodes the specified SnapshotRequest message. Does not implicitly {@link quorumlite.SnapshotRequest.verify|verify} messages.
+         * @param message SnapshotRequest message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.SnapshotWant.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.SnapshotRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a SnapshotWant message from the specified reader or buffer.
+         * Decodes a SnapshotRequest message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.SnapshotWant & quorumlite.SnapshotWant.$Shape} SnapshotWant
+         * @returns {quorumlite.SnapshotRequest & quorumlite.SnapshotRequest.$Shape} SnapshotRequest
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.SnapshotWant & quorumlite.SnapshotWant.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.SnapshotRequest & quorumlite.SnapshotRequest.$Shape;
     }
 
-    namespace SnapshotWant {
+    namespace SnapshotRequest {
 
-        /** Properties of a SnapshotWant. */
+        /** Properties of a SnapshotRequest. */
         interface $Properties {
 
-            /** SnapshotWant group */
+            /** SnapshotRequest group */
             group?: (number|null|undefined);
 
-            /** SnapshotWant from */
+            /** SnapshotRequest from */
             from?: (number|null|undefined);
 
-            /** SnapshotWant ranges */
+            /** SnapshotRequest ranges */
             ranges?: (readonly quorumlite.CoveredRange.$Properties[]|null|undefined);
 
-            /** SnapshotWant restIndex */
+            /** SnapshotRequest restIndex */
             restIndex?: (number|null|undefined);
 
-            /** SnapshotWant newestIndex */
+            /** SnapshotRequest newestIndex */
             newestIndex?: (number|null|undefined);
 
-            /** SnapshotWant codecs */
+            /** SnapshotRequest codecs */
             codecs?: (readonly number[]|null|undefined);
 
-            /** SnapshotWant damaged */
-            damaged?: (readonly quorumlite.DamagedPages.$Properties[]|null|undefined);
+            /** SnapshotRequest corrupt */
+            corrupt?: (readonly quorumlite.CorruptPages.$Properties[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a SnapshotWant. */
-        type $Shape = quorumlite.SnapshotWant.$Properties;
+        /** Shape of a SnapshotRequest. */
+        type $Shape = quorumlite.SnapshotRequest.$Properties;
     }
 
     /**
@@ -6688,66 +6649,66 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of a DamagedPages.
-     * @deprecated Use quorumlite.DamagedPages.$Properties instead.
+     * Properties of a CorruptPages.
+     * @deprecated Use quorumlite.CorruptPages.$Properties instead.
      */
-    interface IDamagedPages extends quorumlite.DamagedPages.$Properties {
+    interface ICorruptPages extends quorumlite.CorruptPages.$Properties {
     }
 
-    /** Represents a DamagedPages. */
-    class DamagedPages {
+    /** Represents a CorruptPages. */
+    class CorruptPages {
 
         /**
-         * Constructs a new DamagedPages.
+         * Constructs a new CorruptPages.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.DamagedPages.$Properties);
+        constructor(properties?: quorumlite.CorruptPages.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** DamagedPages database. */
+        /** CorruptPages database. */
         database: number;
 
-        /** DamagedPages pageNumbers. */
+        /** CorruptPages pageNumbers. */
         pageNumbers: number[];
 
         /**
-         * Encodes the specified DamagedPages message. Does not implicitly {@link quorumlite.DamagedPages.verify|verify} messages.
-         * @param message DamagedPages message or plain object to encode
+         * Encodes the specified CorruptPages message. Does not implicitly {@link quorumlite.CorruptPages.verify|verify} messages.
+         * @param message CorruptPages message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.DamagedPages.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.CorruptPages.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a DamagedPages message from the specified reader or buffer.
+         * Decodes a CorruptPages message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.DamagedPages & quorumlite.DamagedPages.$Shape} DamagedPages
+         * @returns {quorumlite.CorruptPages & quorumlite.CorruptPages.$Shape} CorruptPages
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.DamagedPages & quorumlite.DamagedPages.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.CorruptPages & quorumlite.CorruptPages.$Shape;
     }
 
-    namespace DamagedPages {
+    namespace CorruptPages {
 
-        /** Properties of a DamagedPages. */
+        /** Properties of a CorruptPages. */
         interface $Properties {
 
-            /** DamagedPages database */
+            /** CorruptPages database */
             database?: (number|null|undefined);
 
-            /** DamagedPages pageNumbers */
+            /** CorruptPages pageNumbers */
             pageNumbers?: (readonly number[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a DamagedPages. */
-        type $Shape = quorumlite.DamagedPages.$Properties;
+        /** Shape of a CorruptPages. */
+        type $Shape = quorumlite.CorruptPages.$Properties;
     }
 
     /**
@@ -6982,71 +6943,71 @@ export namespace quorumlite {
     }
 
     /**
-     * Properties of a SnapshotAnswer.
-     * @deprecated Use quorumlite.SnapshotAnswer.$Properties instead.
+     * Properties of a SnapshotResponse.
+     * @deprecated Use quorumlite.SnapshotResponse.$Properties instead.
      */
-    interface ISnapshotAnswer extends quorumlite.SnapshotAnswer.$Properties {
+    interface ISnapshotResponse extends quorumlite.SnapshotResponse.$Properties {
     }
 
-    /** Represents a SnapshotAnswer. */
-    class SnapshotAnswer {
+    /** Represents a SnapshotResponse. */
+    class SnapshotResponse {
 
         /**
-         * Constructs a new SnapshotAnswer.
+         * Constructs a new SnapshotResponse.
          * @param [properties] Properties to set
          */
-        constructor(properties?: quorumlite.SnapshotAnswer.$Properties);
+        constructor(properties?: quorumlite.SnapshotResponse.$Properties);
 
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** SnapshotAnswer accepted. */
+        /** SnapshotResponse accepted. */
         accepted: boolean;
 
-        /** SnapshotAnswer reason. */
+        /** SnapshotResponse reason. */
         reason: string;
 
-        /** SnapshotAnswer newestIndex. */
+        /** SnapshotResponse newestIndex. */
         newestIndex: number;
 
         /**
-         * Encodes the specified SnapshotAnswer message. Does not implicitly {@link quorumlite.SnapshotAnswer.verify|verify} messages.
-         * @param message SnapshotAnswer message or plain object to encode
+         * Encodes the specified SnapshotResponse message. Does not implicitly {@link quorumlite.SnapshotResponse.verify|verify} messages.
+         * @param message SnapshotResponse message or plain object to encode
          * @param [writer] Writer to encode to
          * @returns Writer
          */
-        static encode(message: quorumlite.SnapshotAnswer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static encode(message: quorumlite.SnapshotResponse.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
 
         /**
-         * Decodes a SnapshotAnswer message from the specified reader or buffer.
+         * Decodes a SnapshotResponse message from the specified reader or buffer.
          * @param reader Reader or buffer to decode from
          * @param [length] Message length if known beforehand
-         * @returns {quorumlite.SnapshotAnswer & quorumlite.SnapshotAnswer.$Shape} SnapshotAnswer
+         * @returns {quorumlite.SnapshotResponse & quorumlite.SnapshotResponse.$Shape} SnapshotResponse
          * @throws {Error} If the payload is not a reader or valid buffer
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.SnapshotAnswer & quorumlite.SnapshotAnswer.$Shape;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.SnapshotResponse & quorumlite.SnapshotResponse.$Shape;
     }
 
-    namespace SnapshotAnswer {
+    namespace SnapshotResponse {
 
-        /** Properties of a SnapshotAnswer. */
+        /** Properties of a SnapshotResponse. */
         interface $Properties {
 
-            /** SnapshotAnswer accepted */
+            /** SnapshotResponse accepted */
             accepted?: (boolean|null|undefined);
 
-            /** SnapshotAnswer reason */
+            /** SnapshotResponse reason */
             reason?: (string|null|undefined);
 
-            /** SnapshotAnswer newestIndex */
+            /** SnapshotResponse newestIndex */
             newestIndex?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
-        /** Shape of a SnapshotAnswer. */
-        type $Shape = quorumlite.SnapshotAnswer.$Properties;
+        /** Shape of a SnapshotResponse. */
+        type $Shape = quorumlite.SnapshotResponse.$Properties;
     }
 }

@@ -25,20 +25,20 @@ export const quorumlite = $root.quorumlite = (() => {
 
     const quorumlite = {};
 
-    quorumlite.Position = (function() {
+    quorumlite.LogPosition = (function() {
 
-        const Position = function (properties) {
+        const LogPosition = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Position.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Position.prototype.historyId = $util.newBuffer([]);
-        Position.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        LogPosition.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        LogPosition.prototype.timelineId = $util.newBuffer([]);
+        LogPosition.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        Position.encode = function (message, writer, _depth) {
+        LogPosition.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -47,8 +47,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.group != null && $Object.hasOwnProperty.call(message, "group") && (typeof message.group === "object" ? message.group.low || message.group.high : message.group !== 0))
                 writer.uint32(8).uint64(message.group);
-            if (message.historyId != null && $Object.hasOwnProperty.call(message, "historyId") && message.historyId.length)
-                writer.uint32(18).bytes(message.historyId);
+            if (message.timelineId != null && $Object.hasOwnProperty.call(message, "timelineId") && message.timelineId.length)
+                writer.uint32(18).bytes(message.timelineId);
             if (message.index != null && $Object.hasOwnProperty.call(message, "index") && (typeof message.index === "object" ? message.index.low || message.index.high : message.index !== 0))
                 writer.uint32(24).uint64(message.index);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -57,7 +57,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        Position.decode = function (reader, length, _end, _depth, _target) {
+        LogPosition.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -74,7 +74,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.Position();
+            message = _target || new $root.quorumlite.LogPosition();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -97,9 +97,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.historyId = value;
+                            message.timelineId = value;
                         else
-                            delete message.historyId;
+                            delete message.timelineId;
                         continue;
                     }
                 case 3: {
@@ -128,7 +128,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return Position;
+        return LogPosition;
     })();
 
     quorumlite.Parameters = (function() {
@@ -349,12 +349,12 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientRequest.prototype.importChunk = null;
         ClientRequest.prototype.waitFor = null;
         ClientRequest.prototype["export"] = null;
-        ClientRequest.prototype.takePieces = null;
+        ClientRequest.prototype.grantCredit = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(ClientRequest.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "status", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "takePieces"]),
+            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "status", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -411,8 +411,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.WaitForRequest.encode(message.waitFor, writer.uint32(226).fork(), _depth + 1).ldelim();
             if (message["export"] != null && $Object.hasOwnProperty.call(message, "export"))
                 $root.quorumlite.ExportRequest.encode(message["export"], writer.uint32(234).fork(), _depth + 1).ldelim();
-            if (message.takePieces != null && $Object.hasOwnProperty.call(message, "takePieces"))
-                $root.quorumlite.TakePiecesRequest.encode(message.takePieces, writer.uint32(242).fork(), _depth + 1).ldelim();
+            if (message.grantCredit != null && $Object.hasOwnProperty.call(message, "grantCredit"))
+                $root.quorumlite.GrantCreditRequest.encode(message.grantCredit, writer.uint32(242).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -616,8 +616,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 30: {
                         if (wireType !== 2)
                             break;
-                        message.takePieces = $root.quorumlite.TakePiecesRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.takePieces);
-                        message.body = "takePieces";
+                        message.grantCredit = $root.quorumlite.GrantCreditRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.grantCredit);
+                        message.body = "grantCredit";
                         continue;
                     }
                 }
@@ -657,12 +657,12 @@ export const quorumlite = $root.quorumlite = (() => {
         WriteRequest.prototype.copyDatabase = null;
         WriteRequest.prototype.executeUploaded = null;
         WriteRequest.prototype.setSizeLimit = null;
-        WriteRequest.prototype.executeSeries = null;
+        WriteRequest.prototype.coalescedWrites = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(WriteRequest.prototype, "operation", {
-            get: $oneOfGetter($oneOfFields = ["execute", "createDatabase", "dropDatabase", "import", "copyDatabase", "executeUploaded", "setSizeLimit", "executeSeries"]),
+            get: $oneOfGetter($oneOfFields = ["execute", "createDatabase", "dropDatabase", "import", "copyDatabase", "executeUploaded", "setSizeLimit", "coalescedWrites"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -676,7 +676,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.request != null && $Object.hasOwnProperty.call(message, "request"))
                 $root.quorumlite.RequestKey.encode(message.request, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.execute != null && $Object.hasOwnProperty.call(message, "execute"))
-                $root.quorumlite.ExecuteBatch.encode(message.execute, writer.uint32(18).fork(), _depth + 1).ldelim();
+                writer.uint32(18).bytes(message.execute);
             if (message.createDatabase != null && $Object.hasOwnProperty.call(message, "createDatabase"))
                 $root.quorumlite.CreateDatabaseRequest.encode(message.createDatabase, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.dropDatabase != null && $Object.hasOwnProperty.call(message, "dropDatabase"))
@@ -689,8 +689,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.UploadedBatch.encode(message.executeUploaded, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.setSizeLimit != null && $Object.hasOwnProperty.call(message, "setSizeLimit"))
                 $root.quorumlite.SetSizeLimitRequest.encode(message.setSizeLimit, writer.uint32(66).fork(), _depth + 1).ldelim();
-            if (message.executeSeries != null && $Object.hasOwnProperty.call(message, "executeSeries"))
-                $root.quorumlite.ExecuteSeries.encode(message.executeSeries, writer.uint32(74).fork(), _depth + 1).ldelim();
+            if (message.coalescedWrites != null && $Object.hasOwnProperty.call(message, "coalescedWrites"))
+                $root.quorumlite.CoalescedWrites.encode(message.coalescedWrites, writer.uint32(74).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -733,7 +733,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.execute = $root.quorumlite.ExecuteBatch.decode(reader, reader.size(), $undefined, _depth + 1, message.execute);
+                        message.execute = reader.bytes();
                         message.operation = "execute";
                         continue;
                     }
@@ -782,8 +782,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 9: {
                         if (wireType !== 2)
                             break;
-                        message.executeSeries = $root.quorumlite.ExecuteSeries.decode(reader, reader.size(), $undefined, _depth + 1, message.executeSeries);
-                        message.operation = "executeSeries";
+                        message.coalescedWrites = $root.quorumlite.CoalescedWrites.decode(reader, reader.size(), $undefined, _depth + 1, message.coalescedWrites);
+                        message.operation = "coalescedWrites";
                         continue;
                     }
                 }
@@ -806,20 +806,20 @@ export const quorumlite = $root.quorumlite = (() => {
         return WriteRequest;
     })();
 
-    quorumlite.ExecuteSeries = (function() {
+    quorumlite.CoalescedWrites = (function() {
 
-        const ExecuteSeries = function (properties) {
+        const CoalescedWrites = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        ExecuteSeries.prototype.database = "";
-        ExecuteSeries.prototype.count = 0;
-        ExecuteSeries.prototype.statements = $util.newBuffer([]);
+        CoalescedWrites.prototype.database = "";
+        CoalescedWrites.prototype.count = 0;
+        CoalescedWrites.prototype.statements = $util.newBuffer([]);
 
-        ExecuteSeries.encode = function (message, writer, _depth) {
+        CoalescedWrites.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -838,7 +838,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        ExecuteSeries.decode = function (reader, length, _end, _depth, _target) {
+        CoalescedWrites.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -855,7 +855,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.ExecuteSeries();
+            message = _target || new $root.quorumlite.CoalescedWrites();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -909,90 +909,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return ExecuteSeries;
-    })();
-
-    quorumlite.StatementList = (function() {
-
-        const StatementList = function (properties) {
-            this.statements = [];
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        StatementList.prototype.statements = $util.emptyArray;
-
-        StatementList.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.statements != null && message.statements.length)
-                for (let i = 0; i < message.statements.length; ++i)
-                    $root.quorumlite.Statement.encode(message.statements[i], writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        StatementList.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.quorumlite.StatementList();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.statements && message.statements.length))
-                            message.statements = [];
-                        message.statements.push($root.quorumlite.Statement.decode(reader, reader.size(), $undefined, _depth + 1));
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        return StatementList;
+        return CoalescedWrites;
     })();
 
     quorumlite.UploadedBatch = (function() {
@@ -1802,7 +1719,7 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         QueryRequest.prototype.database = "";
-        QueryRequest.prototype.statement = null;
+        QueryRequest.prototype.statement = $util.newBuffer([]);
         QueryRequest.prototype.consistency = 0;
         QueryRequest.prototype.minimum = null;
         QueryRequest.prototype.stalenessMaxMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
@@ -1817,12 +1734,12 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.database != null && $Object.hasOwnProperty.call(message, "database") && message.database !== "")
                 writer.uint32(10).string(message.database);
-            if (message.statement != null && $Object.hasOwnProperty.call(message, "statement"))
-                $root.quorumlite.Statement.encode(message.statement, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.statement != null && $Object.hasOwnProperty.call(message, "statement") && message.statement.length)
+                writer.uint32(18).bytes(message.statement);
             if (message.consistency != null && $Object.hasOwnProperty.call(message, "consistency") && message.consistency !== 0)
                 writer.uint32(24).int32(message.consistency);
             if (message.minimum != null && $Object.hasOwnProperty.call(message, "minimum"))
-                $root.quorumlite.Position.encode(message.minimum, writer.uint32(34).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.minimum, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.stalenessMaxMs != null && $Object.hasOwnProperty.call(message, "stalenessMaxMs") && (typeof message.stalenessMaxMs === "object" ? message.stalenessMaxMs.low || message.stalenessMaxMs.high : message.stalenessMaxMs !== 0))
                 writer.uint32(40).uint64(message.stalenessMaxMs);
             if (message.window != null && $Object.hasOwnProperty.call(message, "window") && message.window !== 0)
@@ -1872,7 +1789,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.statement = $root.quorumlite.Statement.decode(reader, reader.size(), $undefined, _depth + 1, message.statement);
+                        if ((value = reader.bytes()).length)
+                            message.statement = value;
+                        else
+                            delete message.statement;
                         continue;
                     }
                 case 3: {
@@ -1887,7 +1807,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 4: {
                         if (wireType !== 2)
                             break;
-                        message.minimum = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.minimum);
+                        message.minimum = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.minimum);
                         continue;
                     }
                 case 5: {
@@ -1955,7 +1875,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.consistency != null && $Object.hasOwnProperty.call(message, "consistency") && message.consistency !== 0)
                 writer.uint32(16).int32(message.consistency);
             if (message.minimum != null && $Object.hasOwnProperty.call(message, "minimum"))
-                $root.quorumlite.Position.encode(message.minimum, writer.uint32(26).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.minimum, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.stalenessMaxMs != null && $Object.hasOwnProperty.call(message, "stalenessMaxMs") && (typeof message.stalenessMaxMs === "object" ? message.stalenessMaxMs.low || message.stalenessMaxMs.high : message.stalenessMaxMs !== 0))
                 writer.uint32(32).uint64(message.stalenessMaxMs);
             if (message.window != null && $Object.hasOwnProperty.call(message, "window") && message.window !== 0)
@@ -2014,7 +1934,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 3: {
                         if (wireType !== 2)
                             break;
-                        message.minimum = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.minimum);
+                        message.minimum = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.minimum);
                         continue;
                     }
                 case 4: {
@@ -2055,19 +1975,19 @@ export const quorumlite = $root.quorumlite = (() => {
         return ExportRequest;
     })();
 
-    quorumlite.TakePiecesRequest = (function() {
+    quorumlite.GrantCreditRequest = (function() {
 
-        const TakePiecesRequest = function (properties) {
+        const GrantCreditRequest = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        TakePiecesRequest.prototype.requestId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        TakePiecesRequest.prototype.pieces = 0;
+        GrantCreditRequest.prototype.requestId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GrantCreditRequest.prototype.chunks = 0;
 
-        TakePiecesRequest.encode = function (message, writer, _depth) {
+        GrantCreditRequest.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -2076,15 +1996,15 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.requestId != null && $Object.hasOwnProperty.call(message, "requestId") && (typeof message.requestId === "object" ? message.requestId.low || message.requestId.high : message.requestId !== 0))
                 writer.uint32(8).uint64(message.requestId);
-            if (message.pieces != null && $Object.hasOwnProperty.call(message, "pieces") && message.pieces !== 0)
-                writer.uint32(16).uint32(message.pieces);
+            if (message.chunks != null && $Object.hasOwnProperty.call(message, "chunks") && message.chunks !== 0)
+                writer.uint32(16).uint32(message.chunks);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
             return writer;
         };
 
-        TakePiecesRequest.decode = function (reader, length, _end, _depth, _target) {
+        GrantCreditRequest.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -2101,7 +2021,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.TakePiecesRequest();
+            message = _target || new $root.quorumlite.GrantCreditRequest();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -2124,9 +2044,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.pieces = value;
+                            message.chunks = value;
                         else
-                            delete message.pieces;
+                            delete message.chunks;
                         continue;
                     }
                 }
@@ -2146,7 +2066,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return TakePiecesRequest;
+        return GrantCreditRequest;
     })();
 
     quorumlite.BeginRequest = (function() {
@@ -2178,7 +2098,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.consistency != null && $Object.hasOwnProperty.call(message, "consistency") && message.consistency !== 0)
                 writer.uint32(24).int32(message.consistency);
             if (message.minimum != null && $Object.hasOwnProperty.call(message, "minimum"))
-                $root.quorumlite.Position.encode(message.minimum, writer.uint32(34).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.minimum, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.stalenessMaxMs != null && $Object.hasOwnProperty.call(message, "stalenessMaxMs") && (typeof message.stalenessMaxMs === "object" ? message.stalenessMaxMs.low || message.stalenessMaxMs.high : message.stalenessMaxMs !== 0))
                 writer.uint32(40).uint64(message.stalenessMaxMs);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -2244,7 +2164,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 4: {
                         if (wireType !== 2)
                             break;
-                        message.minimum = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.minimum);
+                        message.minimum = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.minimum);
                         continue;
                     }
                 case 5: {
@@ -2286,7 +2206,7 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         StepRequest.prototype.transaction = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        StepRequest.prototype.statement = null;
+        StepRequest.prototype.statement = $util.newBuffer([]);
         StepRequest.prototype.upload = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         StepRequest.encode = function (message, writer, _depth) {
@@ -2298,8 +2218,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.transaction != null && $Object.hasOwnProperty.call(message, "transaction") && (typeof message.transaction === "object" ? message.transaction.low || message.transaction.high : message.transaction !== 0))
                 writer.uint32(8).uint64(message.transaction);
-            if (message.statement != null && $Object.hasOwnProperty.call(message, "statement"))
-                $root.quorumlite.Statement.encode(message.statement, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.statement != null && $Object.hasOwnProperty.call(message, "statement") && message.statement.length)
+                writer.uint32(18).bytes(message.statement);
             if (message.upload != null && $Object.hasOwnProperty.call(message, "upload") && (typeof message.upload === "object" ? message.upload.low || message.upload.high : message.upload !== 0))
                 writer.uint32(24).uint64(message.upload);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -2347,7 +2267,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.statement = $root.quorumlite.Statement.decode(reader, reader.size(), $undefined, _depth + 1, message.statement);
+                        if ((value = reader.bytes()).length)
+                            message.statement = value;
+                        else
+                            delete message.statement;
                         continue;
                     }
                 case 3: {
@@ -2789,8 +2712,8 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         StatusRequest.prototype.withoutDatabases = false;
-        StatusRequest.prototype.leaderWithinMs = 0;
-        StatusRequest.prototype.leaderBesides = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StatusRequest.prototype.waitForLeaderMs = 0;
+        StatusRequest.prototype.unreachableLeaderId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         StatusRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -2801,10 +2724,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.withoutDatabases != null && $Object.hasOwnProperty.call(message, "withoutDatabases") && message.withoutDatabases !== false)
                 writer.uint32(8).bool(message.withoutDatabases);
-            if (message.leaderWithinMs != null && $Object.hasOwnProperty.call(message, "leaderWithinMs") && message.leaderWithinMs !== 0)
-                writer.uint32(16).uint32(message.leaderWithinMs);
-            if (message.leaderBesides != null && $Object.hasOwnProperty.call(message, "leaderBesides") && (typeof message.leaderBesides === "object" ? message.leaderBesides.low || message.leaderBesides.high : message.leaderBesides !== 0))
-                writer.uint32(24).uint64(message.leaderBesides);
+            if (message.waitForLeaderMs != null && $Object.hasOwnProperty.call(message, "waitForLeaderMs") && message.waitForLeaderMs !== 0)
+                writer.uint32(16).uint32(message.waitForLeaderMs);
+            if (message.unreachableLeaderId != null && $Object.hasOwnProperty.call(message, "unreachableLeaderId") && (typeof message.unreachableLeaderId === "object" ? message.unreachableLeaderId.low || message.unreachableLeaderId.high : message.unreachableLeaderId !== 0))
+                writer.uint32(24).uint64(message.unreachableLeaderId);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2851,18 +2774,18 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.leaderWithinMs = value;
+                            message.waitForLeaderMs = value;
                         else
-                            delete message.leaderWithinMs;
+                            delete message.waitForLeaderMs;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.leaderBesides = value;
+                            message.unreachableLeaderId = value;
                         else
-                            delete message.leaderBesides;
+                            delete message.unreachableLeaderId;
                         continue;
                     }
                 }
@@ -2904,7 +2827,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(10).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2941,7 +2864,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 }
@@ -2977,6 +2900,7 @@ export const quorumlite = $root.quorumlite = (() => {
         JoinRequest.prototype.storageId = "";
         JoinRequest.prototype.addresses = $util.emptyArray;
         JoinRequest.prototype.name = "";
+        JoinRequest.prototype.staysLearner = false;
 
         JoinRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -2992,6 +2916,8 @@ export const quorumlite = $root.quorumlite = (() => {
                     writer.uint32(18).string(message.addresses[i]);
             if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
                 writer.uint32(26).string(message.name);
+            if (message.staysLearner != null && $Object.hasOwnProperty.call(message, "staysLearner") && message.staysLearner !== false)
+                writer.uint32(32).bool(message.staysLearner);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3051,6 +2977,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.name;
                         continue;
                     }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.staysLearner = value;
+                        else
+                            delete message.staysLearner;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -3089,6 +3024,7 @@ export const quorumlite = $root.quorumlite = (() => {
 
         ChangeRoleRequest.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         ChangeRoleRequest.prototype.role = 0;
+        ChangeRoleRequest.prototype.force = false;
 
         ChangeRoleRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -3101,6 +3037,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(8).uint64(message.nodeId);
             if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== 0)
                 writer.uint32(16).int32(message.role);
+            if (message.force != null && $Object.hasOwnProperty.call(message, "force") && message.force !== false)
+                writer.uint32(24).bool(message.force);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3152,6 +3090,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.role;
                         continue;
                     }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.force = value;
+                        else
+                            delete message.force;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -3182,6 +3129,7 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         RemoveNodeRequest.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RemoveNodeRequest.prototype.force = false;
 
         RemoveNodeRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -3192,6 +3140,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
                 writer.uint32(8).uint64(message.nodeId);
+            if (message.force != null && $Object.hasOwnProperty.call(message, "force") && message.force !== false)
+                writer.uint32(16).bool(message.force);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3232,6 +3182,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.nodeId = value;
                         else
                             delete message.nodeId;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.force = value;
+                        else
+                            delete message.force;
                         continue;
                     }
                 }
@@ -3349,19 +3308,19 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientResponse.prototype.failure = null;
         ClientResponse.prototype.sessionOpened = null;
         ClientResponse.prototype.done = null;
-        ClientResponse.prototype.recorded = null;
+        ClientResponse.prototype.writeResult = null;
         ClientResponse.prototype.rows = null;
         ClientResponse.prototype.begun = null;
         ClientResponse.prototype.stepResult = null;
         ClientResponse.prototype.databases = null;
         ClientResponse.prototype.status = null;
         ClientResponse.prototype.joined = null;
-        ClientResponse.prototype.exportPiece = null;
+        ClientResponse.prototype.exportChunk = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(ClientResponse.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["failure", "sessionOpened", "done", "recorded", "rows", "begun", "stepResult", "databases", "status", "joined", "exportPiece"]),
+            get: $oneOfGetter($oneOfFields = ["failure", "sessionOpened", "done", "writeResult", "rows", "begun", "stepResult", "databases", "status", "joined", "exportChunk"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -3380,22 +3339,22 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.SessionOpened.encode(message.sessionOpened, writer.uint32(90).fork(), _depth + 1).ldelim();
             if (message.done != null && $Object.hasOwnProperty.call(message, "done"))
                 $root.quorumlite.Done.encode(message.done, writer.uint32(98).fork(), _depth + 1).ldelim();
-            if (message.recorded != null && $Object.hasOwnProperty.call(message, "recorded"))
-                $root.quorumlite.Recorded.encode(message.recorded, writer.uint32(106).fork(), _depth + 1).ldelim();
+            if (message.writeResult != null && $Object.hasOwnProperty.call(message, "writeResult"))
+                $root.quorumlite.WriteResult.encode(message.writeResult, writer.uint32(106).fork(), _depth + 1).ldelim();
             if (message.rows != null && $Object.hasOwnProperty.call(message, "rows"))
                 $root.quorumlite.Rows.encode(message.rows, writer.uint32(114).fork(), _depth + 1).ldelim();
             if (message.begun != null && $Object.hasOwnProperty.call(message, "begun"))
                 $root.quorumlite.Begun.encode(message.begun, writer.uint32(122).fork(), _depth + 1).ldelim();
             if (message.stepResult != null && $Object.hasOwnProperty.call(message, "stepResult"))
-                $root.quorumlite.StatementResult.encode(message.stepResult, writer.uint32(130).fork(), _depth + 1).ldelim();
+                writer.uint32(130).bytes(message.stepResult);
             if (message.databases != null && $Object.hasOwnProperty.call(message, "databases"))
                 $root.quorumlite.DatabaseList.encode(message.databases, writer.uint32(138).fork(), _depth + 1).ldelim();
             if (message.status != null && $Object.hasOwnProperty.call(message, "status"))
                 $root.quorumlite.NodeStatus.encode(message.status, writer.uint32(146).fork(), _depth + 1).ldelim();
             if (message.joined != null && $Object.hasOwnProperty.call(message, "joined"))
                 $root.quorumlite.Joined.encode(message.joined, writer.uint32(154).fork(), _depth + 1).ldelim();
-            if (message.exportPiece != null && $Object.hasOwnProperty.call(message, "exportPiece"))
-                $root.quorumlite.ExportPiece.encode(message.exportPiece, writer.uint32(162).fork(), _depth + 1).ldelim();
+            if (message.exportChunk != null && $Object.hasOwnProperty.call(message, "exportChunk"))
+                $root.quorumlite.ExportChunk.encode(message.exportChunk, writer.uint32(162).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3462,8 +3421,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 13: {
                         if (wireType !== 2)
                             break;
-                        message.recorded = $root.quorumlite.Recorded.decode(reader, reader.size(), $undefined, _depth + 1, message.recorded);
-                        message.body = "recorded";
+                        message.writeResult = $root.quorumlite.WriteResult.decode(reader, reader.size(), $undefined, _depth + 1, message.writeResult);
+                        message.body = "writeResult";
                         continue;
                     }
                 case 14: {
@@ -3483,7 +3442,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 16: {
                         if (wireType !== 2)
                             break;
-                        message.stepResult = $root.quorumlite.StatementResult.decode(reader, reader.size(), $undefined, _depth + 1, message.stepResult);
+                        message.stepResult = reader.bytes();
                         message.body = "stepResult";
                         continue;
                     }
@@ -3511,8 +3470,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 20: {
                         if (wireType !== 2)
                             break;
-                        message.exportPiece = $root.quorumlite.ExportPiece.decode(reader, reader.size(), $undefined, _depth + 1, message.exportPiece);
-                        message.body = "exportPiece";
+                        message.exportChunk = $root.quorumlite.ExportChunk.decode(reader, reader.size(), $undefined, _depth + 1, message.exportChunk);
+                        message.body = "exportChunk";
                         continue;
                     }
                 }
@@ -3749,7 +3708,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.ttlMs != null && $Object.hasOwnProperty.call(message, "ttlMs") && (typeof message.ttlMs === "object" ? message.ttlMs.low || message.ttlMs.high : message.ttlMs !== 0))
                 writer.uint32(16).uint64(message.ttlMs);
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(26).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3804,7 +3763,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 3: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 }
@@ -3846,7 +3805,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(10).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3883,7 +3842,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 }
@@ -3906,20 +3865,20 @@ export const quorumlite = $root.quorumlite = (() => {
         return Done;
     })();
 
-    quorumlite.Recorded = (function() {
+    quorumlite.WriteResult = (function() {
 
-        const Recorded = function (properties) {
+        const WriteResult = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Recorded.prototype.position = null;
-        Recorded.prototype.result = $util.newBuffer([]);
-        Recorded.prototype.count = 0;
+        WriteResult.prototype.position = null;
+        WriteResult.prototype.result = $util.newBuffer([]);
+        WriteResult.prototype.count = 0;
 
-        Recorded.encode = function (message, writer, _depth) {
+        WriteResult.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -3927,7 +3886,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(10).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.result != null && $Object.hasOwnProperty.call(message, "result") && message.result.length)
                 writer.uint32(18).bytes(message.result);
             if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
@@ -3938,7 +3897,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        Recorded.decode = function (reader, length, _end, _depth, _target) {
+        WriteResult.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -3955,7 +3914,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.Recorded();
+            message = _target || new $root.quorumlite.WriteResult();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -3968,7 +3927,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 case 2: {
@@ -4006,7 +3965,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return Recorded;
+        return WriteResult;
     })();
 
     quorumlite.ResultList = (function() {
@@ -4448,7 +4407,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.last != null && $Object.hasOwnProperty.call(message, "last") && message.last !== false)
                 writer.uint32(32).bool(message.last);
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(42).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
                 writer.uint32(48).uint64(message.nodeId);
             if (message.unfinished != null && $Object.hasOwnProperty.call(message, "unfinished") && message.unfinished !== false)
@@ -4524,7 +4483,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 5: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 case 6: {
@@ -4565,23 +4524,23 @@ export const quorumlite = $root.quorumlite = (() => {
         return Rows;
     })();
 
-    quorumlite.ExportPiece = (function() {
+    quorumlite.ExportChunk = (function() {
 
-        const ExportPiece = function (properties) {
+        const ExportChunk = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        ExportPiece.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        ExportPiece.prototype.data = $util.newBuffer([]);
-        ExportPiece.prototype.last = false;
-        ExportPiece.prototype.bytesTotal = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        ExportPiece.prototype.position = null;
-        ExportPiece.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ExportChunk.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ExportChunk.prototype.data = $util.newBuffer([]);
+        ExportChunk.prototype.last = false;
+        ExportChunk.prototype.bytesTotal = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ExportChunk.prototype.position = null;
+        ExportChunk.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        ExportPiece.encode = function (message, writer, _depth) {
+        ExportChunk.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -4597,7 +4556,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.bytesTotal != null && $Object.hasOwnProperty.call(message, "bytesTotal") && (typeof message.bytesTotal === "object" ? message.bytesTotal.low || message.bytesTotal.high : message.bytesTotal !== 0))
                 writer.uint32(32).uint64(message.bytesTotal);
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(42).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
                 writer.uint32(48).uint64(message.nodeId);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -4606,7 +4565,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        ExportPiece.decode = function (reader, length, _end, _depth, _target) {
+        ExportChunk.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -4623,7 +4582,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.ExportPiece();
+            message = _target || new $root.quorumlite.ExportChunk();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -4672,7 +4631,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 5: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 case 6: {
@@ -4701,7 +4660,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return ExportPiece;
+        return ExportChunk;
     })();
 
     quorumlite.Begun = (function() {
@@ -4727,7 +4686,7 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.transaction != null && $Object.hasOwnProperty.call(message, "transaction") && (typeof message.transaction === "object" ? message.transaction.low || message.transaction.high : message.transaction !== 0))
                 writer.uint32(8).uint64(message.transaction);
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(18).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
                 writer.uint32(24).uint64(message.nodeId);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -4775,7 +4734,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 case 3: {
@@ -4832,7 +4791,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 for (let i = 0; i < message.databases.length; ++i)
                     $root.quorumlite.DatabaseState.encode(message.databases[i], writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.position != null && $Object.hasOwnProperty.call(message, "position"))
-                $root.quorumlite.Position.encode(message.position, writer.uint32(18).fork(), _depth + 1).ldelim();
+                $root.quorumlite.LogPosition.encode(message.position, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.databasePagesMax != null && $Object.hasOwnProperty.call(message, "databasePagesMax") && (typeof message.databasePagesMax === "object" ? message.databasePagesMax.low || message.databasePagesMax.high : message.databasePagesMax !== 0))
                 writer.uint32(24).uint64(message.databasePagesMax);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -4879,7 +4838,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.position = $root.quorumlite.Position.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
+                        message.position = $root.quorumlite.LogPosition.decode(reader, reader.size(), $undefined, _depth + 1, message.position);
                         continue;
                     }
                 case 3: {
@@ -5034,7 +4993,7 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeStatus.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.peerId = "";
         NodeStatus.prototype.clusterId = $util.newBuffer([]);
-        NodeStatus.prototype.historyId = $util.newBuffer([]);
+        NodeStatus.prototype.timelineId = $util.newBuffer([]);
         NodeStatus.prototype.role = "";
         NodeStatus.prototype.leaderId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
@@ -5071,8 +5030,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(18).string(message.peerId);
             if (message.clusterId != null && $Object.hasOwnProperty.call(message, "clusterId") && message.clusterId.length)
                 writer.uint32(26).bytes(message.clusterId);
-            if (message.historyId != null && $Object.hasOwnProperty.call(message, "historyId") && message.historyId.length)
-                writer.uint32(34).bytes(message.historyId);
+            if (message.timelineId != null && $Object.hasOwnProperty.call(message, "timelineId") && message.timelineId.length)
+                writer.uint32(34).bytes(message.timelineId);
             if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== "")
                 writer.uint32(42).string(message.role);
             if (message.leaderId != null && $Object.hasOwnProperty.call(message, "leaderId") && (typeof message.leaderId === "object" ? message.leaderId.low || message.leaderId.high : message.leaderId !== 0))
@@ -5184,9 +5143,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.historyId = value;
+                            message.timelineId = value;
                         else
-                            delete message.historyId;
+                            delete message.timelineId;
                         continue;
                     }
                 case 5: {
@@ -6321,7 +6280,7 @@ export const quorumlite = $root.quorumlite = (() => {
         EntryPayload.prototype.notExecuted = null;
         EntryPayload.prototype.createDatabase = null;
         EntryPayload.prototype.dropDatabase = null;
-        EntryPayload.prototype.part = null;
+        EntryPayload.prototype.fragment = null;
         EntryPayload.prototype.copyDatabase = null;
         EntryPayload.prototype.setSizeLimit = null;
         EntryPayload.prototype.groupCommit = null;
@@ -6329,7 +6288,7 @@ export const quorumlite = $root.quorumlite = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(EntryPayload.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["commit", "openSession", "keepSessions", "closeSession", "notExecuted", "createDatabase", "dropDatabase", "part", "copyDatabase", "setSizeLimit", "groupCommit"]),
+            get: $oneOfGetter($oneOfFields = ["commit", "openSession", "keepSessions", "closeSession", "notExecuted", "createDatabase", "dropDatabase", "fragment", "copyDatabase", "setSizeLimit", "groupCommit"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -6356,8 +6315,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.CreateDatabase.encode(message.createDatabase, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.dropDatabase != null && $Object.hasOwnProperty.call(message, "dropDatabase"))
                 $root.quorumlite.DropDatabase.encode(message.dropDatabase, writer.uint32(66).fork(), _depth + 1).ldelim();
-            if (message.part != null && $Object.hasOwnProperty.call(message, "part"))
-                $root.quorumlite.Part.encode(message.part, writer.uint32(74).fork(), _depth + 1).ldelim();
+            if (message.fragment != null && $Object.hasOwnProperty.call(message, "fragment"))
+                $root.quorumlite.Fragment.encode(message.fragment, writer.uint32(74).fork(), _depth + 1).ldelim();
             if (message.copyDatabase != null && $Object.hasOwnProperty.call(message, "copyDatabase"))
                 $root.quorumlite.CopyDatabase.encode(message.copyDatabase, writer.uint32(82).fork(), _depth + 1).ldelim();
             if (message.setSizeLimit != null && $Object.hasOwnProperty.call(message, "setSizeLimit"))
@@ -6458,8 +6417,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 9: {
                         if (wireType !== 2)
                             break;
-                        message.part = $root.quorumlite.Part.decode(reader, reader.size(), $undefined, _depth + 1, message.part);
-                        message.body = "part";
+                        message.fragment = $root.quorumlite.Fragment.decode(reader, reader.size(), $undefined, _depth + 1, message.fragment);
+                        message.body = "fragment";
                         continue;
                     }
                 case 10: {
@@ -6513,8 +6472,8 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         RequestKey.prototype.session = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        RequestKey.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        RequestKey.prototype.acknowledgedFloor = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RequestKey.prototype.sequenceNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RequestKey.prototype.lowWatermark = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         RequestKey.encode = function (message, writer, _depth) {
             if (!writer)
@@ -6525,10 +6484,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.session != null && $Object.hasOwnProperty.call(message, "session") && (typeof message.session === "object" ? message.session.low || message.session.high : message.session !== 0))
                 writer.uint32(8).uint64(message.session);
-            if (message.number != null && $Object.hasOwnProperty.call(message, "number") && (typeof message.number === "object" ? message.number.low || message.number.high : message.number !== 0))
-                writer.uint32(16).uint64(message.number);
-            if (message.acknowledgedFloor != null && $Object.hasOwnProperty.call(message, "acknowledgedFloor") && (typeof message.acknowledgedFloor === "object" ? message.acknowledgedFloor.low || message.acknowledgedFloor.high : message.acknowledgedFloor !== 0))
-                writer.uint32(24).uint64(message.acknowledgedFloor);
+            if (message.sequenceNumber != null && $Object.hasOwnProperty.call(message, "sequenceNumber") && (typeof message.sequenceNumber === "object" ? message.sequenceNumber.low || message.sequenceNumber.high : message.sequenceNumber !== 0))
+                writer.uint32(16).uint64(message.sequenceNumber);
+            if (message.lowWatermark != null && $Object.hasOwnProperty.call(message, "lowWatermark") && (typeof message.lowWatermark === "object" ? message.lowWatermark.low || message.lowWatermark.high : message.lowWatermark !== 0))
+                writer.uint32(24).uint64(message.lowWatermark);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -6575,18 +6534,18 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.number = value;
+                            message.sequenceNumber = value;
                         else
-                            delete message.number;
+                            delete message.sequenceNumber;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.acknowledgedFloor = value;
+                            message.lowWatermark = value;
                         else
-                            delete message.acknowledgedFloor;
+                            delete message.lowWatermark;
                         continue;
                     }
                 }
@@ -6624,7 +6583,7 @@ export const quorumlite = $root.quorumlite = (() => {
         Commit.prototype.result = $util.newBuffer([]);
         Commit.prototype.baseSequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         Commit.prototype.pages = $util.newBuffer([]);
-        Commit.prototype.parts = 0;
+        Commit.prototype.fragments = 0;
         Commit.prototype.commitId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         Commit.prototype.count = 0;
 
@@ -6647,8 +6606,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(40).uint64(message.baseSequence);
             if (message.pages != null && $Object.hasOwnProperty.call(message, "pages") && message.pages.length)
                 writer.uint32(50).bytes(message.pages);
-            if (message.parts != null && $Object.hasOwnProperty.call(message, "parts") && message.parts !== 0)
-                writer.uint32(56).uint32(message.parts);
+            if (message.fragments != null && $Object.hasOwnProperty.call(message, "fragments") && message.fragments !== 0)
+                writer.uint32(56).uint32(message.fragments);
             if (message.commitId != null && $Object.hasOwnProperty.call(message, "commitId") && (typeof message.commitId === "object" ? message.commitId.low || message.commitId.high : message.commitId !== 0))
                 writer.uint32(64).uint64(message.commitId);
             if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
@@ -6741,9 +6700,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.parts = value;
+                            message.fragments = value;
                         else
-                            delete message.parts;
+                            delete message.fragments;
                         continue;
                     }
                 case 8: {
@@ -6808,7 +6767,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Commit.encode(message.commit, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.others != null && message.others.length)
                 for (let i = 0; i < message.others.length; ++i)
-                    $root.quorumlite.Answer.encode(message.others[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+                    $root.quorumlite.RequestOutcome.encode(message.others[i], writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -6853,7 +6812,7 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         if (!(message.others && message.others.length))
                             message.others = [];
-                        message.others.push($root.quorumlite.Answer.decode(reader, reader.size(), $undefined, _depth + 1));
+                        message.others.push($root.quorumlite.RequestOutcome.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 }
@@ -6876,20 +6835,20 @@ export const quorumlite = $root.quorumlite = (() => {
         return GroupCommit;
     })();
 
-    quorumlite.Answer = (function() {
+    quorumlite.RequestOutcome = (function() {
 
-        const Answer = function (properties) {
+        const RequestOutcome = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Answer.prototype.request = null;
-        Answer.prototype.result = $util.newBuffer([]);
-        Answer.prototype.count = 0;
+        RequestOutcome.prototype.request = null;
+        RequestOutcome.prototype.result = $util.newBuffer([]);
+        RequestOutcome.prototype.count = 0;
 
-        Answer.encode = function (message, writer, _depth) {
+        RequestOutcome.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -6908,7 +6867,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        Answer.decode = function (reader, length, _end, _depth, _target) {
+        RequestOutcome.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -6925,7 +6884,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.Answer();
+            message = _target || new $root.quorumlite.RequestOutcome();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -6976,25 +6935,25 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return Answer;
+        return RequestOutcome;
     })();
 
-    quorumlite.Part = (function() {
+    quorumlite.Fragment = (function() {
 
-        const Part = function (properties) {
+        const Fragment = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Part.prototype.database = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Part.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Part.prototype.commitId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Part.prototype.ordinal = 0;
-        Part.prototype.pages = $util.newBuffer([]);
+        Fragment.prototype.database = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Fragment.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Fragment.prototype.commitId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Fragment.prototype.ordinal = 0;
+        Fragment.prototype.pages = $util.newBuffer([]);
 
-        Part.encode = function (message, writer, _depth) {
+        Fragment.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -7017,7 +6976,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        Part.decode = function (reader, length, _end, _depth, _target) {
+        Fragment.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -7034,7 +6993,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.Part();
+            message = _target || new $root.quorumlite.Fragment();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -7106,7 +7065,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return Part;
+        return Fragment;
     })();
 
     quorumlite.OpenSession = (function() {
@@ -7195,7 +7154,7 @@ export const quorumlite = $root.quorumlite = (() => {
 
         const KeepSessions = function (properties) {
             this.sessions = [];
-            this.acknowledgedFloors = [];
+            this.lowWatermarks = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -7203,7 +7162,7 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         KeepSessions.prototype.sessions = $util.emptyArray;
-        KeepSessions.prototype.acknowledgedFloors = $util.emptyArray;
+        KeepSessions.prototype.lowWatermarks = $util.emptyArray;
 
         KeepSessions.encode = function (message, writer, _depth) {
             if (!writer)
@@ -7214,8 +7173,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.sessions != null && message.sessions.length)
                 writer.uint32(10).uint64s(message.sessions);
-            if (message.acknowledgedFloors != null && message.acknowledgedFloors.length)
-                writer.uint32(18).uint64s(message.acknowledgedFloors);
+            if (message.lowWatermarks != null && message.lowWatermarks.length)
+                writer.uint32(18).uint64s(message.lowWatermarks);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7265,16 +7224,16 @@ export const quorumlite = $root.quorumlite = (() => {
                     }
                 case 2: {
                         if (wireType === 2) {
-                            if (!(message.acknowledgedFloors && message.acknowledgedFloors.length))
-                                message.acknowledgedFloors = [];
-                            reader.uint64s(message.acknowledgedFloors);
+                            if (!(message.lowWatermarks && message.lowWatermarks.length))
+                                message.lowWatermarks = [];
+                            reader.uint64s(message.lowWatermarks);
                             continue;
                         }
                         if (wireType !== 0)
                             break;
-                        if (!(message.acknowledgedFloors && message.acknowledgedFloors.length))
-                            message.acknowledgedFloors = [];
-                        message.acknowledgedFloors.push(reader.uint64());
+                        if (!(message.lowWatermarks && message.lowWatermarks.length))
+                            message.lowWatermarks = [];
+                        message.lowWatermarks.push(reader.uint64());
                         continue;
                     }
                 }
@@ -7921,6 +7880,7 @@ export const quorumlite = $root.quorumlite = (() => {
         Member.prototype.storageId = "";
         Member.prototype.addresses = $util.emptyArray;
         Member.prototype.name = "";
+        Member.prototype.staysLearner = false;
 
         Member.encode = function (message, writer, _depth) {
             if (!writer)
@@ -7940,6 +7900,8 @@ export const quorumlite = $root.quorumlite = (() => {
                     writer.uint32(34).string(message.addresses[i]);
             if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
                 writer.uint32(42).string(message.name);
+            if (message.staysLearner != null && $Object.hasOwnProperty.call(message, "staysLearner") && message.staysLearner !== false)
+                writer.uint32(48).bool(message.staysLearner);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8015,6 +7977,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.name = value;
                         else
                             delete message.name;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.staysLearner = value;
+                        else
+                            delete message.staysLearner;
                         continue;
                     }
                 }
@@ -8216,7 +8187,7 @@ export const quorumlite = $root.quorumlite = (() => {
         SessionState.prototype.id = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionState.prototype.ttlMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionState.prototype.lastActiveMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        SessionState.prototype.acknowledgedFloor = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SessionState.prototype.lowWatermark = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionState.prototype.records = $util.emptyArray;
 
         SessionState.encode = function (message, writer, _depth) {
@@ -8232,8 +8203,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(16).uint64(message.ttlMs);
             if (message.lastActiveMs != null && $Object.hasOwnProperty.call(message, "lastActiveMs") && (typeof message.lastActiveMs === "object" ? message.lastActiveMs.low || message.lastActiveMs.high : message.lastActiveMs !== 0))
                 writer.uint32(24).uint64(message.lastActiveMs);
-            if (message.acknowledgedFloor != null && $Object.hasOwnProperty.call(message, "acknowledgedFloor") && (typeof message.acknowledgedFloor === "object" ? message.acknowledgedFloor.low || message.acknowledgedFloor.high : message.acknowledgedFloor !== 0))
-                writer.uint32(32).uint64(message.acknowledgedFloor);
+            if (message.lowWatermark != null && $Object.hasOwnProperty.call(message, "lowWatermark") && (typeof message.lowWatermark === "object" ? message.lowWatermark.low || message.lowWatermark.high : message.lowWatermark !== 0))
+                writer.uint32(32).uint64(message.lowWatermark);
             if (message.records != null && message.records.length)
                 for (let i = 0; i < message.records.length; ++i)
                     $root.quorumlite.SessionRecord.encode(message.records[i], writer.uint32(42).fork(), _depth + 1).ldelim();
@@ -8301,9 +8272,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.acknowledgedFloor = value;
+                            message.lowWatermark = value;
                         else
-                            delete message.acknowledgedFloor;
+                            delete message.lowWatermark;
                         continue;
                     }
                 case 5: {
@@ -8343,7 +8314,7 @@ export const quorumlite = $root.quorumlite = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        SessionRecord.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SessionRecord.prototype.sequenceNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionRecord.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionRecord.prototype.result = $util.newBuffer([]);
 
@@ -8354,8 +8325,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.number != null && $Object.hasOwnProperty.call(message, "number") && (typeof message.number === "object" ? message.number.low || message.number.high : message.number !== 0))
-                writer.uint32(8).uint64(message.number);
+            if (message.sequenceNumber != null && $Object.hasOwnProperty.call(message, "sequenceNumber") && (typeof message.sequenceNumber === "object" ? message.sequenceNumber.low || message.sequenceNumber.high : message.sequenceNumber !== 0))
+                writer.uint32(8).uint64(message.sequenceNumber);
             if (message.index != null && $Object.hasOwnProperty.call(message, "index") && (typeof message.index === "object" ? message.index.low || message.index.high : message.index !== 0))
                 writer.uint32(16).uint64(message.index);
             if (message.result != null && $Object.hasOwnProperty.call(message, "result") && message.result.length)
@@ -8397,9 +8368,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.number = value;
+                            message.sequenceNumber = value;
                         else
-                            delete message.number;
+                            delete message.sequenceNumber;
                         continue;
                     }
                 case 2: {
@@ -8465,7 +8436,7 @@ export const quorumlite = $root.quorumlite = (() => {
         ReplicatedState.prototype.nextNodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         ReplicatedState.prototype.removedNodes = $util.emptyArray;
         ReplicatedState.prototype.clusterId = $util.newBuffer([]);
-        ReplicatedState.prototype.historyId = $util.newBuffer([]);
+        ReplicatedState.prototype.timelineId = $util.newBuffer([]);
         ReplicatedState.prototype.databasePagesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         ReplicatedState.encode = function (message, writer, _depth) {
@@ -8502,8 +8473,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(90).uint64s(message.removedNodes);
             if (message.clusterId != null && $Object.hasOwnProperty.call(message, "clusterId") && message.clusterId.length)
                 writer.uint32(98).bytes(message.clusterId);
-            if (message.historyId != null && $Object.hasOwnProperty.call(message, "historyId") && message.historyId.length)
-                writer.uint32(106).bytes(message.historyId);
+            if (message.timelineId != null && $Object.hasOwnProperty.call(message, "timelineId") && message.timelineId.length)
+                writer.uint32(106).bytes(message.timelineId);
             if (message.databasePagesMax != null && $Object.hasOwnProperty.call(message, "databasePagesMax") && (typeof message.databasePagesMax === "object" ? message.databasePagesMax.low || message.databasePagesMax.high : message.databasePagesMax !== 0))
                 writer.uint32(112).uint64(message.databasePagesMax);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -8650,9 +8621,9 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.historyId = value;
+                            message.timelineId = value;
                         else
-                            delete message.historyId;
+                            delete message.timelineId;
                         continue;
                     }
                 case 14: {
@@ -8801,7 +8772,6 @@ export const quorumlite = $root.quorumlite = (() => {
         RaftMessage.prototype.rejectHint = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         RaftMessage.prototype.context = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         RaftMessage.prototype.snapshot = null;
-        RaftMessage.prototype.priority = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         RaftMessage.encode = function (message, writer, _depth) {
             if (!writer)
@@ -8835,8 +8805,6 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(88).uint64(message.context);
             if (message.snapshot != null && $Object.hasOwnProperty.call(message, "snapshot"))
                 $root.quorumlite.SnapshotMetadata.encode(message.snapshot, writer.uint32(98).fork(), _depth + 1).ldelim();
-            if (message.priority != null && $Object.hasOwnProperty.call(message, "priority") && (typeof message.priority === "object" ? message.priority.low || message.priority.high : message.priority !== 0))
-                writer.uint32(104).uint64(message.priority);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8972,15 +8940,6 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 2)
                             break;
                         message.snapshot = $root.quorumlite.SnapshotMetadata.decode(reader, reader.size(), $undefined, _depth + 1, message.snapshot);
-                        continue;
-                    }
-                case 13: {
-                        if (wireType !== 0)
-                            break;
-                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.priority = value;
-                        else
-                            delete message.priority;
                         continue;
                     }
                 }
@@ -9813,16 +9772,16 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         SnapshotFrame.prototype.offer = null;
-        SnapshotFrame.prototype.want = null;
+        SnapshotFrame.prototype.request = null;
         SnapshotFrame.prototype.begin = null;
         SnapshotFrame.prototype.pages = null;
         SnapshotFrame.prototype.end = null;
-        SnapshotFrame.prototype.answer = null;
+        SnapshotFrame.prototype.response = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(SnapshotFrame.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["offer", "want", "begin", "pages", "end", "answer"]),
+            get: $oneOfGetter($oneOfFields = ["offer", "request", "begin", "pages", "end", "response"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -9835,16 +9794,16 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.offer != null && $Object.hasOwnProperty.call(message, "offer"))
                 $root.quorumlite.SnapshotOffer.encode(message.offer, writer.uint32(10).fork(), _depth + 1).ldelim();
-            if (message.want != null && $Object.hasOwnProperty.call(message, "want"))
-                $root.quorumlite.SnapshotWant.encode(message.want, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.request != null && $Object.hasOwnProperty.call(message, "request"))
+                $root.quorumlite.SnapshotRequest.encode(message.request, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.begin != null && $Object.hasOwnProperty.call(message, "begin"))
                 $root.quorumlite.SnapshotBegin.encode(message.begin, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.pages != null && $Object.hasOwnProperty.call(message, "pages"))
                 $root.quorumlite.SnapshotPages.encode(message.pages, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.end != null && $Object.hasOwnProperty.call(message, "end"))
                 $root.quorumlite.SnapshotEnd.encode(message.end, writer.uint32(42).fork(), _depth + 1).ldelim();
-            if (message.answer != null && $Object.hasOwnProperty.call(message, "answer"))
-                $root.quorumlite.SnapshotAnswer.encode(message.answer, writer.uint32(50).fork(), _depth + 1).ldelim();
+            if (message.response != null && $Object.hasOwnProperty.call(message, "response"))
+                $root.quorumlite.SnapshotResponse.encode(message.response, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9888,8 +9847,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.want = $root.quorumlite.SnapshotWant.decode(reader, reader.size(), $undefined, _depth + 1, message.want);
-                        message.body = "want";
+                        message.request = $root.quorumlite.SnapshotRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.request);
+                        message.body = "request";
                         continue;
                     }
                 case 3: {
@@ -9916,8 +9875,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 6: {
                         if (wireType !== 2)
                             break;
-                        message.answer = $root.quorumlite.SnapshotAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.answer);
-                        message.body = "answer";
+                        message.response = $root.quorumlite.SnapshotResponse.decode(reader, reader.size(), $undefined, _depth + 1, message.response);
+                        message.body = "response";
                         continue;
                     }
                 }
@@ -10046,27 +10005,27 @@ export const quorumlite = $root.quorumlite = (() => {
         return SnapshotOffer;
     })();
 
-    quorumlite.SnapshotWant = (function() {
+    quorumlite.SnapshotRequest = (function() {
 
-        const SnapshotWant = function (properties) {
+        const SnapshotRequest = function (properties) {
             this.ranges = [];
             this.codecs = [];
-            this.damaged = [];
+            this.corrupt = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        SnapshotWant.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        SnapshotWant.prototype.from = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        SnapshotWant.prototype.ranges = $util.emptyArray;
-        SnapshotWant.prototype.restIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        SnapshotWant.prototype.newestIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        SnapshotWant.prototype.codecs = $util.emptyArray;
-        SnapshotWant.prototype.damaged = $util.emptyArray;
+        SnapshotRequest.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotRequest.prototype.from = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotRequest.prototype.ranges = $util.emptyArray;
+        SnapshotRequest.prototype.restIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotRequest.prototype.newestIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotRequest.prototype.codecs = $util.emptyArray;
+        SnapshotRequest.prototype.corrupt = $util.emptyArray;
 
-        SnapshotWant.encode = function (message, writer, _depth) {
+        SnapshotRequest.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -10086,16 +10045,16 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(40).uint64(message.newestIndex);
             if (message.codecs != null && message.codecs.length)
                 writer.uint32(50).uint32s(message.codecs);
-            if (message.damaged != null && message.damaged.length)
-                for (let i = 0; i < message.damaged.length; ++i)
-                    $root.quorumlite.DamagedPages.encode(message.damaged[i], writer.uint32(58).fork(), _depth + 1).ldelim();
+            if (message.corrupt != null && message.corrupt.length)
+                for (let i = 0; i < message.corrupt.length; ++i)
+                    $root.quorumlite.CorruptPages.encode(message.corrupt[i], writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
             return writer;
         };
 
-        SnapshotWant.decode = function (reader, length, _end, _depth, _target) {
+        SnapshotRequest.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -10112,7 +10071,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.SnapshotWant();
+            message = _target || new $root.quorumlite.SnapshotRequest();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -10183,9 +10142,9 @@ export const quorumlite = $root.quorumlite = (() => {
                 case 7: {
                         if (wireType !== 2)
                             break;
-                        if (!(message.damaged && message.damaged.length))
-                            message.damaged = [];
-                        message.damaged.push($root.quorumlite.DamagedPages.decode(reader, reader.size(), $undefined, _depth + 1));
+                        if (!(message.corrupt && message.corrupt.length))
+                            message.corrupt = [];
+                        message.corrupt.push($root.quorumlite.CorruptPages.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 }
@@ -10205,7 +10164,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return SnapshotWant;
+        return SnapshotRequest;
     })();
 
     quorumlite.CoveredRange = (function() {
@@ -10314,9 +10273,9 @@ export const quorumlite = $root.quorumlite = (() => {
         return CoveredRange;
     })();
 
-    quorumlite.DamagedPages = (function() {
+    quorumlite.CorruptPages = (function() {
 
-        const DamagedPages = function (properties) {
+        const CorruptPages = function (properties) {
             this.pageNumbers = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -10324,10 +10283,10 @@ export const quorumlite = $root.quorumlite = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        DamagedPages.prototype.database = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        DamagedPages.prototype.pageNumbers = $util.emptyArray;
+        CorruptPages.prototype.database = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        CorruptPages.prototype.pageNumbers = $util.emptyArray;
 
-        DamagedPages.encode = function (message, writer, _depth) {
+        CorruptPages.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -10344,7 +10303,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        DamagedPages.decode = function (reader, length, _end, _depth, _target) {
+        CorruptPages.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -10361,7 +10320,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.DamagedPages();
+            message = _target || new $root.quorumlite.CorruptPages();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -10411,7 +10370,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return DamagedPages;
+        return CorruptPages;
     })();
 
     quorumlite.SnapshotBegin = (function() {
@@ -10795,20 +10754,20 @@ export const quorumlite = $root.quorumlite = (() => {
         return SnapshotEnd;
     })();
 
-    quorumlite.SnapshotAnswer = (function() {
+    quorumlite.SnapshotResponse = (function() {
 
-        const SnapshotAnswer = function (properties) {
+        const SnapshotResponse = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        SnapshotAnswer.prototype.accepted = false;
-        SnapshotAnswer.prototype.reason = "";
-        SnapshotAnswer.prototype.newestIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotResponse.prototype.accepted = false;
+        SnapshotResponse.prototype.reason = "";
+        SnapshotResponse.prototype.newestIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        SnapshotAnswer.encode = function (message, writer, _depth) {
+        SnapshotResponse.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -10827,7 +10786,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return writer;
         };
 
-        SnapshotAnswer.decode = function (reader, length, _end, _depth, _target) {
+        SnapshotResponse.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -10844,7 +10803,7 @@ export const quorumlite = $root.quorumlite = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.quorumlite.SnapshotAnswer();
+            message = _target || new $root.quorumlite.SnapshotResponse();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -10898,7 +10857,7 @@ export const quorumlite = $root.quorumlite = (() => {
             return message;
         };
 
-        return SnapshotAnswer;
+        return SnapshotResponse;
     })();
 
     return quorumlite;

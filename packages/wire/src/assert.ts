@@ -1,4 +1,4 @@
-/** A mistake in this process, never something that a peer sent: whoever catches it must not go on. */
+/** A bug in this process. Never caused by input from a peer. */
 export class AssertionError extends Error {
   override readonly name: string = 'AssertionError'
 }
@@ -7,7 +7,7 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message)
 }
 
-/** What every integer of a message must be. Its own function, because it stands where a message made in vain is felt. */
+/** Checks an integer of a message. Builds its error text only on failure, because it is called for every field. */
 export function assertUnsigned(value: number): void {
   if (!Number.isSafeInteger(value) || value < 0) {
     throw new AssertionError(`${value} is no unsigned safe integer`)

@@ -10,7 +10,7 @@ export function checksumToHex(bytes: Uint8Array): string {
   return checksumAt(bytes, 0)
 }
 
-/** The checksum that stands there among other bytes. Every commit has one: the hot path. */
+/** Reads the checksum at `offset` as 16 hex digits. */
 export function checksumAt(bytes: Uint8Array, offset: number): string {
   for (let i = 0; i < CHECKSUM_BYTES; i++) {
     reversed[CHECKSUM_BYTES - 1 - i] = bytes[offset + i] as number

@@ -1,15 +1,15 @@
-// The one class of errors that quorumlite throws at its users and sends to its peers, and everything it can say.
+// QuorumliteError, the class of all errors that quorumlite throws and sends to peers, with its codes.
 
 /**
- * Every code an error can have. Codes are part of the protocol: never change the meaning of one.
- * - `retryable`: the same call may succeed later, here or at another node, without a change by the caller.
- * - `hint`: what a person can do about it, unless the error knows better.
+ * All error codes. They are part of the protocol: never change the meaning of one.
+ * - `retryable`: the same call may succeed later, here or at another node.
+ * - `hint`: what a person can do about it. An error may have a more specific one.
  */
 export const ERROR_CODES = {
-  // Who answers, and whether anybody does.
+  // Availability.
   NOT_LEADER: {
     retryable: true,
-    hint: 'Ask the leader; the driver does so by itself when it has an address of it.',
+    hint: 'Ask the leader. The driver does this automatically if it knows an address of the leader.',
   },
   NO_LEADER: {
     retryable: true,
@@ -17,14 +17,17 @@ export const ERROR_CODES = {
   },
   UNAVAILABLE: {
     retryable: true,
-    hint: 'Check that the addresses are right, that the nodes are up, and that the network lets you reach them.',
+    hint: 'Check that the addresses are right, that the nodes are up, and that the network allows connections to them.',
   },
   TIMEOUT: {
     retryable: true,
-    hint: 'Raise the timeout, or see what keeps the cluster busy.',
+    hint: 'Raise the timeout, or reduce the load of the cluster.',
   },
-  ABORTED: { retryable: false, hint: 'The caller aborted this call by its signal.' },
-  CLOSED: { retryable: false, hint: 'Open a new one: this was closed before or during the call.' },
+  ABORTED: { retryable: false, hint: 'The signal of the caller aborted this call.' },
+  CLOSED: {
+    retryable: false,
+    hint: 'Open a new one. This one was closed before or during the call.',
+  },
   INTERRUPTED: {
     retryable: false,
     hint: 'Make the statement cheaper, or run it as a read on a node that is not the leader.',
@@ -34,10 +37,10 @@ export const ERROR_CODES = {
     hint: 'Wait for earlier requests to be answered before sending more.',
   },
 
-  // Peers and their bytes.
+  // Protocol and authentication.
   MALFORMED: {
     retryable: false,
-    hint: 'The other side does not speak this protocol, or the bytes were damaged on their way.',
+    hint: 'The other side uses another protocol, or the bytes were corrupted.',
   },
   FRAME_TOO_LARGE: {
     retryable: false,
@@ -45,16 +48,16 @@ export const ERROR_CODES = {
   },
   PROTOCOL_VERSION: {
     retryable: false,
-    hint: 'Upgrade the older side: the two have no protocol version in common.',
+    hint: 'Upgrade the older side. The two have no common protocol version.',
   },
   AUTHENTICATION_FAILED: {
     retryable: false,
-    hint: 'Use the secret of this cluster: the two sides do not hold the same one.',
+    hint: 'Use the secret of this cluster. The two sides have different ones.',
   },
   WRONG_CLUSTER: { retryable: false, hint: 'The address belongs to a node of another cluster.' },
   WRONG_PEER: {
     retryable: false,
-    hint: 'Another key answers at this address: correct the peer id in the address.',
+    hint: 'Correct the peer id in the address. The node there has another one.',
   },
   REMOVED: {
     retryable: false,
@@ -62,14 +65,17 @@ export const ERROR_CODES = {
   },
   STORAGE_ID_MISMATCH: {
     retryable: false,
-    hint: 'The key of this node came back with another data directory: join again under a new key.',
+    hint: 'This key was used with another data directory: delete it and join again with a new one.',
   },
 
   // Statements and their values.
-  SQL_ERROR: { retryable: false, hint: 'SQLite refused the statement; the message is its own.' },
+  SQL_ERROR: {
+    retryable: false,
+    hint: 'SQLite refused the statement. The message is from SQLite.',
+  },
   STATEMENT_REFUSED: {
     retryable: false,
-    hint: 'This statement would act beyond its own request and is not allowed on a shared connection.',
+    hint: 'This statement would affect other requests and is not allowed on a shared connection.',
   },
   PARAMETER_COUNT: {
     retryable: false,
@@ -90,7 +96,7 @@ export const ERROR_CODES = {
   INVALID_ARGUMENT: { retryable: false, hint: 'Correct the argument that the message names.' },
   RESULT_TOO_LARGE: {
     retryable: false,
-    hint: 'Return fewer or smaller rows; a write remembers its result, so read large ones in a query of its own.',
+    hint: 'Return fewer or smaller rows. The result of a write is stored in the log, so read large results in a query.',
   },
   TRANSACTION_TOO_LARGE: { retryable: false, hint: 'Write less in one transaction.' },
 
@@ -120,34 +126,34 @@ export const ERROR_CODES = {
   // Transactions and exactly-once.
   TRANSACTION_LOST: {
     retryable: true,
-    hint: 'The node lost its leadership and rolled the transaction back: run it again from its beginning.',
+    hint: 'Run the transaction again. The node is no longer the leader and rolled it back.',
   },
   TRANSACTION_TIMEOUT: {
     retryable: true,
-    hint: 'The transaction held the writer for too long and was rolled back: make it shorter.',
+    hint: 'Make the transaction shorter. It was open for too long and was rolled back.',
   },
-  NOT_EXECUTED: { retryable: true, hint: 'The request left nothing behind: send it again.' },
+  NOT_EXECUTED: { retryable: true, hint: 'Send the request again. It had no effect.' },
   OUTCOME_UNKNOWN: {
     retryable: false,
-    hint: 'The request may or may not have run: ask for its outcome with the handle in `details`.',
+    hint: 'The request may or may not have been executed. Ask for its outcome with the handle in `details`.',
   },
   SESSION_EXPIRED: {
     retryable: false,
-    hint: 'The client was silent for longer than its session lives: check what its last writes did.',
+    hint: 'Check the effect of the last writes. The client sent nothing for longer than the lifetime of its session.',
   },
   NUMBER_TOO_OLD: {
     retryable: false,
-    hint: 'The client said that it had heard the answer to this request, so its record is gone.',
+    hint: 'The client has acknowledged the result of this request, so it is no longer stored.',
   },
 
   // Reads.
   SNAPSHOT_TOO_OLD: {
     retryable: true,
-    hint: 'The read lasted longer than its snapshot is kept: run it again, in smaller pieces.',
+    hint: 'Run the read again, in smaller parts. It took longer than its snapshot is kept.',
   },
   STALE: {
     retryable: true,
-    hint: 'This node has not heard from a leader recently enough: ask another, or allow staler reads.',
+    hint: 'Ask another node, or allow staler reads. This one had no recent contact to a leader.',
   },
 
   // Nodes and their disks.
@@ -157,7 +163,7 @@ export const ERROR_CODES = {
   },
   DISK_LOW: {
     retryable: true,
-    hint: 'Free space on the disk of the leader: writes go on by themselves once its reserve is whole. Nothing was lost.',
+    hint: 'Free space on the disk of the leader. Writes resume automatically when its reserve is free. Nothing was lost.',
   },
   STORAGE_DAMAGED: {
     retryable: false,
@@ -165,58 +171,63 @@ export const ERROR_CODES = {
   },
   FORMAT_VERSION: {
     retryable: false,
-    hint: 'Another version of quorumlite wrote this: run that one, or one that still reads it. Nothing is damaged.',
+    hint: 'Another version of quorumlite wrote this. Run that one, or one that can read it. Nothing is corrupt.',
   },
   STORAGE_LOCKED: { retryable: false, hint: 'Another process has this data directory open.' },
   NODE_FAILED: {
     retryable: true,
-    hint: 'The node stopped after a failure; its log says which. Another node may answer.',
+    hint: 'The node stopped after a failure, which is in its log. Another node may respond.',
   },
   DIVERGED: {
     retryable: true,
-    hint: 'The pages of this node do not have the checksum that the log says: it repairs itself from a peer.',
+    hint: 'The pages of this node do not match the checksum in the log. The node repairs itself from a peer.',
   },
 
   // Membership.
   NOT_A_MEMBER: { retryable: false, hint: 'No member of the cluster has this node id.' },
+  TOO_MANY_MEMBERS: { retryable: false, hint: 'Remove members that are no longer needed.' },
+  LOWER_AVAILABILITY: {
+    retryable: false,
+    hint: 'Start the nodes that are down, or remove them first. To make the change anyway, repeat it with force.',
+  },
   CONFIG_CHANGE_IN_PROGRESS: {
     retryable: true,
-    hint: 'Wait for the change of membership that is under way.',
+    hint: 'Wait until the current membership change is finished.',
   },
 
-  /** A bug of ours, or a code that only a newer version knows. */
-  INTERNAL: { retryable: false, hint: 'Report this with its stack: it is not supposed to happen.' },
+  /** A bug in quorumlite, or a code of a newer version. */
+  INTERNAL: { retryable: false, hint: 'Report this error with its stack. It is a bug.' },
 } as const
 
 export type ErrorCode = keyof typeof ERROR_CODES
 
-/** What an error knows besides its code, for programs to act on. */
+/** Machine-readable details of an error. */
 export interface ErrorDetails {
   /** SQLite's extended result code. */
   readonly sqliteCode?: number
   /** Byte offset of the error in the statement's UTF-8 text. */
   readonly sqlOffset?: number
-  /** Which statement of a batch failed, from 0. */
+  /** Index of the failed statement in its batch, from 0. */
   readonly statementIndex?: number
-  /** NOT_LEADER: whom to ask instead, as far as it is known. */
+  /** NOT_LEADER: the leader, if it is known. */
   readonly leaderId?: number
   readonly leaderAddresses?: readonly string[]
-  /** OUTCOME_UNKNOWN: the handle with which to ask later. */
+  /** OUTCOME_UNKNOWN: identifies the write, to ask for its outcome later. */
   readonly session?: number
-  readonly number?: number
+  readonly sequenceNumber?: number
 }
 
 export interface QuorumliteErrorOptions {
   readonly cause?: unknown
-  /** Instead of the code's own. */
+  /** Replaces the hint of the code. */
   readonly hint?: string
-  /** Instead of the code's own. */
+  /** Replaces `retryable` of the code. */
   readonly retryable?: boolean
   readonly details?: ErrorDetails
 }
 
 /**
- * Whatever quorumlite refuses or fails at. Mistakes of quorumlite itself are AssertionErrors instead.
+ * The error of all refused and failed operations. Bugs of quorumlite are AssertionErrors instead.
  *
  * @example
  * try {
@@ -248,7 +259,7 @@ export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(ERROR_CODES, code)
 }
 
-/** What is durable and was written in a format, or of a kind, that this version does not read. It is never guessed. */
+/** Stored data has a format that this version cannot read. */
 export function unknownFormat(
   what: string,
   found: number | string,
@@ -260,7 +271,7 @@ export function unknownFormat(
   )
 }
 
-/** Bytes from outside that are not what they claim to be. */
+/** Received bytes are invalid. */
 export function malformed(message: string, cause?: unknown): QuorumliteError {
   return new QuorumliteError('MALFORMED', message, cause === undefined ? {} : { cause })
 }

@@ -1,9 +1,9 @@
-import { isErrorCode, QuorumliteError, type ErrorDetails } from './errors.ts'
+import { type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
 import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 
-/** An error on its way between processes and threads. */
+/** An error as it is sent between processes and threads. */
 export interface Failure {
-  /** One of `ERROR_CODES`, or a code that only a newer version knows. */
+  /** One of `ERROR_CODES`, or a code of a newer version. */
   readonly code: string
   readonly message: string
   /** Empty: none. */
@@ -12,13 +12,13 @@ export interface Failure {
   /** SQLite's extended result code; 0: no SQL error. */
   readonly sqliteCode: number
   readonly sqlOffset?: number | undefined
-  /** 0: nobody, or unknown. */
+  /** 0 if it is not known. */
   readonly leaderId: number
   readonly leaderAddresses: readonly string[]
   readonly statementIndex?: number | undefined
 }
 
-/** An error of any kind as a failure. What is no QuorumliteError travels as INTERNAL, with its message alone. */
+/** Converts any error to a failure. Errors of other classes get the code INTERNAL and keep only their message. */
 export function errorToFailure(error: unknown): Failure {
   const known =
     error instanceof QuorumliteError
@@ -38,13 +38,13 @@ export function errorToFailure(error: unknown): Failure {
   }
 }
 
-/** SQLite quotes values, and RAISE() says any, of whatever size; but a failure is one answer, and part of an entry of the log. */
+/** SQLite and RAISE() can produce messages of any size, but a failure has to fit into a log entry. */
 function shortened(message: string): string {
   if (message.length <= FAILURE_MESSAGE_CHARS_MAX) return message
   return `${message.slice(0, FAILURE_MESSAGE_CHARS_MAX - 1)}\u2026`
 }
 
-/** The error that a failure stands for. A code that this version does not know becomes INTERNAL and stays in the message. */
+/** Converts a failure to an error. An unknown code becomes INTERNAL and is added to the message. */
 export function failureToError(failure: Failure): QuorumliteError {
   const details: ErrorDetails = {
     ...(failure.sqliteCode !== 0 && { sqliteCode: failure.sqliteCode }),

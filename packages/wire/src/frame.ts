@@ -1,15 +1,15 @@
-// Frames on a stream: a little-endian u32 length and that many bytes.
+// Frames of a stream: a little-endian u32 length, then the body.
 
 import { assert } from './assert.ts'
 import { QuorumliteError } from './errors.ts'
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from './limits.ts'
 
-/** A frame in one piece. Costs a copy of the body: `frameParts` does without. */
+/** Encodes a frame. Copies the body; `frameParts` does not. */
 export function encodeFrame(body: Uint8Array): Uint8Array {
   return encodeFrames([body])
 }
 
-/** Several frames in one piece, for one write to a stream. Throws FRAME_TOO_LARGE. */
+/** Encodes several frames for one write to a stream. Throws FRAME_TOO_LARGE. */
 export function encodeFrames(bodies: readonly Uint8Array[]): Uint8Array {
   let bytes = 0
   for (const body of bodies) bytes += FRAME_HEADER_BYTES + checkBody(body).length
@@ -37,14 +37,14 @@ export function frameParts(bodies: readonly Uint8Array[]): Uint8Array[] {
 }
 
 /**
- * Cuts a stream of chunks into the bodies of frames. A frame that lies within one chunk is a view of it; only what spans
- * chunks is copied. Memory grows with the bytes that have come, never with the length that a peer claims.
+ * Splits a stream of chunks into the bodies of frames. A body within one chunk is a view of it; only a body that spans chunks
+ * is copied. Memory use depends on the received bytes, not on the length that a peer claims.
  */
 export class FrameReader {
   readonly #bytesMax: number
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES)
   #headerBytes = 0
-  /** The body that spans chunks: its length, what has come of it, and where that is kept. */
+  /** A body that spans chunks: its length, the received bytes, and their buffer. */
   #length = 0
   #received = 0
   #body: Uint8Array = EMPTY
@@ -52,15 +52,15 @@ export class FrameReader {
 
   constructor(options: { readonly bytesMax?: number } = {}) {
     this.#bytesMax = options.bytesMax ?? FRAME_BYTES_MAX
-    assert(this.#bytesMax <= FRAME_BYTES_MAX, 'a reader accepts no more than frames may have')
+    assert(this.#bytesMax <= FRAME_BYTES_MAX, 'the limit of a reader exceeds that of frames')
   }
 
   /**
-   * The bodies that this chunk completes, in order. They may be views of `chunk`: copy what outlives the call if the
-   * chunk is reused. Throws FRAME_TOO_LARGE at the header of such a frame; the stream is of no use after that.
+   * Returns the bodies that this chunk completes, in order. They may be views of `chunk`: copy them if the chunk is reused.
+   * Throws FRAME_TOO_LARGE at the header of such a frame. Do not continue the stream after that.
    */
   push(chunk: Uint8Array): Uint8Array[] {
-    assert(!this.#failed, 'a stream ends with its first frame that is too large')
+    assert(!this.#failed, 'a stream was read after a frame that is too large')
     const bodies: Uint8Array[] = []
     let at = 0
     while (at < chunk.length) {
@@ -86,7 +86,7 @@ export class FrameReader {
     return bodies
   }
 
-  /** True between frames: a stream that ends elsewhere was cut off. */
+  /** True between frames. A stream that ends elsewhere is incomplete. */
   get atBoundary(): boolean {
     return this.#headerBytes === 0
   }
@@ -127,8 +127,8 @@ export class FrameReader {
 }
 
 /**
- * A copy for who keeps a frame longer than the call that brought it, when the buffer of all that was read is not to be kept
- * with it. Small frames share their memory with others that are copied at the same time.
+ * Copies a frame that is kept after the call that delivered it, so that the whole receive buffer is not retained. Copies of
+ * small frames share their memory.
  */
 export function ownFrame(frame: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = Buffer.from(frame)

@@ -1,107 +1,27 @@
-// What travels between quorumlite processes: messages and their codecs, frames, SQL values, errors, limits.
+// Everything that quorumlite processes send to each other: messages, frames, SQL values, errors, limits.
 
-export {
-  decodeExecuteBatch,
-  decodeStatement,
-  encodeExecuteBatch,
-  encodeStatement,
-  type ExecuteBatch,
-  type Statement,
-} from './batch-codec.ts'
-export { checksumAt, checksumFromHex, checksumToHex } from './checksum.ts'
-export {
-  decodeClientRequest,
-  encodeClientRequest,
-  type BeginRequest,
-  type CancelRequest,
-  type ChangeRoleRequest,
-  type ClientRequest,
-  type ClientRequestBodies,
-  type ClientRequestBody,
-  type CommitRequest,
-  type Consistency,
-  type CreateDatabaseRequest,
-  type CopyDatabaseRequest,
-  type DropDatabaseRequest,
-  type ExportRequest,
-  type ImportChunk,
-  type ImportRequest,
-  type JoinRequest,
-  type OutcomeRequest,
-  type Position,
-  type QueryRequest,
-  type RemoveNodeRequest,
-  type Role,
-  type RollbackRequest,
-  type SetSizeLimitRequest,
-  type StatusRequest,
-  type StepRequest,
-  type TakePiecesRequest,
-  type TransferLeadershipRequest,
-  type UploadedBatch,
-  type WaitForRequest,
-  type WriteOperation,
-  type WriteOperations,
-  type WriteRequest,
-} from './client-request-codec.ts'
+export type * from './messages/client-request.ts'
+export type * from './messages/client-response.ts'
+export type * from './messages/handshake-frame.ts'
+export type * from './messages/log-entry.ts'
+export type * from './messages/node-status.ts'
+export type * from './messages/one-of.ts'
+export type * from './messages/replicated-state.ts'
+export type * from './messages/snapshot-frame.ts'
+export type * from './messages/statement.ts'
+
+export { decodeClientRequest, encodeClientRequest } from './codecs/client/client-request-codec.ts'
 export {
   decodeClientResponse,
   encodeClientResponse,
-  type Begun,
-  type ClientResponse,
-  type ClientResponseBodies,
-  type ClientResponseBody,
-  type DatabaseList,
-  type Done,
-  type ExportPiece,
-  type IntegrityStatus,
-  type Joined,
-  type LastRepair,
-  type MemoryStatus,
-  type NodeStatus,
-  type PeerStatus,
-  type SnapshotProgress,
-  type Recorded,
-  type Rows,
-  type SessionOpened,
-} from './client-response-codec.ts'
+} from './codecs/client/client-response-codec.ts'
+export { decodeEntryPayload, encodeEntryPayload } from './codecs/entry-codec.ts'
 export {
-  decodeEntryPayload,
-  encodeEntryPayload,
-  type Answer,
-  type CloseSession,
-  type Commit,
-  type CreateDatabase,
-  type CopyDatabase,
-  type DropDatabase,
-  type EntryBodies,
-  type EntryBody,
-  type EntryPayload,
-  type GroupCommit,
-  type KeepSessions,
-  type NotExecuted,
-  type OpenSession,
-  type Part,
-  type RequestKey,
-  type SetSizeLimit,
-} from './entry-codec.ts'
-export {
-  ERROR_CODES,
-  QuorumliteError,
-  isErrorCode,
-  malformed,
-  unknownFormat,
-  type ErrorCode,
-  type ErrorDetails,
-  type QuorumliteErrorOptions,
-} from './errors.ts'
-export { errorToFailure, failureToError, type Failure } from './failure.ts'
-export type { Empty, OneOf } from './fields.ts'
-export { encodeFrame, encodeFrames, frameParts, FrameReader, ownFrame } from './frame.ts'
-export * from './handshake-codec.ts'
-export { InFlight } from './in-flight.ts'
-export * from './limits.ts'
-export { checkDatabaseName, isValidDatabaseName } from './names.ts'
+  decodeHandshakeFrame,
+  encodeHandshakeFrame,
+  MAC_BYTES,
+  NONCE_BYTES,
+} from './codecs/handshake-codec.ts'
 export {
   decodeConfState,
   decodeRaftFrame,
@@ -109,36 +29,42 @@ export {
   encodeRaftFrame,
   encodeRaftFrames,
   type RaftFrame,
-} from './raft-codec.ts'
+} from './codecs/raft-codec.ts'
 export {
   decodeRecordedResult,
+  decodeResultList,
   decodeStatementResult,
   encodeRecordedResult,
-  encodeStatementResult,
-  type BatchResult,
-  type RecordedResult,
-  type StatementResult,
-} from './result-codec.ts'
-export {
-  decodeResultList,
-  decodeStatementList,
   encodeResultList,
-  encodeStatementList,
-  takeSeriesApart,
-  type ExecuteSeries,
-} from './series-codec.ts'
-export * from './snapshot-codec.ts'
+  encodeStatementResult,
+} from './codecs/result-codec.ts'
+export { decodeSnapshotFrame, encodeSnapshotFrame } from './codecs/snapshot-codec.ts'
 export {
-  REPLICATED_STATE_FORMAT,
   decodeMember,
   decodeReplicatedState,
   encodeMember,
   encodeReplicatedState,
-  type DatabaseState,
-  type Member,
-  type ReplicatedState,
-  type SessionRecord,
-  type SessionState,
-} from './state-codec.ts'
+  REPLICATED_STATE_FORMAT,
+} from './codecs/state-codec.ts'
+export {
+  canCoalesce,
+  coalesceWrites,
+  decodeBatch,
+  decodeStatement,
+  decodeWrites,
+  encodeBatch,
+  encodeStatement,
+  encodeWrite,
+  splitWrites,
+} from './codecs/statement-codec.ts'
+
+export { checksumAt, checksumFromHex, checksumToHex } from './checksum.ts'
+export * from './errors.ts'
+export { errorToFailure, failureToError, type Failure } from './failure.ts'
+export { encodeFrame, encodeFrames, frameParts, FrameReader, ownFrame } from './frame.ts'
+export * from './limits.ts'
+export { checkDatabaseName, isValidDatabaseName } from './names.ts'
+export { SequentialIdMap } from './sequential-id-map.ts'
+export { databaseFull, memoryLow, sizeOf } from './size-errors.ts'
 export * from './value.ts'
 export * from './version.ts'

@@ -1,7 +1,8 @@
+// Names are used in URLs, file names and error messages, so they are ASCII without separators or spaces.
+
 import { QuorumliteError } from './errors.ts'
 import { DATABASE_NAME_CHARS_MAX } from './limits.ts'
 
-// Names stand in URLs, file names and error messages, so they are ASCII without separators or spaces.
 const DATABASE_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/
 
 export function isValidDatabaseName(name: string): boolean {
@@ -10,7 +11,7 @@ export function isValidDatabaseName(name: string): boolean {
   )
 }
 
-/** Throws INVALID_NAME for what cannot name a database. */
+/** Throws INVALID_NAME. */
 export function checkDatabaseName(name: string): void {
   if (isValidDatabaseName(name)) return
   const shown =
@@ -19,5 +20,5 @@ export function checkDatabaseName(name: string): void {
       : name.length > DATABASE_NAME_CHARS_MAX
         ? `${name.slice(0, DATABASE_NAME_CHARS_MAX)}...`
         : name
-  throw new QuorumliteError('INVALID_NAME', `'${shown}' cannot name a database`)
+  throw new QuorumliteError('INVALID_NAME', `'${shown}' is not a valid database name`)
 }

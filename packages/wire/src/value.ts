@@ -1,6 +1,6 @@
-// SQL values as they travel: cells. A cell is a little-endian u32 tag (low three bits: type; the rest: bytes of the
-// payload) and the payload, padded to a multiple of four. SQLite in WASM reads and writes the same cells, so a row goes
-// from its page to the client without being decoded in between. It leaves the length of a number 0, as the type says it.
+// Encoding of SQL values as cells. A cell is a little-endian u32 tag (low three bits: type; the rest: bytes of the
+// payload) and the payload, padded to a multiple of four. SQLite in WASM reads and writes the same cells, so rows are
+// not decoded between the page and the client. It leaves the length of numbers 0, because the type determines it.
 
 import { assert } from './assert.ts'
 import { malformed, QuorumliteError } from './errors.ts'
@@ -9,14 +9,14 @@ import { PARAMETERS_MAX, VALUE_BYTES_MAX } from './limits.ts'
 /** SQLite's five storage classes. */
 export type SqlValue = null | number | bigint | string | Uint8Array
 
-/** What may be bound. A boolean is stored as 1 or 0, as SQLite has no type of its own for it. */
+/** A value that can be bound. Booleans are stored as 1 or 0. */
 export type SqlParameter = SqlValue | boolean
 
 /** Parameters by position, or by name. A name may be given with or without its `:`, `@` or `$`. */
 export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>
 
 /**
- * How SQLite's 64-bit integers are given to JavaScript.
+ * How SQLite's 64-bit integers are returned.
  * - `number`: a number always; one beyond 2^53-1 throws INTEGER_OUT_OF_RANGE, naming the column.
  * - `bigint`: a bigint always.
  * - `mixed`: a number where it is exact, otherwise a bigint.
@@ -24,7 +24,7 @@ export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, Sq
 export type IntegerMode = 'number' | 'bigint' | 'mixed'
 
 /** The parameters of one statement. */
-export interface Parameters {
+export interface EncodedParameters {
   /** u32 count, then the cells; empty: no parameters. */
   readonly cells: Uint8Array
   /** One name for each cell, or none when the cells are positional. */
@@ -40,7 +40,7 @@ export const CellType = {
   blob: 5,
 } as const
 
-/** By type, for those that have one length only. */
+/** Payload length of the types with a fixed one. */
 const NUMBER_BYTES: readonly (number | undefined)[] = [0, 4, 8, 8]
 
 const TAG_BYTES = 4
@@ -48,18 +48,20 @@ const COUNT_BYTES = 4
 const INT64_MIN = -(2n ** 63n)
 const INT64_MAX = 2n ** 63n - 1n
 const EMPTY = new Uint8Array(0)
-export const NO_PARAMETERS: Parameters = Object.freeze({ cells: EMPTY, names: Object.freeze([]) })
+export const NO_PARAMETERS: EncodedParameters = Object.freeze({
+  cells: EMPTY,
+  names: Object.freeze([]),
+})
 
 /**
- * Parameters as they are sent. A number that is a safe integer is sent as an integer, every other one as a double;
- * NaN becomes NULL in SQLite. Throws PARAMETER_TYPE, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too large),
+ * Encodes parameters. Safe integers are sent as integers, other numbers as doubles. NaN becomes NULL in SQLite. Throws PARAMETER_TYPE, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too large),
  * naming the parameter.
  *
  * @example
  * encodeParameters([1, 'one', null])
  * encodeParameters({ id: 1, name: 'one' })
  */
-export function encodeParameters(parameters: SqlParameters): Parameters {
+export function encodeParameters(parameters: SqlParameters): EncodedParameters {
   if (typeof parameters !== 'object' || parameters === null) {
     throw new QuorumliteError(
       'PARAMETER_TYPE',
@@ -79,7 +81,7 @@ export function encodeParameters(parameters: SqlParameters): Parameters {
   return { cells, names }
 }
 
-/** The values that `encodeParameters` was given, booleans as numbers. Blobs are views of `cells`. */
+/** Decodes parameters; booleans become numbers. Blobs are views of `cells`. */
 export function decodeParameters(cells: Uint8Array, integers: IntegerMode = 'mixed'): SqlValue[] {
   if (cells.length === 0) return []
   if (cells.length < COUNT_BYTES) throw malformed('parameters end within their count')
@@ -94,14 +96,14 @@ export function decodeParameters(cells: Uint8Array, integers: IntegerMode = 'mix
   return values
 }
 
-/** Cells without a count: one row, or rows after each other. */
+/** Encodes cells without a count: one or several rows. */
 export function encodeCells(values: readonly SqlParameter[]): Uint8Array {
   const cells = zeroes(cellsBytes(values, nameByPosition))
   writeCells(values, cells, 0)
   return plainView(cells)
 }
 
-/** The same of one integer, for each row that is inserted: without the pool, the zeroes and the view that cells of any length need. */
+/** Encodes one integer. Faster than `encodeCells`, for the row id of each insert. */
 export function encodeIntegerCell(value: number | bigint): Uint8Array {
   if (typeof value === 'bigint' || (value | 0) !== value) return encodeCells([value])
   const cell = new Uint8Array(TAG_BYTES + 4)
@@ -137,7 +139,7 @@ export function decodeRows(
   return rows
 }
 
-/** One value; undefined for no cell at all, as in the `lastInsertRowid` of a statement that inserted nothing. */
+/** Decodes one value; undefined for no bytes, as in `lastInsertRowid` of a statement that inserted nothing. */
 export function decodeCell(
   cell: Uint8Array,
   integers: IntegerMode = 'number',
@@ -149,7 +151,7 @@ export function decodeCell(
   return value
 }
 
-/** Where a value stands, for messages. */
+/** Returns the name of a value by its position, for error messages. */
 type Naming = (position: number) => string
 
 const nameByPosition: Naming = (i) => `parameter ${i + 1}`
@@ -171,7 +173,7 @@ function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Ar
   return plainView(cells)
 }
 
-/** Of a pool, if they are few. */
+/** Small buffers share pooled memory. */
 function zeroes(bytes: number): Buffer {
   return Buffer.allocUnsafe(bytes).fill(0)
 }
@@ -221,8 +223,7 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
 }
 
 /**
- * The bytes went to another thread. What is left looks like an empty array; written as that, they would be lost without a
- * word.
+ * Whether the buffer was transferred to another thread. It would otherwise be stored as an empty blob.
  */
 function isDetached(value: Uint8Array): boolean {
   if (value.length > 0) return false
@@ -247,7 +248,7 @@ function describe(value: unknown): string {
   return `an object (${value.constructor?.name ?? 'without a prototype'})`
 }
 
-/** Writes validated values at `offset` into `target`, which is zero there and has room for exactly these. */
+/** Writes validated values at `offset` into `target`, which is zeroed and has exactly the required length. */
 function writeCells(values: readonly SqlParameter[], target: Buffer, offset: number): void {
   let at = offset
   for (const value of values) at = writeCell(target, at, value)
@@ -322,7 +323,7 @@ class CellReader {
     this.#at = end
     switch (tag & 7) {
       case CellType.text:
-        // Not strict: SQLite keeps any bytes as text, and what it keeps must be readable.
+        // Invalid UTF-8 is accepted, because SQLite stores any bytes as text.
         return this.#view.toString('utf8', start, start + bytes)
       case CellType.blob:
         return cells.subarray(start, start + bytes)
@@ -333,7 +334,7 @@ class CellReader {
       }
       case CellType.int64:
         if (bytes !== 8) throw malformed(`an int64 of ${bytes} bytes`)
-        return giveInt64(this.#view.readBigInt64LE(start), integers, naming, position)
+        return toJsInteger(this.#view.readBigInt64LE(start), integers, naming, position)
       case CellType.double:
         if (bytes !== 8) throw malformed(`a double of ${bytes} bytes`)
         return this.#view.readDoubleLE(start)
@@ -360,12 +361,12 @@ function toBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, length)
 }
 
-/** Byte by byte: a view to read one small integer through costs more than the integer. */
+/** Reads single bytes, because creating a view costs more. */
 function readInt32(cells: Uint8Array, at: number): number {
   return cells[at]! | (cells[at + 1]! << 8) | (cells[at + 2]! << 16) | (cells[at + 3]! << 24)
 }
 
-function giveInt64(
+function toJsInteger(
   value: bigint,
   integers: IntegerMode,
   naming: Naming,

@@ -1,8 +1,8 @@
 import { malformed, QuorumliteError } from './errors.ts'
 
-/** The highest version of the protocol that this code speaks. */
+/** The highest protocol version of this code. */
 export const PROTOCOL_VERSION = 1
-/** The lowest one that it still accepts from a peer. */
+/** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 1
 
 export interface VersionRange {
@@ -16,12 +16,11 @@ export const OWN_VERSIONS: VersionRange = {
 }
 
 /**
- * The version that both sides speak from here on: the highest they have in common. Both compute it for themselves and
- * get the same. Throws PROTOCOL_VERSION when there is none, saying which side is too old.
+ * Returns the highest common version. Both sides compute the same. Throws PROTOCOL_VERSION if there is none.
  */
 export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS): number {
   if (remote.versionMin < 1 || remote.version < remote.versionMin) {
-    throw malformed(`protocol versions ${remote.versionMin} to ${remote.version} make no sense`)
+    throw malformed(`protocol versions ${remote.versionMin} to ${remote.version} are invalid`)
   }
   const version = Math.min(own.version, remote.version)
   if (version >= own.versionMin && version >= remote.versionMin) return version

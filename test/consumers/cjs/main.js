@@ -1,4 +1,5 @@
-// The same from CommonJS: by require() where this Node can require ES modules (20.19 and later), and by import() anyway.
+// Loads the package from CommonJS: by require() if this Node supports it for ES modules (20.19 and
+// later), and by import().
 
 const assert = require('node:assert/strict')
 const path = require('node:path')

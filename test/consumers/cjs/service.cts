@@ -1,4 +1,4 @@
-// Never run: CommonJS in TypeScript.
+// Only type-checked: CommonJS in TypeScript.
 
 import { open } from 'quorumlite'
 

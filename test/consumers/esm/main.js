@@ -1,4 +1,4 @@
-// What the README promises, as a service in ES modules would write it.
+// A service in ES modules that uses what the README describes.
 
 import assert from 'node:assert/strict'
 import { open, sql } from 'quorumlite'

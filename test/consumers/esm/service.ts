@@ -1,4 +1,4 @@
-// Never run: a service in TypeScript, which has to compile as strictly as it can.
+// Only type-checked, with the strictest options.
 
 import {
   connect,
@@ -49,5 +49,5 @@ try {
 }
 await client.close()
 
-// @ts-expect-error -- the types have teeth: a directory is needed
+// @ts-expect-error -- a directory is required
 await open({ bootstrap: true })

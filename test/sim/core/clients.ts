@@ -1,27 +1,27 @@
-// Those who propose and read, at whatever node they come to.
+// Sends proposals and reads to random nodes.
 
 import type { Machine } from './machine.ts'
-import type { World } from './world.ts'
+import type { SimulatedCluster } from './simulated-cluster.ts'
 
 export class Clients {
-  readonly #world: World
+  readonly #cluster: SimulatedCluster
   #proposals = 0
   #reads = 0
 
-  constructor(world: World) {
-    this.#world = world
+  constructor(cluster: SimulatedCluster) {
+    this.#cluster = cluster
   }
 
   begin(): void {
-    const { plan } = this.#world
+    const { plan } = this.#cluster
     this.#repeat(plan.proposalMs, () => this.#propose())
     this.#repeat(plan.readMs, () => this.#read())
   }
 
   #repeat(meanMs: number, act: () => void): void {
-    const world = this.#world
-    world.call(world.dice.next() * 2 * meanMs, () => {
-      if (world.isHealed) {
+    const cluster = this.#cluster
+    cluster.call(cluster.random.next() * 2 * meanMs, () => {
+      if (cluster.isHealed) {
         return
       }
       act()
@@ -29,21 +29,21 @@ export class Clients {
     })
   }
 
-  /** Mostly at a leader, also at one that does not know yet that it is none any more. */
+  /** Mostly to a leader. That includes one that was replaced and does not know it yet. */
   #propose(): void {
-    const { dice, leaders } = this.#world
-    const machine = leaders.length > 0 && dice.chance(0.8) ? dice.pick(leaders) : this.#any()
+    const { random, leaders } = this.#cluster
+    const machine = leaders.length > 0 && random.chance(0.8) ? random.pick(leaders) : this.#any()
     if (machine?.isRunning) {
       this.proposeAt(machine)
     }
   }
 
-  /** Answers the index of the first one, or 0. */
+  /** Returns the index of the first proposal, or 0 if they were refused. */
   proposeAt(machine: Machine): number {
-    const { dice, coverage, plan } = this.#world
-    const list = Array.from({ length: 1 + dice.below(plan.burst) }, () => this.#payload())
+    const { random, coverage, plan } = this.#cluster
+    const list = Array.from({ length: 1 + random.below(plan.burst) }, () => this.#payload())
     let index = 0
-    if (this.#world.attempt(machine, () => (index = machine.node.raw.propose(list)))) {
+    if (this.#cluster.attempt(machine, () => (index = machine.node.raw.propose(list)))) {
       coverage.count('proposal accepted')
     }
     return index
@@ -51,26 +51,28 @@ export class Clients {
 
   #payload(): Uint8Array {
     const text = `p${++this.#proposals}`
-    return new TextEncoder().encode(this.#world.dice.chance(0.05) ? text.padEnd(300, '.') : text)
+    return new TextEncoder().encode(
+      this.#cluster.random.chance(0.05) ? text.padEnd(300, '.') : text,
+    )
   }
 
-  /** Where somebody believes to lead, above all: who is wrong about that has old answers. */
+  /** Often at a node that considers itself the leader: if it was replaced, its state is old. */
   #read(): void {
-    const { dice, leaders } = this.#world
-    const machine = leaders.length > 0 && dice.chance(0.4) ? dice.pick(leaders) : this.#any()
+    const { random, leaders } = this.#cluster
+    const machine = leaders.length > 0 && random.chance(0.4) ? random.pick(leaders) : this.#any()
     if (!machine?.isRunning) {
       return
     }
     const context = ++this.#reads
-    const { invariants } = this.#world
+    const { invariants } = this.#cluster
     invariants.readAsked(context)
     const outcome = machine.node.raw.readIndex(context)
-    this.#world.coverage.count(outcome === 'accepted' ? 'read asked' : 'read without leader')
-    this.#world.touch(machine)
+    this.#cluster.coverage.count(outcome === 'accepted' ? 'read asked' : 'read without leader')
+    this.#cluster.update(machine)
   }
 
   #any(): Machine | undefined {
-    const { dice, ids } = this.#world
-    return this.#world.machine(dice.pick(ids))
+    const { random, ids } = this.#cluster
+    return this.#cluster.machine(random.pick(ids))
   }
 }

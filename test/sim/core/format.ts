@@ -47,15 +47,9 @@ export function formatMessage(message: Message): string {
       break
     case MessageType.heartbeat:
       parts.push(`round ${context} commit ${commit}`)
-      if (message.index > 0) {
-        parts.push(`rest at ${message.index}/${message.logTerm}`)
-      }
       break
     case MessageType.heartbeatResponse:
-      parts.push(message.reject ? 'woken' : `round ${context}`)
-      if (message.index > 0) {
-        parts.push(`rests at ${message.index}`)
-      }
+      parts.push(`round ${context}`)
       break
     case MessageType.snapshot:
       parts.push(`at ${message.snapshot?.metadata.index}/${message.snapshot?.metadata.term}`)
@@ -68,9 +62,6 @@ export function formatMessage(message: Message): string {
       break
     case MessageType.transferLeader:
       parts.push(`to ${context}`)
-      break
-    case MessageType.propose:
-      parts.push(`[${message.entries.map(formatEntry).join(' ')}]`)
       break
     case MessageType.preVoteResponse:
     case MessageType.voteResponse:

@@ -1,6 +1,5 @@
-// What must hold at every step of every run, whatever the network and the disks do (Raft, figure 3, the TLA+
-// specification's invariants, and the duties of packages/raft/README.md). Kept over the whole history, not only the
-// present.
+// Invariants of Raft that are checked at every event: figure 3 of the paper, those of the TLA+ specification, and the rules of
+// packages/raft/README.md. They cover the whole history, not only the current state.
 
 import {
   type ConfState,
@@ -24,7 +23,7 @@ interface NodeMarks {
   term: number
   commit: number
   applied: number
-  /** The term in which it was last seen to lead, and how far its log went then. */
+  /** The last term in which it led, and its last index then. */
   ledTerm: number
   ledLastIndex: number
 }
@@ -32,7 +31,7 @@ interface NodeMarks {
 interface Committed {
   readonly term: number
   readonly digest: number
-  /** In force after it, if the entry changed the configuration. */
+  /** The new configuration, if the entry changed it. */
   confState: ConfState | undefined
 }
 
@@ -40,9 +39,9 @@ export class Invariants {
   readonly #nodes: ReadonlyMap<number, SimulatedNode>
   readonly #leaders = new Map<number, number>()
   readonly #checkedLeaders = new Set<number>()
-  /** By `placeKey`: an entry is determined by index and term, and so is all before it. */
+  /** By `placeKey`. Log matching: index and term determine an entry and all entries before it. */
   readonly #places = new Map<number, LogPlace>()
-  /** Each committed entry, and the state after it. */
+  /** Committed entries, with a digest of the state after each. */
   readonly #committed: Committed[] = []
   /** By `voteKey`. */
   readonly #votes = new Map<number, number>()
@@ -52,7 +51,7 @@ export class Invariants {
   #highestCommit = 0
   #confirmedReads = 0
 
-  /** Of these nodes; the configuration is that which they begin with. */
+  /** `first` is the initial configuration. */
   constructor(nodes: ReadonlyMap<number, SimulatedNode>, first?: ConfState) {
     this.#nodes = nodes
     this.#conf = first
@@ -70,12 +69,12 @@ export class Invariants {
     return this.#confirmedReads
   }
 
-  /** Whether somebody has applied the entry of that term. */
+  /** Whether any node has applied the entry with this index and term. */
   hasCommitted(index: number, term: number): boolean {
     return this.#committed[index - 1]?.term === term
   }
 
-  /** After anything that happened to this node. */
+  /** Called after every change of this node. */
   observe(node: SimulatedNode): void {
     const { raw } = node
     const { term, commit, applied, lastIndex } = raw
@@ -111,7 +110,7 @@ export class Invariants {
       () => `two leaders in term ${term}: ${known} and ${node.id}`,
     )
     this.#leaders.set(term, node.id)
-    // A candidate's own vote counts when it is durable, and not before.
+    // A candidate's own vote counts only when it is durable.
     check(node.syncedHardState.term === term, () => `${node.id} leads before its vote is durable`)
     this.#countVote(node.id, term, node.syncedHardState.vote)
     this.#checkElected(node)
@@ -119,7 +118,7 @@ export class Invariants {
     marks.ledLastIndex = lastIndex
   }
 
-  /** By a majority of each half of its configuration; a learner's vote counts for nothing. */
+  /** A leader needs votes from a majority of each part of a joint configuration. Votes of learners do not count. */
   #checkElected(node: SimulatedNode): void {
     const { confState, id, raw } = node
     for (const voters of [confState.voters, confState.votersOutgoing]) {
@@ -131,10 +130,10 @@ export class Invariants {
     }
   }
 
-  /** What the first one calls committed is on the disks of a majority, of each half of the configuration. */
+  /** A newly committed entry is on the disks of a majority, of each part of a joint configuration. */
   #checkDurable(node: SimulatedNode, commit: number): void {
     const { confState, raw } = node
-    // One that was removed may have stepped down in the same call.
+    // Compares with the elected leader, since a removed leader may have stepped down in the same call.
     check(
       this.#leaders.get(raw.term) === node.id,
       () => `${commit} was committed by ${node.id}, which does not lead`,
@@ -156,7 +155,7 @@ export class Invariants {
     return index < storage.firstIndex() || storage.term(index) === term
   }
 
-  /** The commit index may fall back to what was synced, and what was applied to the state on disk; a term may not. */
+  /** After a restart, the commit index and the applied index may be lower than before. The term may not. */
   restarted(node: SimulatedNode): void {
     const marks = this.#marksOf(node)
     const { term } = node.syncedHardState
@@ -190,7 +189,7 @@ export class Invariants {
     this.#checkConfChanges(node, ready)
   }
 
-  /** At most one change of configuration is on its way, beyond what anybody knows to be committed. */
+  /** A leader's log has at most one configuration change after the highest known commit index. */
   #checkConfChanges({ id, raw, storage }: SimulatedNode, ready: Ready): void {
     const isConfChange = ({ type }: Entry): boolean => type === EntryType.confChange
     const from = Math.max(this.#highestCommit + 1, storage.firstIndex())
@@ -202,7 +201,7 @@ export class Invariants {
     check(changes.length <= 1, () => `leader ${id} has ${changes.length} changes in flight`)
   }
 
-  /** Leader completeness, as soon as the first entry of its term is written. */
+  /** Checks leader completeness when a leader has written the first entry of its term. */
   #checkCompleteness(node: SimulatedNode, ready: Ready): void {
     const { raw, storage } = node
     const last = ready.entries.at(-1)
@@ -219,7 +218,7 @@ export class Invariants {
     }
   }
 
-  /** State-machine safety. */
+  /** Checks state machine safety. */
   applied(node: SimulatedNode, entry: Entry, state: number): void {
     let known = this.#committed[entry.index - 1]
     if (known === undefined) {
@@ -247,7 +246,7 @@ export class Invariants {
     )
   }
 
-  /** Any majority of a configuration has a node in common with any of the one before. */
+  /** Every majority of a configuration has a node in common with every majority of the previous one. */
   #checkConfiguration(next: ConfState): void {
     const previous = this.#conf
     this.#conf = next
@@ -267,7 +266,7 @@ export class Invariants {
     )
   }
 
-  /** Nothing is said before it is durable. */
+  /** Votes and acknowledgements are sent only after they are durable. */
   sentAfterAppend(node: SimulatedNode, messages: readonly Message[]): void {
     for (const message of messages) {
       const { term, vote } = node.syncedHardState
@@ -279,7 +278,7 @@ export class Invariants {
         this.#countVote(message.from, message.term, message.to)
       }
       if (message.type === MessageType.vote) {
-        // Once somebody else leads that term, this one is a follower, whose log may have been cut: nobody will elect it.
+        // If another node leads that term already, this log may have been truncated. Such a candidate cannot win any more.
         check(
           term > message.term ||
             (term === message.term &&
@@ -288,7 +287,7 @@ export class Invariants {
         )
       }
       if (message.type === MessageType.appendResponse && !message.reject) {
-        // What the same write already replaced, in a later term, counts as written: a crash would not have sent this.
+        // Entries that the same write has replaced with those of a later term count as written.
         check(
           message.index <= node.storage.lastIndex() || term > message.term,
           () => `an append was acknowledged before it was durable: ${formatMessage(message)}`,
@@ -303,11 +302,11 @@ export class Invariants {
         type !== MessageType.vote &&
           type !== MessageType.voteResponse &&
           type !== MessageType.appendResponse,
-        () => 'a promise was sent without waiting for the disk',
+        () => 'a vote or an acknowledgement was sent without waiting for the disk',
       )
       check(
         type !== MessageType.append || this.#leaders.get(term) === from,
-        () => `an append of term ${term} at ${index} by no leader`,
+        () => `an append of term ${term} at ${index} was not sent by the leader`,
       )
     }
   }
@@ -322,14 +321,17 @@ export class Invariants {
     this.#votes.set(key, candidate)
   }
 
-  /** Whatever anybody knew to be committed before the read was asked for must be seen by it. */
+  /** A read has to see all entries that any node knew to be committed when it was requested. */
   readAsked(context: number): void {
     this.#reads.set(context, this.#highestCommit)
   }
 
   readConfirmed(node: SimulatedNode, read: ReadState): void {
     const least = this.#reads.get(read.context)
-    check(least !== undefined, () => `a read was confirmed that nobody asked for: ${read.context}`)
+    check(
+      least !== undefined,
+      () => `a read was confirmed that was never requested: ${read.context}`,
+    )
     check(
       read.index >= least!,
       () => `stale read on ${node.id}: at ${read.index}, but ${least} was committed before`,
@@ -348,14 +350,14 @@ export class Invariants {
   }
 }
 
-/** The message is made only when it is needed: checks run at every step. */
+/** `message` is a function because checks run at every event. */
 export function check(condition: boolean, message: () => string): void {
   if (!condition) {
     throw new Error(message())
   }
 }
 
-/** Into a joint configuration, out of one, or one voter more or less. */
+/** Allowed steps: into a joint configuration, out of it, or one voter added or removed. */
 function isSoundStep(previous: ConfState, next: ConfState): boolean {
   if (isJoint(previous)) {
     return !isJoint(next) && sameIds(next.voters, previous.voters)

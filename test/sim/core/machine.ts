@@ -1,30 +1,30 @@
 import type { Message } from '@quorumlite/raft'
 import type { SimulatedNode } from './simulated-node.ts'
 
-/** What may be planned for a process; nothing of it happens when the process is gone. */
+/** Events of one process. They are dropped when the process has ended. */
 export type Work = 'tick' | 'work' | 'written' | 'applied' | 'resume'
 
 export type Event =
-  | { readonly kind: Work; readonly machine: Machine; readonly life: number }
+  | { readonly kind: Work; readonly machine: Machine; readonly incarnation: number }
   | { readonly kind: 'deliver'; readonly message: Message; readonly isRepeat: boolean }
   | { readonly kind: 'call'; readonly act: () => void }
 
-/** A simulated node in virtual time: what of its work is planned, and whether anybody is there to do it. */
+/** A simulated node and the state of its process. */
 export class Machine {
   readonly node: SimulatedNode
   readonly tickMs: number
-  /** Counts its processes. What was planned for an earlier one does not happen. */
-  life = 1
+  /** Number of its current process: events of earlier ones are dropped. */
+  incarnation = 1
   isUp = true
   isPaused = false
-  /** Its disk is lost; it never comes back under this id. */
-  isGone = false
+  /** Its disk is lost, and its id is never used again. */
+  isLost = false
   isWorkPlanned = false
   isWriting = false
   isApplying = false
-  /** What would have happened in a pause. */
-  readonly held: Event[] = []
-  /** How much slower than planned its disk is. */
+  /** Events that were due during a pause. */
+  readonly deferred: Event[] = []
+  /** Factor for the duration of disk writes. */
   diskFactor = 1
 
   constructor(node: SimulatedNode, tickMs: number) {
@@ -40,14 +40,14 @@ export class Machine {
     return this.isUp && !this.isPaused
   }
 
-  /** The process dies: nothing of what it had planned happens. */
-  endLife(): void {
-    this.life++
+  /** Ends the process and drops its events. */
+  stop(): void {
+    this.incarnation++
     this.isUp = false
     this.isPaused = false
     this.isWorkPlanned = false
     this.isWriting = false
     this.isApplying = false
-    this.held.length = 0
+    this.deferred.length = 0
   }
 }

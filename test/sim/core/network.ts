@@ -1,6 +1,6 @@
-// Who reaches whom. A link is one direction between two nodes.
+// Network partitions. A link is one direction between two nodes.
 
-import type { Dice } from '../dice.ts'
+import type { SeededRandom } from '../random.ts'
 
 export const PARTITIONS = ['one way', 'isolated', 'split', 'ring', 'bridge'] as const
 export type Partition = (typeof PARTITIONS)[number]
@@ -20,9 +20,9 @@ export class Links {
     this.#cut.add(from * 64 + to)
   }
 
-  /** Draws the line; answers in words where it runs. */
-  partition(kind: Partition, ids: readonly number[], dice: Dice): string {
-    const shuffled = ids.map((id) => [dice.next(), id] as const).sort((a, b) => a[0] - b[0])
+  /** Cuts links, and returns a description. */
+  partition(kind: Partition, ids: readonly number[], random: SeededRandom): string {
+    const shuffled = ids.map((id) => [random.next(), id] as const).sort((a, b) => a[0] - b[0])
     const order = shuffled.map(([, id]) => id)
     switch (kind) {
       case 'one way':
@@ -32,7 +32,7 @@ export class Links {
         this.#separate([order[0]!], order.slice(1))
         return `${order[0]} is isolated`
       case 'split': {
-        const at = 1 + dice.below(order.length)
+        const at = 1 + random.below(order.length)
         this.#separate(order.slice(0, at), order.slice(at))
         return `${order.slice(0, at).join()} | ${order.slice(at).join()}`
       }
@@ -56,7 +56,7 @@ export class Links {
     }
   }
 
-  /** Each reaches its two neighbours: of five, all see a majority, and no two the same one. */
+  /** Each node reaches its two neighbours only. Of five nodes, each sees a majority, and no two see the same one. */
   #ring(order: readonly number[]): void {
     const count = order.length
     for (let i = 0; i < count; i++) {

@@ -1,55 +1,111 @@
-// One seed of the core layer: a cluster of cores under a mixture of faults of its own, then a healed end in which it has
-// to commit what is new within a bounded time, and agree.
+// Runs one seed of the core layer: a cluster of Raft nodes under random faults, then without faults, when it has to recover.
 
 import { Coverage } from '../coverage.ts'
-import { Dice } from '../dice.ts'
+import type { Layer } from '../layer.ts'
+import { SeededRandom } from '../random.ts'
 import { Trace } from '../trace.ts'
 import { Clients } from './clients.ts'
-import { disturb } from './disturb.ts'
-import { heal } from './heal.ts'
-import { Churn } from './churn.ts'
+import { injectFault } from './faults.ts'
+import { checkRecovery } from './recovery-check.ts'
+import { MembershipChanges } from './membership-changes.ts'
+import { PARTITIONS } from './network.ts'
 import { drawPlan } from './plan.ts'
-import { World } from './world.ts'
+import { ACCEPTED_COUNTERS, SimulatedCluster } from './simulated-cluster.ts'
 
-/** Events of a seed before it heals. */
+/** Number of events before the faults end. */
 export const STEPS = 5_000
 
 export interface CoreRun {
-  readonly world: World
-  readonly churn: Churn
+  readonly cluster: SimulatedCluster
+  readonly membership: MembershipChanges
 }
 
-/** Throws what was wrong. The coverage and the trace are filled as far as it came. */
+/** Throws the first violation. */
 export function runCore(seed: number, trace: Trace = new Trace(), steps = STEPS): Coverage {
   const coverage = new Coverage()
-  const dice = new Dice(seed)
-  const plan = drawPlan(dice)
-  const world = new World(plan, dice, trace, coverage)
-  world.log(`plan ${JSON.stringify({ ...plan, disturbances: [...new Set(plan.disturbances)] })}`)
-  const run: CoreRun = { world, churn: new Churn(world) }
-  const clients = new Clients(world)
+  const random = new SeededRandom(seed)
+  const plan = drawPlan(random)
+  const cluster = new SimulatedCluster(plan, random, trace, coverage)
+  cluster.log(`plan ${JSON.stringify({ ...plan, faults: [...new Set(plan.faults)] })}`)
+  const run: CoreRun = { cluster, membership: new MembershipChanges(cluster) }
+  const clients = new Clients(cluster)
   clients.begin()
-  if (plan.disturbances.length > 0) {
-    repeat(world, plan.disturbanceMs, () => disturb(run))
+  if (plan.faults.length > 0) {
+    repeat(cluster, plan.faultMs, () => injectFault(run))
   }
-  while (world.steps < steps) {
-    world.step()
+  while (cluster.steps < steps) {
+    cluster.step()
   }
-  heal(run, clients)
-  const { committedCount, electedTerms } = world.invariants
+  checkRecovery(run, clients)
+  const { committedCount, electedTerms } = cluster.invariants
   coverage.count('entry committed', committedCount)
   coverage.count('term with a leader', electedTerms)
-  coverage.count('event', world.steps)
+  coverage.count('event', cluster.steps)
   return coverage
 }
 
-/** As long as faults go on, at random intervals around `meanMs`. */
-function repeat(world: World, meanMs: number, act: () => void): void {
-  world.call(world.dice.next() * 2 * meanMs, () => {
-    if (world.isHealed) {
+/** Repeats at random intervals with the mean `meanMs`, until the faults end. */
+function repeat(cluster: SimulatedCluster, meanMs: number, act: () => void): void {
+  cluster.call(cluster.random.next() * 2 * meanMs, () => {
+    if (cluster.isHealed) {
       return
     }
     act()
-    repeat(world, meanMs, act)
+    repeat(cluster, meanMs, act)
   })
+}
+
+export const CORE_COUNTERS: readonly string[] = [
+  ...ACCEPTED_COUNTERS,
+  ...PARTITIONS.map((kind) => `partition ${kind}`),
+  'append from further back',
+  'campaign notPromotable',
+  'campaign started',
+  'compaction',
+  'crash',
+  'crash keeps a write',
+  'crash loses a write',
+  'crash of all',
+  'entry committed',
+  'joint change accepted',
+  'leader forgotten',
+  'message delayed',
+  'message ignored',
+  'message leaderAlive',
+  'message lost',
+  'message repeated',
+  'message unknownPeer',
+  'pause',
+  'power cut before healing',
+  'proposal accepted',
+  'read confirmed',
+  'read dropped',
+  'refused CONF_CHANGE_REFUSED',
+  'refused NOT_LEADER',
+  'refused PROPOSAL_DROPPED',
+  'simple change accepted',
+  'slow disk',
+  'snapshot installed',
+  'snapshot unavailable',
+  'term with a leader',
+  'transfer started',
+  'wipe',
+]
+
+export const coreLayer: Layer = {
+  name: 'core',
+  coverage: [{ seeds: 100, counters: CORE_COUNTERS }],
+  floors: { event: 2_000 },
+  seedLimitMs: 30_000,
+  run(seed, write) {
+    const trace = new Trace(write)
+    let failure: string | undefined
+    let counts: Record<string, number> = {}
+    try {
+      counts = runCore(seed, trace).toRecord()
+    } catch (error) {
+      failure = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    }
+    return Promise.resolve({ seed, failure, hash: trace.hash, counts })
+  },
 }

@@ -1,5 +1,5 @@
-// One RawNode with the caller's part played in memory: its disk, its state machine, its queues of writes to be made
-// and entries to be applied. Nothing happens by itself: the test says when a Ready is taken, written and applied.
+// A `RawNode` with a disk and a state machine in memory. Nothing happens automatically: the test decides when a Ready is taken, written
+// and applied.
 
 import {
   type ConfState,
@@ -18,18 +18,18 @@ import {
 
 export type NodeOptions = Partial<Omit<RaftConfig, 'id' | 'storage' | 'applied'>>
 
-/** The state machine: a digest over all that was applied, so that two nodes can be compared in one number. */
+/** The state machine is a digest over all applied entries, so that two nodes can be compared by one number. */
 export interface AppliedState {
   readonly index: number
   readonly digest: number
 }
 
 export interface NodeEvents {
-  /** A write was made durable, and is about to be acknowledged. */
+  /** A write is durable, and is acknowledged next. */
   written?(node: SimulatedNode, ready: Ready): void
-  /** An entry was applied; `digest` is that of the state after it. */
+  /** An entry was applied; `digest` describes the state after it. */
   applied?(node: SimulatedNode, entry: Entry, digest: number): void
-  /** A snapshot took the place of the state. */
+  /** A snapshot has replaced the state. */
   installed?(node: SimulatedNode, state: AppliedState): void
 }
 
@@ -41,18 +41,18 @@ export class SimulatedNode {
   readonly storage: MemoryStorage
   readonly events: NodeEvents
   raw: RawNode
-  /** Taken and not yet written. */
+  /** Taken, and not written yet. */
   readonly writes: Ready[] = []
-  /** Taken and not yet applied. */
+  /** Taken, and not applied yet. */
   readonly applies: (readonly Entry[])[] = []
   state: AppliedState = NOTHING_APPLIED
   readStates: ReadState[] = []
   droppedReads: number[] = []
-  /** What a crash leaves of the hard state: the commit index alone is written without a sync. */
+  /** The hard state after a power failure: a change of the commit index alone is written without a sync. */
   syncedHardState: HardState
   readonly #firstConfState: ConfState
   #confState: ConfState
-  /** The last one made or installed. */
+  /** The last snapshot that was created or installed. */
   #snapshot: Snapshot | undefined
 
   constructor(id: number, confState: ConfState, options: NodeOptions, events: NodeEvents = {}) {
@@ -70,7 +70,7 @@ export class SimulatedNode {
     return this.#confState
   }
 
-  /** Takes a Ready; answers what may be sent at once. */
+  /** Takes a Ready, and returns the messages that may be sent immediately. */
   take(): readonly Message[] {
     const ready = this.raw.ready()
     if (ready.appendSequence > 0) {
@@ -84,7 +84,7 @@ export class SimulatedNode {
     return ready.messages
   }
 
-  /** Makes the oldest write durable and acknowledges it; answers what waited for it. */
+  /** Makes the oldest write durable and acknowledges it. Returns the messages that waited for it. */
   write(): readonly Message[] {
     const ready = this.writes.shift()!
     this.#persist(ready)
@@ -98,7 +98,7 @@ export class SimulatedNode {
       this.#snapshot = ready.snapshot
       this.state = decodeState(ready.snapshot.data!)
       this.#confState = ready.snapshot.metadata.confState
-      // What waited to be applied is older than the snapshot.
+      // Entries that wait to be applied are older than the snapshot.
       this.applies.length = 0
       this.events.installed?.(this, this.state)
     }
@@ -128,7 +128,7 @@ export class SimulatedNode {
     this.raw.acknowledgeApply(this.state.index)
   }
 
-  /** A snapshot at the applied index; the log keeps `trailing` entries before it. */
+  /** Creates a snapshot at the applied index. The log keeps `trailing` entries before it. */
   compact(trailing: number): void {
     const data = encodeState(this.state)
     this.#snapshot = this.storage.createSnapshot(this.state.index, this.#confState, data)
@@ -136,9 +136,9 @@ export class SimulatedNode {
   }
 
   /**
-   * The process dies and starts again from its disk. Of the writes under way the first `survivingWrites` got there,
-   * although nobody was told; with `losesCommit` the commit index that was not synced is lost. The state machine is on
-   * disk too, up to what was applied, unless `losesState`: then it goes back to the last snapshot made or installed.
+   * Kills the process and starts it from its disk. The first `survivingWrites` pending writes are on disk, although they were not
+   * acknowledged. With `losesCommit`, an unsynced commit index is lost. With `losesState`, the state machine is that of the last
+   * snapshot; otherwise it is on disk.
    */
   restart(losesCommit = false, survivingWrites = 0, losesState = false): void {
     this.stop(survivingWrites)
@@ -151,7 +151,7 @@ export class SimulatedNode {
     this.raw = this.#start()
   }
 
-  /** The process dies. */
+  /** Kills the process. */
   stop(survivingWrites = 0): void {
     for (const ready of this.writes.slice(0, survivingWrites)) {
       this.#persist(ready)
@@ -176,7 +176,7 @@ export class SimulatedNode {
   }
 }
 
-/** FNV-1a over what makes an entry the one it is. */
+/** FNV-1a over index, term, type and data of an entry. */
 export function digest(before: number, entry: Entry): number {
   let hash = (before ^ 0x811c9dc5) >>> 0
   const mix = (value: number): void => {

@@ -1,16 +1,13 @@
-// What a batch of the full layer has to meet: each of these at least once. All but the rare ones are met by a tenth of the
-// seeds or more (README.md).
+// The events that a batch of the full layer has to meet at least once.
 
-import { ECHO_COUNTERS } from './echo.ts'
-import { SNAPSHOT_COUNTERS } from './snapshot-watch.ts'
-import { WATCH_COUNTERS } from './watch.ts'
+import { SNAPSHOT_COUNTERS } from './cluster/snapshot-observer.ts'
+import { OBSERVER_COUNTERS } from './cluster/node-observer.ts'
+import { REPLAY_COUNTERS } from './faults/message-replay.ts'
 
 const FAULT_COUNTERS: readonly string[] = [
-  'ambush',
   'bit flip',
   'bit flip refused',
-  'checkpoint asked for',
-  'client cut off',
+  'checkpoint requested',
   'clock jump',
   'crash',
   'crash all',
@@ -18,6 +15,7 @@ const FAULT_COUNTERS: readonly string[] = [
   'crash at commit',
   'crash at configuration',
   'crash at election',
+  'crash at event',
   'crash at install',
   'crash at sync',
   'crash at vote',
@@ -26,50 +24,54 @@ const FAULT_COUNTERS: readonly string[] = [
   'demote',
   'disk EIO',
   'disk ENOSPC',
-  'evicted database loaded',
   'disk low',
+  'evicted database loaded',
   'heal',
-  'isolate',
-  'late frames',
-  'late requests',
+  'isolate client',
+  'isolate leader',
+  'isolate machine',
+  'isolated leader returned',
+  'lagging voter',
+  'lagging voter met an incomplete commit',
+  'leader re-elected',
   'machine added',
   'machine removed',
   'machine started',
-  'node failed with its disk',
-  'node heard of its removal',
+  'node stopped after a disk error',
   'one way',
   'pause',
   'power loss',
   'promote',
-  'regain',
-  'regained',
+  're-elect leader',
+  'removed node stopped',
+  'repeat frames',
+  'repeat requests',
   'reset connections',
   'ring',
-  'session ended early',
+  'session closed during a write',
   'slow disk',
   'split',
-  'strand',
-  'stranded with half a commit',
   'transfer',
-  'usurp',
-  'usurped',
   'wipe',
 ]
 
-/** What clients did and heard. */
+/** Operations of clients, and the errors that they got. */
 const CLIENT_COUNTERS: readonly string[] = [
   'bank read',
   'bulk write',
-  'copy audited',
+  'copy checked',
   'copy read',
   'counter read',
+  'error DISK_LOW',
+  'error NOT_EXECUTED',
+  'error TIMEOUT',
+  'error TRANSACTION_LOST',
   'increment',
   'journal read',
   'list read',
   'list transaction',
   'note',
   'outcome unknown',
-  'passing database',
   'register read',
   'register set',
   'register swapped',
@@ -77,29 +79,26 @@ const CLIENT_COUNTERS: readonly string[] = [
   'slot claimed',
   'slot refused',
   'stale read',
-  'told DISK_LOW',
-  'told NOT_EXECUTED',
-  'told TIMEOUT',
-  'told TRANSACTION_LOST',
+  'temporary database',
   'vacuum',
 ]
 
 const ALL_COUNTERS: readonly string[] = [
   ...CLIENT_COUNTERS,
-  ...ECHO_COUNTERS,
   ...FAULT_COUNTERS,
+  ...OBSERVER_COUNTERS,
+  ...REPLAY_COUNTERS,
   ...SNAPSHOT_COUNTERS,
-  ...WATCH_COUNTERS,
 ].toSorted()
 
-/** Met by few seeds, as they need several things to come together. */
+/** Met by few seeds, since several events have to coincide. All others are met by at least a tenth of the seeds. */
 export const RARE_COUNTERS: readonly string[] = [
   'crash at conflict',
+  'lagging voter met an incomplete commit',
   'snapshot into a longer log',
   'snapshot of an older checkpoint',
   'snapshot refused',
   'snapshot resumed',
-  'stranded with half a commit',
 ]
 
 export const FULL_COUNTERS: readonly string[] = ALL_COUNTERS.filter(

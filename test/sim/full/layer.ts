@@ -1,7 +1,7 @@
 import type { Layer } from '../layer.ts'
 import { Trace } from '../trace.ts'
 import { FULL_COUNTERS, RARE_COUNTERS } from './counters.ts'
-import { describe } from './machines.ts'
+import { describe } from './cluster/machines.ts'
 import { runFull } from './run.ts'
 
 export const fullLayer: Layer = {

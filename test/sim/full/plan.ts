@@ -1,15 +1,15 @@
-// Which faults a seed of the full layer has, and how it is set up. Times are virtual.
+// Draws the configuration of one seed: its faults, its cluster and its limits. Times are virtual.
 
 import { DEFAULT_TIMING, type NodeOptions, type RaftTiming } from '@quorumlite/node'
-import type { Dice } from '../dice.ts'
-import type { DrillName } from './nemesis.ts'
+import type { SeededRandom } from '../random.ts'
+import type { ScenarioName } from './faults/fault-injector.ts'
 
 export const FAULTS = [
   'add machine',
-  'ambush',
+  'crash at event',
   'bit flip',
   'checkpoint',
-  'client cut off',
+  'isolate client',
   'clock jump',
   'crash',
   'crash all',
@@ -19,64 +19,65 @@ export const FAULTS = [
   'disk EIO',
   'disk ENOSPC',
   'disk low',
-  'flood',
+  'write burst',
   'heal',
-  'isolate',
-  'late frames',
-  'late requests',
+  'isolate machine',
+  'repeat frames',
+  'repeat requests',
   'one way',
   'pause',
   'power loss',
   'promote',
-  'regain',
+  're-elect leader',
   'remove machine',
   'reset connections',
   'restart',
   'ring',
   'slow disk',
   'split',
-  'strand',
+  'lagging voter',
   'transfer',
-  'usurp',
+  'isolate leader',
   'wipe',
 ] as const
 export type Fault = (typeof FAULTS)[number]
 
-/** Never left out: without them everything stays broken. */
+/** In every seed: without them nothing would recover. */
 const ALWAYS: readonly Fault[] = ['heal', 'restart']
 
-/** Together or not at all: nobody can be promoted where nobody was added or demoted. */
+/** In a seed together or not at all: only a machine that was added or demoted can be promoted. */
 const MEMBERSHIP: readonly Fault[] = ['add machine', 'demote', 'promote']
 
+/** Relative frequency; 1 if absent. */
 const WEIGHTS: Partial<Record<Fault, number>> = {
   'add machine': 2,
-  ambush: 5,
+  'crash at event': 5,
   'bit flip': 3,
   crash: 2,
   'crash at write': 3,
   demote: 2,
   'disk EIO': 2,
   heal: 7,
-  isolate: 2,
-  'late frames': 2,
-  'late requests': 2,
+  'isolate machine': 2,
+  'repeat frames': 2,
+  'repeat requests': 2,
   pause: 2,
   'power loss': 2,
   promote: 2,
-  regain: 2,
+  're-elect leader': 2,
   'remove machine': 2,
   'reset connections': 2,
   restart: 9,
-  strand: 3,
+  'lagging voter': 3,
   transfer: 2,
-  usurp: 2,
+  'isolate leader': 2,
 }
 
-/** So many acknowledged writes are enough to be checked. */
+/** Every seed needs so many acknowledged writes, so that there is enough to check. */
 export const ACKNOWLEDGED_MIN = 200
 
-/** Then clients think so many times longer: what a seed costs is to go into faults, not into ever more of the same work. */
-export function slowness(acknowledged: number): number {
+/** Factor for the clients' think time. After enough writes, a seed spends its processor time on faults instead of more writes. */
+export function thinkTimeFactor(acknowledged: number): number {
   return acknowledged < ACKNOWLEDGED_MIN ? 1 : 16
 }
 
@@ -85,58 +86,66 @@ const COARSE_TIMING: RaftTiming = { ...DEFAULT_TIMING, tickMs: 100, heartbeatMs:
 export interface FullPlan {
   readonly nodes: number
   readonly durationMs: number
+  /** Mean time between two faults. */
   readonly faultMs: number
   readonly faults: readonly Fault[]
-  /** At the end, when everything else is well. */
-  readonly drills: readonly (DrillName | 'flood' | 'silence')[]
-  /** Of each machine in turn. */
+  /** Run one after the other at the end, when all other faults are over. */
+  readonly scenarios: readonly (ScenarioName | 'write burst' | 'frozen machine')[]
+  /** Clock rate of each machine. */
   readonly rates: readonly number[]
+  /** Duration of a disk write. */
   readonly diskMs: number
   readonly clients: number
-  readonly tracks: number
+  /** Operations that run at the same time. */
+  readonly concurrency: number
+  /** Mean time between two operations. */
   readonly thinkMs: number
   readonly node: Partial<NodeOptions>
+  readonly pipeline: boolean
 }
 
-export function drawPlan(dice: Dice): FullPlan {
-  const changesMembers = dice.chance(0.55)
+export function drawPlan(random: SeededRandom): FullPlan {
+  const changesMembers = random.chance(0.55)
   const chosen = FAULTS.filter((fault) =>
-    MEMBERSHIP.includes(fault) ? changesMembers : ALWAYS.includes(fault) || dice.chance(0.55),
+    MEMBERSHIP.includes(fault) ? changesMembers : ALWAYS.includes(fault) || random.chance(0.55),
   )
-  const drift = dice.pick([0, 0.02, 0.1])
-  const partBytesMax = dice.pick([8 << 10, 32 << 10])
-  const partsInFlightMax = dice.pick([1, 4])
+  const drift = random.pick([0, 0.02, 0.1])
+  const fragmentBytesMax = random.pick([8 << 10, 32 << 10])
+  const partsInFlightMax = random.pick([1, 4])
   return {
-    nodes: dice.pick([1, 3, 3, 3, 3, 5]),
+    nodes: random.pick([1, 3, 3, 3, 3, 5]),
     durationMs: 38_000,
-    drills: dice.some(['flood', 'silence', 'regain', 'strand', 'usurp'], 0.45),
-    faultMs: dice.pick([500, 1_000, 2_500]),
+    scenarios: random.some(
+      ['write burst', 'frozen machine', 're-elect leader', 'lagging voter', 'isolate leader'],
+      0.45,
+    ),
+    faultMs: random.pick([500, 1_000, 2_500]),
     faults: chosen.flatMap((each) => Array.from({ length: WEIGHTS[each] ?? 1 }, () => each)),
-    rates: Array.from({ length: 12 }, () => dice.between(1 - drift, 1 + drift)),
-    diskMs: dice.pick([0.05, 0.05, 0.5]),
+    rates: Array.from({ length: 12 }, () => random.between(1 - drift, 1 + drift)),
+    diskMs: random.pick([0.05, 0.05, 0.5]),
     clients: 3,
-    tracks: 8,
-    thinkMs: dice.pick([300, 600]),
+    concurrency: 8,
+    thinkMs: random.pick([300, 600]),
     node: {
-      // So small that parts, checkpoints and snapshots happen all the time.
+      // Small limits, so that fragmented commits, checkpoints and snapshots happen often.
       limits: {
-        checkpointLogBytes: dice.pick([64 << 10, 128 << 10]),
-        trailingEntries: dice.pick([4, 16, 200]),
+        checkpointLogBytes: random.pick([64 << 10, 128 << 10]),
+        trailingEntries: random.pick([4, 16, 200]),
         keptEntriesMax: 250,
-        checkpointPagesPerBatch: dice.pick([4, 16]),
-        // So slow, in some, that much can happen to a snapshot on its way.
-        snapshotBytesPerSecond: dice.pick([128 << 20, 128 << 20, 64 << 10, 32 << 10]),
-        partBytesMax,
+        checkpointPagesPerBatch: random.pick([4, 16]),
+        // Some are slow, so that faults happen during a snapshot.
+        snapshotBytesPerSecond: random.pick([128 << 20, 128 << 20, 64 << 10, 32 << 10]),
+        fragmentBytesMax,
         partsInFlightMax,
-        // As little as there may be: what was executed waits before the log, too.
-        uncommittedBytesMax: 2 * partsInFlightMax * partBytesMax,
+        // The lowest value that is allowed.
+        uncommittedBytesMax: 2 * partsInFlightMax * fragmentBytesMax,
         requestTimeoutMs: 2_000,
-        evictIdleMs: dice.pick([240, 60_000]),
-        // By default a round of so few pages takes a second.
-        scrubBytesPerSecond: dice.pick([1 << 20, 128 << 10, 128 << 10]),
+        evictIdleMs: random.pick([240, 60_000]),
+        // With the default, scrubbing these few pages takes a second.
+        scrubBytesPerSecond: random.pick([1 << 20, 128 << 10, 128 << 10]),
       },
-      timing: dice.pick([DEFAULT_TIMING, COARSE_TIMING]),
-      pipeline: dice.chance(0.9),
+      timing: random.pick([DEFAULT_TIMING, COARSE_TIMING]),
     },
+    pipeline: random.chance(0.9),
   }
 }

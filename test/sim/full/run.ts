@@ -1,144 +1,147 @@
-// One seed of the full layer: whole nodes, clients with several kinds of work, a minute of faults, then an end in which
-// everything heals, goes on within a bounded time, and is audited.
+// Runs one seed of the full layer: whole nodes and clients under random faults. Then all faults end, the cluster has to recover within
+// a bounded time, and its content is checked.
 
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { Coverage } from '../coverage.ts'
-import { Dice } from '../dice.ts'
+import { SeededRandom } from '../random.ts'
 import type { Trace } from '../trace.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
-import { audit, readFinalState } from './audit.ts'
-import { Echo } from './echo.ts'
-import { MachineClock } from './machine-clock.ts'
-import { Machines, type MachineState } from './machines.ts'
-import { Nemesis, PLENTY_BYTES } from './nemesis.ts'
+import { checkFinalState, readFinalState } from './checks/final-checks.ts'
+import { MachineClock } from './cluster/machine-clock.ts'
+import { Machines, type ReplicaState } from './cluster/machines.ts'
+import { NodeObserver } from './cluster/node-observer.ts'
+import { createSharedMemory } from './cluster/shared-memory.ts'
+import { createTracedClock } from './cluster/traced-clock.ts'
+import { FaultInjector, PLENTY_BYTES } from './faults/fault-injector.ts'
+import { checkFrozenMachine } from './faults/frozen-machine.ts'
+import { MessageReplay } from './faults/message-replay.ts'
 import { ACKNOWLEDGED_MIN, drawPlan, type FullPlan } from './plan.ts'
-import { createTracedClock } from './traced-clock.ts'
-import { createUncountedMemory } from './uncounted-memory.ts'
-import { LEDGER, SCHEMA } from './schema.ts'
-import { checkSilence } from './silence.ts'
-import { Watch } from './watch.ts'
-import { Workload } from './workload.ts'
+import { LEDGER, SCHEMA } from './workload/schema.ts'
+import { Workload } from './workload/workload.ts'
 
 const ELECTION_TIMEOUT_MS = 1_000
+/** A write has to be acknowledged within so many election timeouts after the faults have ended. */
 const TIMEOUTS_TO_COMMIT = 20
-const SETTLE_MS = 120_000
-/** So long a drill may take to come to what it is about. */
-const DRILL_MS = 12_000
-const AFTER_DRILL_MS = 1_200
-const FLOODS = 2
-const FLOOD_MS = 100
-const MINUTE_MS = 60_000
-/** So that what is repeated has dice of its own. */
-const ECHO_SALT = 0x5eed
+/** Limit for everything else that the cluster has to reach at the end. */
+const RECOVERY_MS = 120_000
+/** A scenario that has not reached its situation by then is stopped. */
+const SCENARIO_MS = 12_000
+const AFTER_SCENARIO_MS = 1_200
+const BURSTS = 2
+const BURST_MS = 100
+const RUN_MS_MIN = 60_000
+/** Gives the replayed messages a separate random sequence. */
+const REPLAY_SEED_OFFSET = 0x5eed
 
 export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
   const coverage = new Coverage()
-  const dice = new Dice(seed)
-  const plan = drawPlan(dice)
+  const random = new SeededRandom(seed)
+  const plan = drawPlan(random)
   trace.line(0, `plan ${JSON.stringify({ ...plan, faults: [...new Set(plan.faults)] })}`)
   let run: FullRun | undefined
   const clock = createTracedClock(trace, () => {
     coverage.count('event')
-    run?.observe()
+    run?.compareReplicas()
   })
-  const watch = new Watch({
+  const observer = new NodeObserver({
     coverage,
     nowMs: () => clock.nowMs(),
     rateMax: Math.max(...plan.rates),
   })
-  const echo = new Echo(new Dice(seed + ECHO_SALT), coverage)
+  const replay = new MessageReplay(new SeededRandom(seed + REPLAY_SEED_OFFSET), coverage)
   const cluster = await InlineCluster.start({
     seed,
     clock,
     nodes: plan.nodes,
     node: plan.node,
-    machineClock: (trueClock, i) => new MachineClock(trueClock, plan.rates[i]!),
+    pipeline: plan.pipeline,
+    machineClock: (clusterClock, i) => new MachineClock(clusterClock, plan.rates[i]!),
     diskDelayMs: () => plan.diskMs,
-    createMemory: createUncountedMemory,
+    createMemory: createSharedMemory,
     observer: {
-      onTransport: (machine, transport) => watch.onTransport(machine, transport),
-      onStorage: (machine, storage) => watch.onStorage(machine, storage),
+      onTransport: (machine, transport) => observer.onTransport(machine, transport),
+      onStorage: (machine, storage) => observer.onStorage(machine, storage),
       onNode: (machine, node) => {
-        watch.onNode(machine, node)
-        echo.onNode(machine, node)
+        observer.onNode(machine, node)
+        replay.onNode(machine, node)
       },
     },
   })
-  run = new FullRun({ cluster, plan, dice, trace, coverage, watch, echo })
+  run = new FullRun({ cluster, plan, random, trace, coverage, observer, replay })
   await run.run()
   return coverage
 }
 
-interface FullRunParts {
+interface FullRunOptions {
   readonly cluster: InlineCluster
   readonly plan: FullPlan
-  readonly dice: Dice
+  readonly random: SeededRandom
   readonly trace: Trace
   readonly coverage: Coverage
-  readonly watch: Watch
-  readonly echo: Echo
+  readonly observer: NodeObserver
+  readonly replay: MessageReplay
 }
 
 class FullRun {
   readonly #cluster: InlineCluster
   readonly #plan: FullPlan
-  readonly #dice: Dice
+  readonly #random: SeededRandom
   readonly #trace: Trace
   readonly #coverage: Coverage
-  readonly #watch: Watch
-  readonly #echo: Echo
+  readonly #observer: NodeObserver
+  readonly #replay: MessageReplay
   readonly #machines: Machines
-  /** By applied index: the checksums that the first one had there. */
+  /** By applied index: the checksums of the first replica that reached it. */
   readonly #checksums = new Map<number, string>()
-  /** What each machine had applied when it was last looked at. */
+  /** Last known applied index of each machine. */
   readonly #applied: number[] = []
 
-  constructor({ cluster, plan, dice, trace, coverage, watch, echo }: FullRunParts) {
+  constructor({ cluster, plan, random, trace, coverage, observer, replay }: FullRunOptions) {
     this.#cluster = cluster
     this.#plan = plan
-    this.#dice = dice
+    this.#random = random
     this.#trace = trace
     this.#coverage = coverage
-    this.#watch = watch
-    this.#echo = echo
-    this.#machines = new Machines(cluster, dice, trace, coverage)
+    this.#observer = observer
+    this.#replay = replay
+    this.#machines = new Machines(cluster, random, trace, coverage)
   }
 
   async run(): Promise<void> {
     const clients: Client[] = []
     const timeoutsMs = Array.from({ length: this.#plan.clients }, () =>
-      this.#dice.pick([2_000, 6_000]),
+      this.#random.pick([2_000, 6_000]),
     )
     for (const timeoutMs of timeoutsMs) clients.push(await this.#cluster.connect({ timeoutMs }))
     const operator = await this.#cluster.connect({ timeoutMs: 8_000 })
-    const workload = await this.#prepare(clients, timeoutsMs, operator)
+    const workload = await this.#createWorkload(clients, timeoutsMs, operator)
     workload.start()
     const peers = [...clients, operator].map((_, i) => `client-${i}`)
     const { faults } = this.#plan
-    const nemesis = new Nemesis({
+    const injector = new FaultInjector({
       machines: this.#machines,
       client: operator,
       clients: peers,
-      dice: this.#dice,
+      random: this.#random,
       coverage: this.#coverage,
-      echo: this.#echo,
-      crowd: workload,
-      repeats: faults.includes('late requests'),
+      replay: this.#replay,
+      load: workload,
+      repeatsRequests: faults.includes('repeat requests'),
     })
-    if (faults.includes('transfer')) this.#watch.onSnapshot = () => nemesis.onSnapshot()
-    this.#watch.onMoment = (i, moment) => nemesis.onMoment(i, moment)
-    await this.#trouble(nemesis, workload)
-    await this.#heal(nemesis, workload)
-    for (const name of this.#plan.drills) await this.#drill(name, nemesis, workload)
-    await this.#supervise(() => this.#cluster.clock.nowMs() >= MINUTE_MS, 'end', MINUTE_MS)
-    await this.#settle(operator, workload)
+    if (faults.includes('transfer')) this.#observer.onSnapshot = () => injector.onSnapshot()
+    this.#observer.onRaftEvent = (i, event) => injector.onRaftEvent(i, event)
+    await this.#injectFaults(injector, workload)
+    await this.#recover(injector, workload)
+    for (const name of this.#plan.scenarios) await this.#runScenario(name, injector, workload)
+    await this.#waitFor(() => this.#cluster.clock.nowMs() >= RUN_MS_MIN, 'end', RUN_MS_MIN)
+    await this.#finish(operator, workload)
     for (const client of [...clients, operator]) await this.#cluster.run(client.close())
     await this.#cluster.close()
-    this.#attend()
+    this.#throwViolations()
   }
 
-  async #prepare(
+  async #createWorkload(
     clients: readonly Client[],
     timeoutsMs: readonly number[],
     operator: Client,
@@ -151,7 +154,7 @@ class FullRun {
       clients,
       timeoutsMs,
       clock: cluster.clock,
-      dice: this.#dice,
+      random: this.#random,
       trace: this.#trace,
       coverage: this.#coverage,
       nodes: (which) =>
@@ -161,56 +164,56 @@ class FullRun {
     })
   }
 
-  async #trouble(nemesis: Nemesis, workload: Workload): Promise<void> {
+  async #injectFaults(injector: FaultInjector, workload: Workload): Promise<void> {
     const { clock } = this.#cluster
     const endMs = clock.nowMs() + this.#plan.durationMs
-    // A cluster that is down most of the time is given more of it, so that there is something to check.
+    // A cluster that is often unavailable gets more time, so that there are enough writes to check.
     const lastMs = endMs + this.#plan.durationMs / 2
     const isOver = (): boolean =>
       clock.nowMs() >= lastMs ||
       (clock.nowMs() >= endMs && workload.acknowledged >= ACKNOWLEDGED_MIN)
     while (!isOver()) {
-      await clock.advance(this.#dice.next() * 2 * this.#plan.faultMs)
-      this.#attend()
-      await nemesis.strike(this.#dice.pick(this.#plan.faults))
+      await clock.advance(this.#random.next() * 2 * this.#plan.faultMs)
+      this.#throwViolations()
+      await injector.inject(this.#random.pick(this.#plan.faults))
     }
   }
 
-  /** At every event: who has applied something is where the others were when they had applied the same. */
-  observe(): void {
+  /** At every event: replicas with the same applied index must have the same checksums. */
+  compareReplicas(): void {
     for (const [i, { node }] of this.#cluster.machines.entries()) {
-      const index = node?.runtime.service.state.appliedIndex
+      const index = node?.server.replica.state.appliedIndex
       if (index === undefined || index === this.#applied[i]) continue
       this.#applied[i] = index
-      this.#watch.onApplied(i)
-      const { checksums } = this.#machines.stateOf(i)
+      this.#observer.onApplied(i)
+      const { checksums } = this.#machines.replicaState(i)
       const known = this.#checksums.get(index)
       if (known === undefined) this.#checksums.set(index, checksums)
       else if (known !== checksums) {
-        const what = `machine ${i} has ${checksums} at ${index}, where others had ${known}`
-        this.#machines.complaints.push(what)
+        const what = `machine ${i} has ${checksums} at index ${index}, others had ${known}`
+        this.#machines.violations.push(what)
       }
     }
   }
 
-  /** Failures of nodes, and whatever else was seen that must not be. */
-  #attend(): void {
-    this.#machines.attend()
-    this.#watch.look(this.#cluster.running())
-    const complaints = [...this.#watch.complaints, ...this.#machines.complaints]
-    if (complaints.length > 0) throw new Error(complaints.join('\n'))
+  #throwViolations(): void {
+    this.#machines.refresh()
+    this.#observer.pollStatus(this.#cluster.running())
+    const violations = [...this.#observer.violations, ...this.#machines.violations]
+    if (violations.length > 0) throw new Error(violations.join('\n'))
   }
 
-  async #heal(nemesis: Nemesis, workload: Workload): Promise<void> {
+  /** Ends all faults. Soon after that, writes have to be acknowledged and all machines have to run. */
+  async #recover(injector: FaultInjector, workload: Workload): Promise<void> {
     const cluster = this.#cluster
     const machines = this.#machines
-    machines.log('everything heals')
-    nemesis.stop()
+    machines.log('all faults end')
+    injector.stop()
     cluster.network.heal()
     cluster.network.setDelay({ minMs: 0.1, maxMs: 1 })
-    for (const [i, fate] of machines.fates.entries()) {
-      fate.slowMs = 0
-      fate.stepsToCrash = Infinity
+    for (const [i, status] of machines.statuses.entries()) {
+      status.slowMs = 0
+      status.stepsToCrash = Infinity
       const { disk } = cluster.machines[i]!
       disk.freeBytes = PLENTY_BYTES
       disk.failNextSync(undefined)
@@ -218,69 +221,73 @@ class FullRun {
     }
     const beganMs = cluster.clock.nowMs()
     const known = workload.acknowledged
-    await this.#supervise(
+    await this.#waitFor(
       () => workload.acknowledged > known,
-      'write that is acknowledged after healing',
+      'acknowledged write after the faults',
       TIMEOUTS_TO_COMMIT * ELECTION_TIMEOUT_MS,
     )
-    const lastedMs = cluster.clock.nowMs() - beganMs
-    machines.log(`a write was acknowledged ${lastedMs.toFixed(0)} ms after healing`)
-    await this.#supervise(
+    const durationMs = cluster.clock.nowMs() - beganMs
+    machines.log(`a write was acknowledged ${durationMs.toFixed(0)} ms after the faults`)
+    await this.#waitFor(
       () => workload.acknowledged >= ACKNOWLEDGED_MIN,
       'number of acknowledged writes',
-      SETTLE_MS,
+      RECOVERY_MS,
     )
-    await this.#supervise(
-      () => !nemesis.isReplacing && this.#areAllUp(),
+    await this.#waitFor(
+      () => !injector.isRemoving && this.#areAllRunning(),
       'cluster in which all machines run',
-      SETTLE_MS,
+      RECOVERY_MS,
     )
   }
 
-  /** Something that goes well in the end, also while a machine is down that the others can do without. */
-  async #drill(
-    name: FullPlan['drills'][number],
-    nemesis: Nemesis,
+  /** Afterwards, a write has to be acknowledged although machines that crashed are still down. */
+  async #runScenario(
+    name: FullPlan['scenarios'][number],
+    injector: FaultInjector,
     workload: Workload,
   ): Promise<void> {
     const { network } = this.#cluster
-    if (name === 'silence') {
-      const complaints = await checkSilence(this.#machines, this.#dice)
-      if (complaints.length > 0) throw new Error(complaints.join('\n'))
-    } else if (name === 'flood') {
-      for (let i = 0; i < FLOODS; i++) {
-        nemesis.flood()
-        await this.#pass(FLOOD_MS)
+    if (name === 'frozen machine') {
+      const violations = await checkFrozenMachine(this.#machines, this.#random)
+      if (violations.length > 0) throw new Error(violations.join('\n'))
+    } else if (name === 'write burst') {
+      for (let i = 0; i < BURSTS; i++) {
+        injector.closeSessionInBurst()
+        await this.#advance(BURST_MS)
       }
     } else {
-      const course = nemesis.begin(name)
-      if (!course) return
-      const deadlineMs = this.#cluster.clock.nowMs() + DRILL_MS
-      while (!course.isDone && this.#cluster.clock.nowMs() < deadlineMs) await this.#pass(20)
-      // Some go on for a moment.
-      await this.#pass(AFTER_DRILL_MS)
-      course.stop()
+      const scenario = injector.startScenario(name)
+      if (!scenario) return
+      const deadlineMs = this.#cluster.clock.nowMs() + SCENARIO_MS
+      while (!scenario.isDone && this.#cluster.clock.nowMs() < deadlineMs) await this.#advance(20)
+      // Some scenarios inject a last fault after they are done.
+      await this.#advance(AFTER_SCENARIO_MS)
+      scenario.stop()
       network.heal()
-      if (course.isDone) this.#coverage.count(`drill ${name}`)
+      if (scenario.isDone) this.#coverage.count(`scenario ${name}`)
     }
     const known = workload.acknowledged
-    const what = `write that is acknowledged after the drill ${name}`
+    const what = `acknowledged write after the scenario '${name}'`
     const limitMs = TIMEOUTS_TO_COMMIT * ELECTION_TIMEOUT_MS
-    await this.#supervise(() => workload.acknowledged > known, what, limitMs, 'nobody starts')
-    await this.#supervise(() => this.#areAllUp(), 'cluster in which all machines run', SETTLE_MS)
+    await this.#waitFor(() => workload.acknowledged > known, what, limitMs, { restarts: false })
+    await this.#waitFor(
+      () => this.#areAllRunning(),
+      'cluster in which all machines run',
+      RECOVERY_MS,
+    )
   }
 
-  async #pass(durationMs: number): Promise<void> {
+  async #advance(durationMs: number): Promise<void> {
     await this.#cluster.clock.advance(durationMs)
-    this.#attend()
+    this.#throwViolations()
   }
 
-  /** Lets time pass, and starts whatever is down. */
-  async #supervise(
+  /** Advances the clock until the condition holds. Machines that are down are started, unless `restarts` is false. */
+  async #waitFor(
     condition: () => boolean,
     what: string,
     limitMs: number,
-    starts: 'all start' | 'nobody starts' = 'all start',
+    { restarts }: { readonly restarts: boolean } = { restarts: true },
   ): Promise<void> {
     const { clock } = this.#cluster
     const deadlineMs = clock.nowMs() + limitMs
@@ -288,51 +295,53 @@ class FullRun {
       if (clock.nowMs() >= deadlineMs) {
         throw new Error(`no ${what}: ${this.#machines.describe()}`)
       }
-      if (starts === 'all start') for (const i of this.#machines.down) await this.#machines.start(i)
-      await this.#pass(100)
+      if (restarts) for (const i of this.#machines.down) await this.#machines.start(i)
+      await this.#advance(100)
     }
   }
 
-  #areAllUp(): boolean {
+  #areAllRunning(): boolean {
     return this.#machines.present.every((i) => this.#machines.isRunning(i))
   }
 
-  async #settle(operator: Client, workload: Workload): Promise<void> {
+  /** Ends the workload, waits until all replicas agree, and checks everything. */
+  async #finish(operator: Client, workload: Workload): Promise<void> {
     const cluster = this.#cluster
     const stopped = workload.stop().then(() => true)
-    await cluster.run(Promise.race([stopped, this.#patience()]))
+    await cluster.run(Promise.race([stopped, this.#timeout()]))
     if (workload.openOperations) throw new Error(`never answered: ${workload.openOperations}`)
-    this.#attend()
+    this.#throwViolations()
     const final = await cluster.run(readFinalState(operator))
-    await this.#supervise(
-      () => this.#areAllUp() && this.#distinctStates().size === 1,
+    await this.#waitFor(
+      () => this.#areAllRunning() && this.#distinctStates().size === 1,
       'state that all replicas agree on',
-      SETTLE_MS,
+      RECOVERY_MS,
     )
-    this.#countLoads()
-    const complaints = await this.#checkIntegrity(operator)
-    complaints.push(...(await audit(workload.history, final)))
-    if (workload.history.copies.length > 0) this.#coverage.count('copy audited')
+    this.#countDatabaseLoads()
+    const violations = await this.#checkIntegrity(operator)
+    violations.push(...(await checkFinalState(workload.history, final)))
+    if (workload.history.copies.length > 0) this.#coverage.count('copy checked')
     this.#coverage.count('transaction committed', final.journal.length)
     this.#coverage.count('virtual second', Math.floor(cluster.clock.nowMs() / 1000))
-    if (complaints.length > 0) throw new Error(complaints.join('\n'))
+    if (violations.length > 0) throw new Error(violations.join('\n'))
   }
 
-  /** By those that run: what others had loaded went with them. */
-  #countLoads(): void {
+  /** Of the processes that run now; the counts of earlier ones are lost. */
+  #countDatabaseLoads(): void {
     for (const i of this.#cluster.running()) {
-      const { storage } = this.#cluster.node(i).runtime.service.gateway.status()
+      const { storage } = this.#cluster.node(i).server.replica.status()
       this.#coverage.count('evicted database loaded', storage.databaseLoads)
     }
   }
 
   /** Longer than any operation may take. */
-  #patience(): Promise<boolean> {
+  #timeout(): Promise<boolean> {
     return new Promise((resolve) => void this.#cluster.clock.setTimer(60_000, () => resolve(false)))
   }
 
-  #members(): MachineState[] {
-    return this.#machines.states().filter(({ machine }) => !this.#machines.fates[machine]!.isOut)
+  #members(): ReplicaState[] {
+    const { statuses } = this.#machines
+    return this.#machines.replicaStates().filter(({ machine }) => !statuses[machine]!.isRemoved)
   }
 
   #distinctStates(): Set<string> {
@@ -341,18 +350,18 @@ class FullRun {
 
   async #checkIntegrity(operator: Client): Promise<string[]> {
     const cluster = this.#cluster
-    // So that the driver knows of every member.
+    // Makes the client connect to all members.
     await cluster.run(clusterOf(operator).status())
-    const complaints: string[] = []
+    const violations: string[] = []
     for (const { machine } of this.#members()) {
       const { nodeId } = cluster.node(machine).info
       for (const name of ['main', LEDGER]) {
         const options = { values: true, readFrom: nodeId } as const
         const query = operator.database(name).query('pragma integrity_check', [], options)
         const found = (await cluster.run(query)).flat().join()
-        if (found !== 'ok') complaints.push(`integrity of ${name} on machine ${machine}: ${found}`)
+        if (found !== 'ok') violations.push(`integrity of ${name} on machine ${machine}: ${found}`)
       }
     }
-    return complaints
+    return violations
   }
 }

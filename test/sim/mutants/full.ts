@@ -1,161 +1,166 @@
-// Bugs of node, storage and driver: rules of docs/architecture.md undone, one by one.
+// Planted bugs in node, SQL worker, storage and client. Each one breaks a rule of docs/architecture.md.
 
 import { type Mutant, mutantsOf } from './mutant.ts'
 
-const WRITES = 'node/src/consensus/write-coordinator.ts'
-const STATE = 'node/src/consensus/state/replicated-state.ts'
-const SPECULATION = 'node/src/sql/writes/speculation.ts'
-const EXECUTOR = 'node/src/sql/writes/database-executor.ts'
-const CHECKPOINTER = 'node/src/consensus/checkpointer.ts'
+const WRITES = 'node/src/replica/writes/write-service.ts'
+const PROPOSER = 'node/src/replica/writes/commit-proposer.ts'
+const IF_COMPLETED =
+  "if (state.sessions.lookup(session, sequenceNumber).kind === 'completed') pending.complete(write)"
+const STATE = 'node/src/replica/state-machine/state-machine.ts'
+const SPECULATION = 'sql/src/writer/speculative-commits.ts'
+const EXECUTOR = 'sql/src/writer/database-writer.ts'
+const CHECKPOINTER = 'node/src/replica/checkpoint/checkpointer.ts'
 
-/** The last of the places at which a number is looked up. */
+/** The state machine rejects a commit whose request is completed already. */
 const APPLY_UNSETTLED =
-  'const isOne = others.length === 0 && commit.count === 0\n    const unsettled = isOne ? this.#whyNotNew(commit.request) : this.#whyNotAllNew(commit, others)\n    if (unsettled) return refuse(unsettled)\n    const { commitId } = commit'
+  'const isOne = others.length === 0 && commit.count === 0\n    const reason = isOne ? this.#whyNotNew(commit.request) : this.#whyNotAllNew(commit, others)\n    if (reason) return reject(reason)\n    const { commitId } = commit'
 
 export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
-  'promises leave before the write is durable': [
-    'node/src/consensus/ready-loop.ts',
-    'if (ready.appendSequence > 0) this.#persist(ready)',
-    'this.#send(ready.messagesAfterAppend)\n    if (ready.appendSequence > 0) this.#persist(ready)',
+  'votes and acknowledgements are sent before the write is durable': [
+    'node/src/replica/raft/ready-loop.ts',
+    'if (ready.appendSequence > 0) this.#persist(ready, handlers)',
+    'this.#send(ready.messagesAfterAppend, handlers)\n    if (ready.appendSequence > 0) this.#persist(ready, handlers)',
   ],
-  'what LevelDB has is not synced': [
+  'writes to LevelDB are not synced': [
     'storage/src/write-sequencer.ts',
     'const SYNCED = { sync: true }',
     'const SYNCED = { sync: false }',
   ],
-  'segments are given up while they are needed': [
+  'log segments are deleted while they are needed': [
     'storage/src/node-storage.ts',
     'Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment))',
     'lastSegment',
   ],
-  'a duplicate in flight runs twice': [
+  'a duplicate of a request in flight is executed again': [
     WRITES,
-    'if (this.#pending.join(key, respond)) return false\n',
+    'if (pending.join(request, respond)) return false\n',
     '',
   ],
-  'checkpoints and snapshots forget the sessions': [
+  'checkpoints and snapshots contain no sessions': [
     STATE,
     'sessions: this.sessions.encode(),',
     'sessions: [],',
   ],
-  'a settled request runs again': [
-    [WRITES, 'if (this.#answers.give(key, respond)) return false\n', ''],
-    [WRITES, "if (lookup.kind === 'settled') this.#pending.settle(write)\n    else if", 'if'],
+  'a completed request is executed again': [
+    [WRITES, 'if (pending.respondFromLog(request, respond)) return false\n', ''],
+    [WRITES, `${IF_COMPLETED}\n    else if`, 'if'],
     [STATE, APPLY_UNSETTLED, 'const { commitId } = commit'],
   ],
-  'of requests that share a transaction one is on record': [
+  'only one of the requests that share a transaction is recorded': [
     STATE,
-    'for (const answer of others) this.#settleAll(entry, answer)\n',
+    'for (const answer of others) this.#record(entry, answer)\n',
     '',
   ],
-  'of a series one request is on record': [
-    'node/src/consensus/state/sessions.ts',
-    'number < first + count; number++) {\n      session.settled.set(number, series)',
-    'number <= first; number++) {\n      session.settled.set(number, series)',
+  'only one of several coalesced writes is recorded': [
+    'node/src/replica/state-machine/session-table.ts',
+    'number < first + count; number++) {\n      session.completed.set(number, result)',
+    'number <= first; number++) {\n      session.completed.set(number, result)',
   ],
-  'a read does not wait for what it must see': [
-    'node/src/consensus/read-coordinator.ts',
-    'this.#published.whenPublished(index, () => run(index), { deadlineMs, expire })',
-    'this.#published.whenPublished(0, () => run(index), { deadlineMs, expire })',
+  'a linearizable read does not wait for its read index': [
+    'node/src/replica/reads/read-consistency.ts',
+    'this.#whenPublished(index, deadlineMs, runLoaded, fail)',
+    'this.#whenPublished(0, deadlineMs, runLoaded, fail)',
   ],
-  'a read asks nobody': [
-    'node/src/consensus/read-coordinator.ts',
-    "if (this.#core.readIndex(context) !== 'accepted') return",
-    "if (this.#core.role === 'leader') {\n      for (const { run } of this.#waiting.splice(0)) run(this.#published.index)\n      return\n    }\n    if (this.#core.readIndex(context) !== 'accepted') return",
+  'a leader serves linearizable reads without a quorum': [
+    'node/src/replica/reads/read-index-batcher.ts',
+    "if (this.#raft.readIndex(context) !== 'accepted') return",
+    "if (this.#raft.role === 'leader') {\n      for (const { run } of this.#waiting.splice(0)) run(0)\n      return\n    }\n    if (this.#raft.readIndex(context) !== 'accepted') return",
   ],
-  "a follower's read asks nobody": [
-    'node/src/consensus/read-coordinator.ts',
-    "if (this.#core.readIndex(context) !== 'accepted') return",
-    "if (this.#core.role === 'follower') {\n      for (const { run } of this.#waiting.splice(0)) run(this.#published.index)\n      return\n    }\n    if (this.#core.readIndex(context) !== 'accepted') return",
+  'a follower serves linearizable reads without asking the leader': [
+    'node/src/replica/reads/read-index-batcher.ts',
+    "if (this.#raft.readIndex(context) !== 'accepted') return",
+    "if (this.#raft.role === 'follower') {\n      for (const { run } of this.#waiting.splice(0)) run(0)\n      return\n    }\n    if (this.#raft.readIndex(context) !== 'accepted') return",
   ],
   'a session read does not wait for its position': [
-    'node/src/consensus/gateway/when-readable.ts',
+    'node/src/replica/reads/read-consistency.ts',
     'published.whenPublished(index, run, {',
     'published.whenPublished(0, run, {',
   ],
-  'a write is answered when it has run': [
-    WRITES,
-    'const { database, speculation } = report\n',
-    `const { database, speculation } = report
-    const { appliedIndex } = this.#env.state()
-    for (const respond of first.waiters.splice(0))
-      respond({ kind: 'recorded', index: appliedIndex, result: report.result })
+  'a write is acknowledged before it is committed': [
+    PROPOSER,
+    'const [first, ...others] = writes\n',
+    `const [first, ...others] = writes
+    const { appliedIndex } = this.#options.state
+    for (const { respond } of first!.waiters.splice(0))
+      respond({ kind: 'recorded', index: appliedIndex, result: executed.result })
 `,
   ],
-  'what failed is answered before its base is published': [
-    WRITES,
-    'const { database, speculation } = report\n',
-    `const { database, speculation } = report
-    const { appliedIndex } = this.#env.state()
+  'a failed write is answered before the commits that it read are published': [
+    PROPOSER,
+    'const [first, ...others] = writes\n',
+    `const [first, ...others] = writes
+    const { appliedIndex } = this.#options.state
     if (speculation === 0)
-      for (const respond of first.waiters.splice(0))
-        respond({ kind: 'recorded', index: appliedIndex, result: report.result })
+      for (const { respond } of first!.waiters.splice(0))
+        respond({ kind: 'recorded', index: appliedIndex, result: executed.result })
 `,
   ],
-  'a leader begins before it knows what its predecessors did': [
+  'a leader accepts writes before it has applied an entry of its term': [
     [
-      'node/src/consensus/leading-term.ts',
-      "const leads = core.role === 'leader' && state().appliedTerm === core.term",
-      "const leads = core.role === 'leader'",
+      'node/src/replica/leadership/leader-activation.ts',
+      "const isReady = role === 'leader' && this.#state.appliedTerm === term",
+      "const isReady = role === 'leader'",
     ],
     [
-      'node/src/consensus/applier.ts',
-      '    leadingTerm.endIfLost()\n    let membersChanged = false\n',
-      '    leadingTerm.endIfLost()\n    leadingTerm.begin()\n    let membersChanged = false\n',
+      'node/src/replica/apply/applier.ts',
+      '    leader.endIfLost()\n    let membersChanged = false\n',
+      '    leader.endIfLost()\n    leader.activate()\n    let membersChanged = false\n',
     ],
-    [
-      WRITES,
-      "    assert(this.#env.state().appliedTerm === term, 'an entry of the term is applied')\n",
-      '',
-    ],
+    [WRITES, "    assert(state.appliedTerm === term, 'an entry of the term is applied')\n", ''],
     [STATE, APPLY_UNSETTLED, 'const { commitId } = commit'],
   ],
-  'speculation outlives the leadership': [WRITES, 'if (led) {', 'if (led && this.#term > 0) {'],
-  'proposals outlive the term, and nobody looks at their base': [
-    [WRITES, '    this.#env.proposer.clear()\n', ''],
-    [STATE, "if (commit.term !== entry.term) return refuse('termMismatch')\n", ''],
-    [STATE, "if (commit.baseSequence !== database.sequence) return refuse('baseMismatch')\n", ''],
+  'speculative commits are kept after a leader steps down': [
+    WRITES,
+    "      sql.send({ kind: 'setLeadership', term: 0, epochs: epochs.all() })\n",
+    '',
   ],
-  'a request that waited for the leader to begin is not looked up again': [
+  'proposals of an earlier term are appended and their base is not checked': [
     [
-      WRITES,
-      "if (lookup.kind === 'settled') this.#pending.settle(write)",
-      "if (lookup.kind === 'belowFloor') this.#pending.settle(write)",
+      'node/src/replica/raft/proposals.ts',
+      '  clear(): void {\n    this.#clearQueue()\n',
+      '  clear(): void {\n',
     ],
+    [STATE, "if (commit.term !== entry.term) return reject('termMismatch')\n", ''],
+    [STATE, "if (commit.baseSequence !== database.sequence) return reject('baseMismatch')\n", ''],
+  ],
+  'a request that waited for leader activation is not looked up again': [
+    [WRITES, IF_COMPLETED, IF_COMPLETED.replace('completed', 'belowWatermark')],
     [STATE, APPLY_UNSETTLED, 'const { commitId } = commit'],
   ],
-  'that a request is not executed is not recorded': [
-    [WRITES, '  encodeEntryPayload,\n', '  encodeEntryPayload,\n  encodeRecordedResult,\n'],
+  'the outcome notExecuted is not recorded': [
+    [WRITES, '  failureToError,\n', '  encodeRecordedResult,\n  failureToError,\n'],
     [
       WRITES,
-      '      default:\n        return this.#whenRoom(',
+      '      default:\n        return this.#changeMetadata(',
       `      case 'outcome': {
-        this.#pending.remove(key)
-        const { appliedIndex } = this.#env.state()
+        const { pending, state } = this.#options
+        const waiters = write.waiters.splice(0)
+        pending.fail(write, transactionLost())
         const result = encodeRecordedResult({ kind: 'notExecuted' })
-        for (const respond of write.waiters) respond({ kind: 'recorded', index: appliedIndex, result })
+        for (const { respond } of waiters)
+          respond({ kind: 'recorded', index: state.appliedIndex, result })
         return
       }
       default:
-        return this.#whenRoom(`,
+        return this.#changeMetadata(`,
     ],
   ],
-  'a checkpoint leaves its pages out': [
+  'a checkpoint omits the pages of some databases': [
     CHECKPOINTER,
-    'const others = stores.filter((store) => !isAdded(store))',
-    'const others = stores.filter((store) => !isAdded(store) && store.database > 2)',
+    'const others = versions.filter((version) => !isCreated(version))',
+    'const others = versions.filter((version) => !isCreated(version) && version.database > 2)',
   ],
-  'a checkpoint forgets what is unfinished': [
-    'node/src/consensus/checkpointer.ts',
-    'if (state.checkpointLimit < state.appliedIndex) return\n',
+  'a checkpoint is taken inside a fragmented commit': [
+    'node/src/replica/checkpoint/checkpointer.ts',
+    'if (!state.isAtCommitBoundary) return\n',
     '',
   ],
-  'a snapshot leaves the state as it was': [
-    'node/src/consensus/snapshot/snapshot-install.ts',
-    '    replaceState(state)\n',
+  'an installed snapshot does not replace the state machine': [
+    'node/src/replica/snapshot/snapshot-installer.ts',
+    '    state.restore(encoded)\n',
     '',
   ],
-  'what is speculative is published at once': [
+  'speculative commits are published immediately': [
     [
       SPECULATION,
       '    this.#bytes += bytes\n',
@@ -167,64 +172,64 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
       '    this.#bytes -= lowest.bytes\n',
     ],
   ],
-  'one commit publishes all that are on their way': [
+  'one commit publishes all speculative commits': [
     [
       SPECULATION,
       '    this.#bytes -= lowest.bytes\n    this.#store.publish(1)\n',
       '    this.#bytes -= lowest.bytes\n    const { speculativeCount } = this.#store.info()\n    if (speculativeCount > 0) this.#store.publish(speculativeCount)\n',
     ],
   ],
-  'readers see what is speculative': [
-    'node/src/sql/reads/reader-pool.ts',
+  'readers see speculative commits': [
+    'sql/src/reader/connection-pool.ts',
     "this.store.connect({ view: 'committed', profile: 'reader' })",
     "this.store.connect({ view: 'speculative', profile: 'reader' })",
   ],
-  'speculation is not aborted': [EXECUTOR, '    this.store.abort()\n', ''],
-  'a transaction begins before its base is published': [
+  'speculative commits are not aborted': [EXECUTOR, '    this.store.abort()\n', ''],
+  'a transaction begins before earlier commits are published': [
     EXECUTOR,
-    'if (!isExecution(task) || !this.env.pipeline) return this.#speculation.isEmpty',
-    "if (task.kind === 'import' || !this.env.pipeline) return this.#speculation.isEmpty",
+    "if (task.kind !== 'execute' || !this.services.pipeline) return this.#speculation.isEmpty",
+    "if (task.kind === 'import' || !this.services.pipeline) return this.#speculation.isEmpty",
   ],
-  'a stale connection outlives an abort': [
-    'sqlite/src/page-store.ts',
-    "for (const connection of this.#connections) if (connection.doomed) connection.close('aborted')",
-    "for (const connection of this.#connections) if (connection.closed) connection.close('aborted')",
+  'connections stay open after the pages that they read are aborted': [
+    'sqlite/src/page-store/wasm-page-store.ts',
+    "if (connection.sawAbortedVersion) connection.close('aborted')",
+    "if (connection.closed) connection.close('aborted')",
   ],
-  'a write outlives the epoch in which it ran': [
-    WRITES,
-    'if (report.epoch !== writer.epoch) return together.forEach((write) => this.#runAgain(write))\n',
+  'a write of an earlier writer epoch is proposed': [
+    PROPOSER,
+    'if (!epochs.isCurrent(execution)) return writes.forEach(retry)\n',
     '',
   ],
-  'a number below the floor may run again': [
-    'node/src/consensus/state/sessions.ts',
-    'if (number < session.floor) return BELOW_FLOOR\n',
+  'a sequence number below the low watermark is executed again': [
+    'node/src/replica/state-machine/session-table.ts',
+    'if (number < session.lowWatermark) return BELOW_WATERMARK\n',
     '',
   ],
-  'sessions expire by the clock on the wall': [
-    'node/src/consensus/log-clock.ts',
-    'return this.#baseMs + Math.max(0, Math.floor(this.#clock.nowMs() - this.#electedAtMs))',
-    'return this.#baseMs + Math.max(0, Math.floor(this.#clock.wallMs() - this.#electedAtMs))',
+  'sessions expire by the wall clock': [
+    PROPOSER,
+    'Math.floor(this.#clock.nowMs() - this.#startedAtMs)',
+    'Math.floor(this.#clock.wallMs() - this.#startedAtMs)',
   ],
-  'the driver acknowledges outcomes that it has not heard': [
-    'client/src/request-sequence.ts',
-    'for (const lowest of this.#unsettled) return lowest\n',
+  'the driver acknowledges results that it has not received': [
+    'client/src/writes/write-sessions.ts',
+    'for (const lowest of this.#incomplete) return lowest\n',
     '',
   ],
-  'the driver asks again under a new number': [
-    'client/src/request-sequence.ts',
-    'return { session: id, number: this.number, acknowledgedFloor: floor }',
-    'return { session: id, number: this.#session.take(), acknowledgedFloor: floor * 0 }',
+  'the driver retries a write with a new sequence number': [
+    'client/src/writes/write-sessions.ts',
+    'return { session: id, sequenceNumber: this.number, lowWatermark }',
+    'return { session: id, sequenceNumber: this.#session.acquire(), lowWatermark: lowWatermark * 0 }',
   ],
-  'a checkpoint stands ahead of its pages': [
+  'a checkpoint is finished before its pages are stored': [
     CHECKPOINTER,
     '      await storage.beginCheckpoint(checkpoint.index)\n',
     '      await storage.beginCheckpoint(checkpoint.index)\n      await storage.finishCheckpoint(checkpoint)\n      await storage.beginCheckpoint(checkpoint.index)\n',
   ],
-  'a checkpoint takes its pages from later than its state': [
+  'a checkpoint pairs its state with pages of a later log position': [
     [
       CHECKPOINTER,
-      "const pinned = sql.request({ kind: 'pinStores', pin }, 'pinned')\n",
-      'const pinned = storage\n      .beginCheckpoint(checkpoint.index)\n      .then(() => sql.request({ kind: "pinStores", pin }, "pinned"))\n',
+      "pinned: sql.request({ kind: 'pinDatabases', pin }, 'pinned'),\n",
+      'pinned: this.#options.storage\n        .beginCheckpoint(state.appliedIndex)\n        .then(() => sql.request({ kind: "pinDatabases", pin }, "pinned")),\n',
     ],
     [
       CHECKPOINTER,
@@ -232,69 +237,69 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
       '      const others',
     ],
   ],
-  'a record that a conflict cuts is left as it was': [
-    'storage/src/group-log.ts',
-    'readEntries(bytes, place.lastIndex)',
+  'a log record is not shortened by a conflict inside it': [
+    'storage/src/log/group-log.ts',
+    'readEntries(bytes, location.lastIndex)',
     'readEntries(bytes, Infinity)',
   ],
-  'records behind a conflict are left': [
-    'storage/src/log-replay.ts',
+  'log records after a conflict are kept': [
+    'storage/src/log/log-replay.ts',
     'while ((this.#records.at(-1)',
     'if ((this.#records.at(-1)',
   ],
   'a vote is not stored': [
-    'storage/src/log-append.ts',
+    'storage/src/log/log-append.ts',
     'hardState: { ...hardState, commit },',
     'hardState: { ...hardState, vote: 0, commit },',
   ],
-  'a failed sync counts as done': [
+  'a failed sync is treated as success': [
     'storage/src/write-sequencer.ts',
     'Never retried.\n      job.reject(this.fail(error))\n      return\n',
     'Never retried.\n',
   ],
-  'a snapshot keeps a log that contradicts it': [
+  'a log that conflicts with the installed snapshot is kept': [
     'storage/src/group-storage.ts',
     'const keepsLog = index <= this.lastIndex() && this.term(index) === term\n',
     'const keepsLog = index <= this.lastIndex()\n',
   ],
-  'ids of dropped databases are given again': [
-    'node/src/consensus/state/catalogue.ts',
+  'ids of dropped databases are reused': [
+    'node/src/replica/state-machine/database-catalog.ts',
     'const database = { ...content, id: this.#nextId++, sequence: 0 }',
     'const id = Math.max(0, ...this.#byId.keys()) + 1\n    this.#nextId = Math.max(this.#nextId, id + 1)\n    const database = { ...content, id, sequence: 0 }',
   ],
-  'a committed removal is forgotten in a power failure': [
-    'node/src/consensus/ready-loop.ts',
+  'a power failure loses a committed removal': [
+    'node/src/replica/raft/ready-loop.ts',
     'const append = { entries, hardState, mustSync }',
     'const append = { entries, hardState, mustSync: mustSync && false }',
   ],
-  'damage of a row goes unnoticed': [
-    'storage/src/sealed-row.ts',
+  'row checksums are not verified': [
+    'storage/src/rows/checksummed-row.ts',
     'if (crc32(bytes.subarray(FORMAT_OFFSET), crc32(key)) !== checksum) {',
     'if (crc32(bytes.subarray(FORMAT_OFFSET), crc32(key)) < 0) {',
   ],
-  'only members that a node knows of may come in': [
-    'node/src/runtime.ts',
-    'if (remote.nodeId > 0 && state.membership.isRemoved(remote.nodeId)) {',
-    'if (remote.nodeId > 0 && !state.membership.get(remote.nodeId)) {',
+  'connections of unknown members are refused': [
+    'node/src/replica/raft/peer-network.ts',
+    'if (remote.nodeId > 0 && this.#members.isRemoved(remote.nodeId)) {',
+    'if (remote.nodeId > 0 && !this.#members.get(remote.nodeId)) {',
   ],
-  'a copy is of another moment than its entry': [
-    'node/src/consensus/page-effects.ts',
-    "} else if (effect.kind === 'created' || effect.kind === 'copied') {\n      feed.follow(effect, verify)",
-    "} else if (effect.kind === 'created' || effect.kind === 'copied') {\n      (this.#env as WriteEnvironment).clock.setTimer(0.5, () => feed.follow(effect, verify))",
+  'a database copy is taken later than its log entry': [
+    'node/src/replica/apply/page-applier.ts',
+    "case 'copied':\n        queue.push(result, verify)\n",
+    "case 'copied':\n        queueMicrotask(() => queue.push(result, verify))\n",
   ],
-  'a snapshot never goes out while a commit is half in the log': [
-    'node/src/consensus/snapshot/snapshot-exchange.ts',
-    '        isPatient = false\n        resolve()\n',
-    '        isPatient = true\n',
+  'no snapshot is sent while a fragmented commit is incomplete': [
+    'node/src/replica/snapshot/snapshot-exchange.ts',
+    '        isTimedOut = true\n        resolve()\n',
+    '        isTimedOut = false\n',
   ],
-  'a read-only BEGIN waits for ever': [
-    'client/src/transactions.ts',
-    'if (readOnly) return await reads.anywhere(',
-    'if (readOnly) return reads.anywhere(',
+  'a read-only BEGIN has no timeout': [
+    'client/src/transactions/transaction-runner.ts',
+    'const { connection, begun } = await this.#sendBegin(',
+    'if (readOnly) deadline[Symbol.dispose]()\n    const { connection, begun } = await this.#sendBegin(',
   ],
-  'a silent machine holds up a read from any node': [
-    'client/src/router.ts',
-    'this.#turns.run(() => this.#within(CONNECT_TURN_MS, this.#connect(target)), deadline)',
-    'this.#turns.run(() => this.#connect(target), deadline)',
+  'an unresponsive node blocks reads that any node may answer': [
+    'client/src/connections/connection-pool.ts',
+    'return await attempt.race(this.connect(target))',
+    'return await this.connect(target)',
   ],
 })

@@ -1,8 +1,8 @@
 import type { LayerName } from '../layers.ts'
 
-/** One place in a source: `find` stands exactly once in the file, and is replaced. */
+/** One change of a source file: `find` has to occur exactly once. */
 export interface Edit {
-  /** From the root of the repository. */
+  /** Path from the root of the repository. */
   readonly file: string
   readonly find: string
   readonly replace: string
@@ -11,14 +11,14 @@ export interface Edit {
 /** One planted bug. */
 export interface Mutant {
   readonly name: string
-  /** Which layer should find it. */
+  /** The layer of the simulator that should find it. */
   readonly layer: LayerName
   readonly edits: readonly Edit[]
 }
 
 type Place = readonly [file: string, find: string, replace: string]
 
-/** A bug is one place, or several that only together make one: rules are often held twice. */
+/** A bug is one change, or several if the same rule is implemented in several places. */
 export function mutantsOf(
   layer: LayerName,
   mutants: Readonly<Record<string, Place | readonly Place[]>>,
@@ -38,9 +38,9 @@ function isOne(places: Place | readonly Place[]): places is Place {
   return typeof places[0] === 'string'
 }
 
-/** The source with the bug in it. Throws if the text that it replaces does not stand there exactly once. */
+/** Returns the source with the bug. Throws unless `find` occurs exactly once. */
 export function plant(source: string, { file, find, replace }: Edit): string {
   const times = source.split(find).length - 1
-  if (times !== 1) throw new Error(`this stands ${times} times in ${file}, not once:\n${find}`)
+  if (times !== 1) throw new Error(`this text occurs ${times} times in ${file}, not once:\n${find}`)
   return source.replace(find, () => replace)
 }

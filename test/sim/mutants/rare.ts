@@ -1,21 +1,21 @@
 /**
- * Planted bugs that ten seeds or more of the full layer have missed, or four thousand of the core, since much has to come together. They are looked for by night; a sample is
- * drawn from the others, where each is a matter of seconds, so that one which survives says something.
+ * Planted bugs that take more than ten seeds of the full layer, or four thousand of the core layer, to be found. They run at night only.
+ * CI takes its sample from the others, which are found within seconds.
  */
 export const RARE: ReadonlySet<string> = new Set([
-  'a change that was handed out before a snapshot is applied to its configuration',
-  'a committed change of configuration is forgotten in a crash',
-  'a new leader believes its predecessor about its followers',
-  'commits beyond the new entries',
-  'a read asks nobody',
-  'a leader begins before it knows what its predecessors did',
-  'proposals outlive the term, and nobody looks at their base',
-  'a checkpoint stands ahead of its pages',
-  'a failed sync counts as done',
-  'a committed removal is forgotten in a power failure',
-  'damage of a row goes unnoticed',
-  'a duplicate in flight runs twice',
+  'a configuration change from before a snapshot is applied after it',
+  'a crash loses a committed configuration change',
+  'a new leader keeps match indexes of an earlier term',
+  'a follower commits entries beyond those of the append',
+  'a leader serves linearizable reads without a quorum',
+  'a leader accepts writes before it has applied an entry of its term',
+  'proposals of an earlier term are appended and their base is not checked',
+  'a checkpoint is finished before its pages are stored',
+  'a failed sync is treated as success',
+  'a power failure loses a committed removal',
+  'row checksums are not verified',
+  'a duplicate of a request in flight is executed again',
   'a session read does not wait for its position',
-  'ids of dropped databases are given again',
-  'of a series one request is on record',
+  'ids of dropped databases are reused',
+  'only one of several coalesced writes is recorded',
 ])

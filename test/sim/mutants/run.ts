@@ -1,6 +1,6 @@
-// The mutation score: how many planted bugs the simulator finds. It is the only honest measure of a simulator.
+// Measures how many of the planted bugs the simulator finds.
 
-import { Dice } from '../dice.ts'
+import { SeededRandom } from '../random.ts'
 import { CORE_MUTANTS } from './core.ts'
 import { FULL_MUTANTS } from './full.ts'
 import type { Mutant } from './mutant.ts'
@@ -9,29 +9,29 @@ import { MutantWorkspace, type Verdict } from './workspace.ts'
 
 export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...FULL_MUTANTS]
 
-/** Seeds that are tried on each: what a night has, and what there is time for when only a few are drawn. */
+/** Number of seeds for each bug, unless the time limit ends earlier. */
 const NIGHTLY_SEEDS = { core: 10_000, full: 1_500 }
 const SCORE_MIN = 0.95
 
 export interface MutantOptions {
   readonly first: number
   readonly jobs: number
-  /** So many of those that are not rare, at random; all of them, the rare ones too, if absent. */
+  /** Number of random bugs, without the rare ones. All bugs, including the rare ones, if undefined. */
   readonly sample: number | undefined
-  /** Those whose name has this text. */
+  /** Only bugs whose name contains this text. */
   readonly only: string
-  /** Of real time, for each. */
+  /** Real time for each bug. */
   readonly limitMs: number
 }
 
 export async function runMutants(options: MutantOptions): Promise<number> {
   const { first, jobs, limitMs, sample, only } = options
-  const dice = new Dice(first)
+  const random = new SeededRandom(first)
   const matching = MUTANTS.filter(
     ({ name, layer }) =>
       `${layer}: ${name}`.includes(only) && (sample === undefined || !RARE.has(name)),
   )
-  const drawn = matching.map((mutant) => [dice.next(), mutant] as const)
+  const drawn = matching.map((mutant) => [random.next(), mutant] as const)
   const chosen = drawn.sort((a, b) => a[0] - b[0]).slice(0, sample)
   console.log(`${chosen.length} planted bugs (npm run sim -- --mutants --seed ${first})`)
   using workspace = new MutantWorkspace(process.cwd())
@@ -48,6 +48,6 @@ export async function runMutants(options: MutantOptions): Promise<number> {
   const survivors = verdicts.filter(({ outcome }) => outcome !== 'killed')
   console.log(`${killed} of ${verdicts.length} planted bugs found`)
   for (const { mutant, outcome } of survivors) console.log(`  ${outcome}: ${mutant.name}`)
-  // Of a small sample one may survive.
+  // In a small sample, one bug may survive.
   return survivors.length <= Math.max(1, verdicts.length * (1 - SCORE_MIN)) ? 0 : 1
 }

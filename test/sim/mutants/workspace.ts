@@ -1,4 +1,4 @@
-// A copy of the packages in which bugs are planted, so that the tree itself is never touched.
+// Plants bugs in a copy of the packages, so that the repository is never changed.
 
 import { spawn, spawnSync } from 'node:child_process'
 import {
@@ -19,9 +19,9 @@ import { type Mutant, plant } from './mutant.ts'
 export interface Verdict {
   readonly mutant: Mutant
   readonly outcome: 'killed' | 'survived' | 'does not compile'
-  /** Seeds that were run, the one that found it included. */
+  /** Number of seeds up to the one that found the bug. */
   readonly seeds: number
-  /** The first complaint. */
+  /** The first error. */
   readonly reason: string
 }
 
@@ -29,7 +29,7 @@ export interface Trial {
   readonly seeds: number
   readonly first: number
   readonly jobs: number
-  /** No seed is begun after so much real time. */
+  /** No seed is started after so much real time. */
   readonly limitMs: number
 }
 
@@ -37,7 +37,7 @@ export class MutantWorkspace implements Disposable {
   readonly #root: string
   readonly #copy: string
 
-  /** `root` is a repository that is built, the simulator included. */
+  /** `root` is a repository in which everything is built, including the simulator. */
   constructor(root: string) {
     this.#root = root
     this.#copy = mkdtempSync(join(tmpdir(), 'quorumlite-mutants-'))
@@ -48,7 +48,7 @@ export class MutantWorkspace implements Disposable {
     this.#linkModules()
   }
 
-  /** What others made is shared; our own packages are those of the copy. */
+  /** Links third-party packages to those of the repository, and our own ones to the copy. */
   #linkModules(): void {
     const modules = join(this.#copy, 'node_modules')
     mkdirSync(join(modules, '@quorumlite'), { recursive: true })
@@ -90,7 +90,7 @@ export class MutantWorkspace implements Disposable {
     writeFileSync(join(this.#copy, file), source)
   }
 
-  /** Errors of the compiler, or nothing. */
+  /** Returns the errors of the compiler, or an empty text. */
   #compile({ edits }: Mutant): string {
     const folders = new Set(edits.map(({ file }) => file.split('/').slice(0, 2).join('/')))
     const compiler = join(this.#root, 'node_modules/.bin/tsc')

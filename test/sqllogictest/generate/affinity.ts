@@ -1,6 +1,6 @@
 import type { Generator } from './script-writer.ts'
 
-// Every kind of value in every kind of column: storage classes, comparisons, casts and arithmetic between all of them.
+// Every kind of value in every kind of column, with comparisons, casts and arithmetic between them.
 
 const AFFINITIES = ['INTEGER', 'REAL', 'TEXT', 'NUMERIC', 'BLOB', ''] as const
 const VALUES = [

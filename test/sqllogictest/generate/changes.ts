@@ -1,7 +1,8 @@
 import type { Chance } from './random.ts'
 import type { Generator, ScriptWriter } from './script-writer.ts'
 
-// INSERT, UPDATE, DELETE in all their forms, with constraints that some of them break and triggers that watch.
+// INSERT, UPDATE and DELETE in all their forms, with constraints that some of them violate, and
+// triggers.
 
 const STEPS = 620
 const KINDS = ['tin', 'iron', 'gold', 'salt'] as const

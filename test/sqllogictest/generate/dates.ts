@@ -1,7 +1,7 @@
 import type { Chance } from './random.ts'
 import type { Generator } from './script-writer.ts'
 
-// Date and time functions with random moments and modifiers; nothing here asks what time it is.
+// Date and time functions with random values and modifiers. Nothing depends on the current time.
 
 const QUERIES = 330
 

@@ -1,7 +1,7 @@
 import type { Chance } from './random.ts'
 import type { Generator } from './script-writer.ts'
 
-// Deep scalar expressions and aggregates over small tables with NULLs.
+// Nested scalar expressions and aggregates over small tables with NULLs.
 
 const TABLES = ['tab0', 'tab1', 'tab2'] as const
 const COLUMNS = ['col0', 'col1', 'col2', 'col3'] as const

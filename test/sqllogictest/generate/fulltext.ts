@@ -1,7 +1,7 @@
 import type { Chance } from './random.ts'
 import type { Generator } from './script-writer.ts'
 
-// FTS5: documents come, change and go; queries of every form in between.
+// FTS5: documents are inserted, changed and deleted, with queries of every form in between.
 
 const WORDS = [
   'quorum',

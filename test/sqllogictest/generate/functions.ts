@@ -1,7 +1,7 @@
 import type { Chance } from './random.ts'
 import type { Generator } from './script-writer.ts'
 
-// Scalar functions over all sorts of arguments.
+// Scalar functions with all kinds of arguments.
 
 const ROUNDS = 9
 const STRINGS = [

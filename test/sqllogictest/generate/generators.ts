@@ -12,7 +12,7 @@ import { schemas } from './schemas.ts'
 import type { Generator } from './script-writer.ts'
 import { windows } from './windows.ts'
 
-/** What is generated, a script each. */
+/** The generators. Each one writes one script. */
 export const GENERATORS: readonly Generator[] = [
   affinity,
   changes,

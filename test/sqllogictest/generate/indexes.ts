@@ -1,7 +1,8 @@
 import type { Chance } from './random.ts'
 import type { Generator, ScriptWriter } from './script-writer.ts'
 
-// The same rows in tables that differ in their indexes: whatever plan a query gets, its answer is the same.
+// The same rows in tables with different indexes: the result of a query must not depend on its
+// plan.
 
 const TABLES = ['bare', 'single', 'covering', 'partial', 'expressive', 'rowless'] as const
 const ROUNDS = 4

@@ -1,7 +1,7 @@
 import type { Chance } from './random.ts'
 import type { Generator } from './script-writer.ts'
 
-// JSON and JSONB: reading, changing, building, taking apart.
+// JSON and JSONB: reading, changing, building and splitting values.
 
 const DOCUMENTS = 40
 const ROUNDS = 26

@@ -1,14 +1,14 @@
-/** Chance that repeats itself: the same seed gives the same script. */
+/** A seeded random generator: the same seed gives the same script. */
 export class Chance {
   #state: number
 
   constructor(seed: string) {
-    // FNV-1a: any text will do as a seed.
+    // FNV-1a, so that any text can be a seed.
     const bytes = new TextEncoder().encode(seed)
     this.#state = bytes.reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5)
   }
 
-  /** Uniform in [0, 1), by mulberry32. */
+  /** Returns a number in [0, 1), by mulberry32. */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) | 0
     let t = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state)
@@ -16,7 +16,7 @@ export class Chance {
     return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32
   }
 
-  /** Uniform in [from, to]. */
+  /** Returns an integer in [from, to]. */
   integer(from: number, to: number): number {
     return from + Math.floor(this.next() * (to - from + 1))
   }
@@ -29,12 +29,12 @@ export class Chance {
     return items[Math.floor(this.next() * items.length)]!
   }
 
-  /** One character of a text. */
+  /** Returns one character of the text. */
   character(text: string): string {
     return text.charAt(Math.floor(this.next() * text.length))
   }
 
-  /** `count` of them, in their order, none twice. */
+  /** Returns `count` different elements, in their original order. */
   some<T>(items: readonly T[], count: number): T[] {
     const left = items.map((_, i) => i)
     while (left.length > count) left.splice(this.integer(0, left.length - 1), 1)

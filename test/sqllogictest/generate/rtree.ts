@@ -1,7 +1,7 @@
 import type { Chance } from './random.ts'
 import type { Generator } from './script-writer.ts'
 
-// Boxes in R-trees of 32-bit floats and of integers, held against the same boxes in a plain table.
+// Boxes in R-trees of 32-bit floats and of integers, compared with the same boxes in a plain table.
 
 const BOXES = 60
 const ROUNDS = 60
@@ -74,7 +74,7 @@ function overlap(chance: Chance): string {
   ])
 }
 
-/** Whole numbers: they are exact in 32-bit floats. */
+/** Integers are exact in 32-bit floats. */
 function corners(chance: Chance): [number, number, number, number] {
   const [x, y] = [chance.integer(-100, 100), chance.integer(-100, 100)]
   return [x, x + chance.integer(0, 40), y, y + chance.integer(0, 40)]

@@ -1,7 +1,8 @@
 import type { Chance } from './random.ts'
 import type { Generator, ScriptWriter } from './script-writer.ts'
 
-// Tables of random shape (STRICT, WITHOUT ROWID, generated columns, checks), filled, altered, and taken down again.
+// Tables of random shape (STRICT, WITHOUT ROWID, generated columns, checks) that are filled,
+// altered and dropped.
 
 const TABLES = 34
 const TYPES = ['INTEGER', 'REAL', 'TEXT', 'BLOB', 'ANY'] as const
@@ -15,7 +16,7 @@ export const schemas: Generator = {
   },
 }
 
-/** One table's life, from CREATE to (sometimes) DROP. */
+/** Creates, changes and sometimes drops one table. */
 function liveOf(script: ScriptWriter, chance: Chance, table: string): void {
   const isStrict = chance.chance(0.5)
   const isRowless = chance.chance(0.4)

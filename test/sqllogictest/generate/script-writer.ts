@@ -6,7 +6,7 @@ export interface QueryShape {
   readonly label?: string
 }
 
-/** A script in the making. What its records should give is left to the reference. */
+/** Builds a script. The expected results are added later by regenerate.ts. */
 export class ScriptWriter {
   readonly records: ScriptRecord[] = []
 
@@ -19,14 +19,14 @@ export class ScriptWriter {
     this.records.push({ ...UNCONDITIONAL, kind: 'hash-threshold', values })
   }
 
-  /** DDL, and DML whose number of changed rows is of no interest. */
+  /** DDL, and DML whose number of changed rows is not compared. */
   statement(...texts: readonly string[]): void {
     for (const sql of texts) {
       this.records.push({ ...UNCONDITIONAL, kind: 'statement', sql, expected: { ok: true } })
     }
   }
 
-  /** DML: the number of rows that it changes is compared. */
+  /** DML whose number of changed rows is compared. */
   change(...texts: readonly string[]): void {
     for (const sql of texts) {
       const expected = { ok: true, changes: 0 } as const
@@ -34,13 +34,13 @@ export class ScriptWriter {
     }
   }
 
-  /** `types`: a letter per column, as in the format. */
+  /** `types` has one letter for each column, as in the format. */
   query(types: string, sql: string, { sort = 'nosort', label }: QueryShape = {}): void {
     this.records.push({ ...UNCONDITIONAL, kind: 'query', sql, types, sort, label, expected: [] })
   }
 }
 
-/** Writes scripts of one subject. */
+/** Writes the script of one subject. */
 export interface Generator {
   readonly name: string
   readonly write: (script: ScriptWriter, chance: Chance) => void

@@ -62,7 +62,8 @@ function windowFunction(chance: Chance): string {
 function frame(chance: Chance): string {
   const partition = chance.pick(['', '', 'PARTITION BY shop ', 'PARTITION BY day % 2, shop '])
   const kind = chance.pick(['ROWS', 'RANGE', 'GROUPS'] as const)
-  // RANGE with an offset needs exactly one number to order by; ties elsewhere would leave the answer open.
+  // RANGE with an offset needs exactly one numeric ORDER BY column. Without it, ties would make the
+  // result ambiguous.
   const order =
     kind === 'RANGE'
       ? chance.pick(['ORDER BY id', 'ORDER BY id DESC'])

@@ -5,7 +5,7 @@ import type { Suite } from '../../../bench/src/suite.ts'
 const suite = (name: string): Suite => ({ name, summary: `what ${name} is`, run: async () => [] })
 const SUITES = [suite('writes'), suite('reads')]
 
-test('a suite alone is measured three times ten seconds, warm', () => {
+test('by default, a suite has three repeats of ten seconds after a warm-up', () => {
   expect(parseArguments(['reads'], SUITES)).toEqual({
     suite: SUITES[1],
     seconds: 10,
@@ -19,7 +19,7 @@ test('a suite alone is measured three times ten seconds, warm', () => {
   })
 })
 
-test('options are taken over', () => {
+test('options are parsed', () => {
   const line = 'writes --seconds 0.5 --warm-up 0 --repeats 2 --only callers=16 --json out.json'
   expect(parseArguments(line.split(' '), SUITES)).toMatchObject({
     seconds: 0.5,
@@ -46,7 +46,7 @@ test('peers are named on the command line, or in the environment', () => {
   })
 })
 
-test('help is no run, and names every suite', () => {
+test('the help text lists every suite', () => {
   expect(parseArguments(['--help'], SUITES)).toBeUndefined()
   expect(parseArguments(['writes', '-h'], SUITES)).toBeUndefined()
   for (const { name, summary } of SUITES) {
@@ -55,11 +55,11 @@ test('help is no run, and names every suite', () => {
   }
 })
 
-describe('what cannot be run is refused with a sentence:', () => {
+describe('an invalid command line has an explanation:', () => {
   test.each([
-    ['', 'name a suite: writes, reads'],
+    ['', 'which suite? There are: writes, reads'],
     ['write', "there is no suite 'write'; there are writes, reads"],
-    ['writes reads', "one suite at a time; 'reads' is too much"],
+    ['writes reads', "only one suite at a time, not also 'reads'"],
     ['writes --seconds 0', "--seconds must be a number above 0 and at most 3600, not '0'"],
     ['writes --seconds=-1', "--seconds must be a number above 0 and at most 3600, not '-1'"],
     ['writes --seconds 1e3', "--seconds must be a number above 0 and at most 3600, not '1e3'"],

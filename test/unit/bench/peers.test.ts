@@ -8,7 +8,7 @@ import { DqliteClient } from '../../../bench/src/peers/dqlite.ts'
 import { EtcdClient } from '../../../bench/src/peers/etcd.ts'
 import { findPeers } from '../../../bench/src/peers/find-peers.ts'
 
-// The peers as far as their answers go: none of them is on the machine of whoever runs the tests.
+// Fake servers replace the peers, which are not installed on test machines.
 
 async function listen(server: Server | ReturnType<typeof createHttp2Server>): Promise<string> {
   server.listen(0, '127.0.0.1')
@@ -22,28 +22,28 @@ interface Put {
   readonly value: Uint8Array
 }
 
-/** A dqlite-demo that answers puts, and everything else, with these texts in turn. */
+/** A dqlite-demo that answers requests with these texts, one after the other. */
 async function dqlite(answers: readonly string[]): Promise<{ origin: string; puts: Put[] }> {
   const puts: Put[] = []
   let next = 0
   const server = createServer(async (request, response) => {
-    const pieces: Buffer[] = []
-    for await (const piece of request) pieces.push(piece as Buffer)
-    puts.push({ key: `${request.method} ${request.url}`, value: Buffer.concat(pieces) })
+    const chunks: Buffer[] = []
+    for await (const chunk of request) chunks.push(chunk as Buffer)
+    puts.push({ key: `${request.method} ${request.url}`, value: Buffer.concat(chunks) })
     response.end(`${answers[next++]}\n`)
   })
   return { origin: await listen(server), puts }
 }
 
-/** An etcd that answers puts with this status of gRPC. */
+/** An etcd that answers puts with this gRPC status. */
 async function etcd(status: string): Promise<{ origin: string; puts: Put[] }> {
   const puts: Put[] = []
   const server = createHttp2Server()
   server.on('stream', async (stream: ServerHttp2Stream, headers) => {
-    const pieces: Buffer[] = []
-    for await (const piece of stream) pieces.push(piece as Buffer)
+    const chunks: Buffer[] = []
+    for await (const chunk of stream) chunks.push(chunk as Buffer)
     expect(headers[':path']).toBe('/etcdserverpb.KV/Put')
-    puts.push(decodePut(Buffer.concat(pieces)))
+    puts.push(decodePut(Buffer.concat(chunks)))
     stream.respond({ ':status': 200 }, { waitForTrailers: true })
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': status }))
     stream.end()
@@ -51,7 +51,7 @@ async function etcd(status: string): Promise<{ origin: string; puts: Put[] }> {
   return { origin: await listen(server), puts }
 }
 
-/** PutRequest { bytes key = 1; bytes value = 2; } behind a flag and a length. */
+/** Decodes a flag, a length, and PutRequest { bytes key = 1; bytes value = 2; }. */
 function decodePut(frame: Buffer): Put {
   expect(frame[0]).toBe(0)
   expect(frame.readUInt32BE(1)).toBe(frame.length - 5)
@@ -62,7 +62,7 @@ function decodePut(frame: Buffer): Put {
   return { key, value: Buffer.from(reader.bytes()) }
 }
 
-/** The JSON gateway of a member. */
+/** The JSON gateway of an etcd member. */
 function gateway(isLeader: boolean): Promise<string> {
   const server = createServer((_, response) => {
     const status = { header: { member_id: '7' }, version: '3.4.23', leader: isLeader ? '7' : '8' }
@@ -74,21 +74,21 @@ function gateway(isLeader: boolean): Promise<string> {
 const VALUE = Buffer.from([1, 0, 255])
 
 describe('a put to dqlite', () => {
-  test('is a PUT of the bytes, and waits for its answer', async () => {
+  test('is an HTTP PUT of the value', async () => {
     const { origin, puts } = await dqlite(['done'])
     using client = new DqliteClient(origin, 1)
     await client.put('key-1', VALUE)
     expect(puts).toEqual([{ key: 'PUT /key-1', value: VALUE }])
   })
 
-  test('is tried again while another write has the database', async () => {
+  test('is retried while the database is locked', async () => {
     const { origin, puts } = await dqlite(['Error: database is locked', 'done'])
     using client = new DqliteClient(origin, 1)
     await client.put('key-1', VALUE)
     expect(puts).toHaveLength(2)
   })
 
-  test('fails with what dqlite says, though its status is 200', async () => {
+  test('fails with the error in the text, although the HTTP status is 200', async () => {
     const { origin } = await dqlite(['Error: disk I/O error'])
     using client = new DqliteClient(origin, 1)
     await expect(client.put('key-1', VALUE)).rejects.toThrow("'Error: disk I/O error'")
@@ -103,13 +103,13 @@ describe('a put to etcd', () => {
     expect(puts).toEqual([{ key: 'key-1', value: VALUE }])
   })
 
-  test('fails with any status but 0', async () => {
+  test('fails with a status other than 0', async () => {
     const { origin } = await etcd('14')
     using client = new EtcdClient(origin)
     await expect(client.put('key-1', VALUE)).rejects.toThrow('grpc-status 14')
   })
 
-  test('fails when nobody listens', async () => {
+  test('fails without a connection', async () => {
     using client = new EtcdClient('http://127.0.0.1:1')
     await expect(client.put('key-1', VALUE)).rejects.toThrow('ECONNREFUSED')
   })
@@ -126,7 +126,7 @@ describe('the peers that were named:', () => {
     expect(await find([])).toEqual({ peers: [], versions: {} })
   })
 
-  test('of an etcd the leader, and its version', async () => {
+  test('the leader of an etcd, and its version', async () => {
     const [follower, leader] = [await gateway(false), await gateway(true)]
     expect(await find([follower, leader])).toEqual({
       peers: [{ kind: 'etcd', origin: leader }],
@@ -140,7 +140,7 @@ describe('the peers that were named:', () => {
     expect((await find([], origin)).peers).toEqual([{ kind: 'dqlite', origin }])
   })
 
-  test('not one that answers something else, or that is not there', async () => {
+  test('an error for another server or an unreachable one', async () => {
     const { origin } = await dqlite(['Error: no such table: model'])
     const failed = await find([], origin).catch((error: unknown) => error)
     expect(failed).toMatchObject({

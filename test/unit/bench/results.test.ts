@@ -5,7 +5,7 @@ import { inTurns, labelOf, median, repeated, type Result } from '../../../bench/
 
 const rated = (opsPerSecond: number): Result => ({ name: 'insert', opsPerSecond })
 
-test('the median is by rate, and of two the lower one', () => {
+test('the median is chosen by rate; of two results, it is the lower one', () => {
   expect(median([rated(300), rated(100), rated(200)])).toEqual(rated(200))
   expect(median([rated(1000), rated(9)])).toEqual(rated(9))
   expect(median([rated(5)])).toEqual(rated(5))
@@ -16,7 +16,7 @@ test('the median of results without a rate is by their first extra figure', () =
   expect(median([away(900), away(700), away(800)])).toEqual(away(800))
 })
 
-test('a measurement is repeated as often as asked, and its median kept', async () => {
+test('a measurement is repeated, and the median repeat is returned', async () => {
   const lines: string[] = []
   const options = { repeats: 3, selects: () => true, progress: (line: string) => lines.push(line) }
   const results = await repeated(options, 'insert', async (repeat) => rated([10, 30, 20][repeat]!))
@@ -24,7 +24,7 @@ test('a measurement is repeated as often as asked, and its median kept', async (
   expect(lines).toEqual(['insert: repeat 1 of 3', 'insert: repeat 2 of 3', 'insert: repeat 3 of 3'])
 })
 
-test('what is to be compared takes turns', async () => {
+test('measurements to be compared alternate', async () => {
   const order: string[] = []
   const measurement = (label: string, rates: readonly number[]) => ({
     label,
@@ -43,19 +43,19 @@ test('what is to be compared takes turns', async () => {
   expect(results).toEqual([rated(1), rated(3)])
 })
 
-test('what --only leaves out is not measured', async () => {
+test('a measurement that --only does not select is skipped', async () => {
   const options = { repeats: 3, selects: () => false, progress: () => expect.fail('no progress') }
   expect(await repeated(options, 'insert', () => expect.fail('measured'))).toEqual([])
 })
 
-test('a label tells one number of callers from another', () => {
+test('a label has the number of callers', () => {
   expect(labelOf({ name: 'insert', callers: 16, connections: 1 })).toBe(
     'insert callers=16 connections=1',
   )
   expect(labelOf({ name: 'failover' })).toBe('failover')
 })
 
-test('the table has a column for every figure that some result has, and none that is empty', () => {
+test('the table has no empty columns', () => {
   const table = formatTable([
     { name: 'insert', callers: 256, opsPerSecond: 12_345.6, p50Ms: 0.12345, reference: 'etcd 1' },
     { name: 'scan', opsPerSecond: 7, extra: { rowsPerOp: 1_000_000 } },
@@ -70,7 +70,7 @@ test('the table has a column for every figure that some result has, and none tha
   )
 })
 
-test('the JSON has the extra figures beside the usual ones', () => {
+test('the JSON report has the extra figures', () => {
   const report = toJson({
     suite: 'writes',
     seconds: 10,
@@ -88,19 +88,19 @@ test('the JSON has the extra figures beside the usual ones', () => {
   })
 })
 
-test('two builds are compared by their rates and by what they take of the processors', () => {
+test('two builds are compared by rate and processor time', () => {
   const result = (opsPerSecond: number, nodesCpuMicrosPerOp: number): Result => ({
     ...rated(opsPerSecond),
     extra: { nodesCpuMicrosPerOp },
-    reference: 'dqlite 448 another day',
+    reference: 'dqlite 448 on an earlier day',
   })
   expect(besideBase(result(1100, 90), result(1000, 100))).toEqual([
     { name: 'insert, base', opsPerSecond: 1000, extra: { nodesCpuMicrosPerOp: 100 } },
-    { ...result(1100, 90), reference: '1.10x the rate, 0.90x the processors of the base' },
+    { ...result(1100, 90), reference: '1.10x the rate and 0.90x the processor time of the base' },
   ])
 })
 
-test('a comparison needs another checkout, built', async () => {
+test('a comparison needs another built checkout', async () => {
   const run = (base?: string): Promise<unknown> => compare.run({ base } as never)
   await expect(run()).rejects.toThrow('compare needs --base DIR')
   await expect(run(import.meta.dirname)).rejects.toThrow("run 'npm ci && npm run build' there")

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { checkListAppend, type ListStep, type ListTransaction } from '../../checkers/list-append.ts'
-import { Dice } from '../../sim/dice.ts'
+import { SeededRandom } from '../../sim/random.ts'
 
 const append = (key: number, value: number): ListStep => ({ kind: 'append', key, value })
 const read = (key: number, ...values: number[]): ListStep => ({ kind: 'read', key, values })
@@ -19,16 +19,16 @@ describe('accepts', () => {
     ['nothing', []],
     ['one after the other', [tx(0, 1, [append(1, 1)]), tx(2, 3, [append(1, 2), read(1, 1, 2)])]],
     [
-      'an open transaction that was seen',
+      'an open transaction that was committed',
       [tx(0, Infinity, [append(1, 1)], 'open'), tx(5, 6, [read(1)]), tx(7, 8, [read(1, 1)])],
     ],
     ['one that was rolled back', [tx(0, 1, [append(1, 1)], 'aborted'), tx(2, 3, [read(1)])]],
     [
-      'overlapping ones in either order',
+      'overlapping transactions in either order',
       [tx(0, 9, [append(1, 1)]), tx(0, 9, [append(1, 2)]), tx(10, 11, [read(1, 2, 1)])],
     ],
     [
-      'an open transaction that read its own work, and was rolled back',
+      'an open transaction that read its own appends and was rolled back',
       [
         tx(0, 1, [append(1, 1)]),
         tx(2, Infinity, [append(1, 2), read(1, 1, 2)], 'open'),
@@ -37,7 +37,7 @@ describe('accepts', () => {
       ],
     ],
     [
-      'three at the same time, each of which saw another half of the past',
+      'three concurrent transactions that read different prefixes',
       [
         tx(0, 9, [append(1, 1), append(2, 1)]),
         tx(1, 8, [read(1), read(2)]),
@@ -52,7 +52,7 @@ describe('accepts', () => {
 describe('names', () => {
   test.each<[string, RegExp, ListTransaction[]]>([
     [
-      'writes in two orders at once (G0)',
+      'writes in contradictory orders (G0)',
       /^G0: /,
       [
         tx(0, 9, [append(1, 1), append(2, 1)]),
@@ -67,22 +67,22 @@ describe('names', () => {
       [tx(0, 1, [append(1, 1)]), tx(2, 3, [append(1, 2)]), tx(4, 5, [read(1, 2, 1)])],
     ],
     [
-      'a read of what was rolled back (G1a)',
+      'a read of a value that was rolled back (G1a)',
       /^G1a/,
       [tx(0, 1, [append(1, 1)], 'aborted'), tx(2, 3, [read(1, 1)])],
     ],
     [
-      'a read of what was unfinished (G1b)',
+      'a read of an intermediate state (G1b)',
       /^G1b/,
       [tx(0, 9, [append(1, 1), append(1, 2)]), tx(1, 2, [read(1, 1)]), tx(10, 11, [read(1, 1, 2)])],
     ],
     [
-      'two that read each other (G1c)',
+      'two transactions that read each other (G1c)',
       /^G1c: /,
       [tx(0, 9, [append(1, 1), read(2, 1)]), tx(0, 9, [append(2, 1), read(1, 1)])],
     ],
     [
-      'a read of what is appended only later (G1c in real time)',
+      'a read of a later append (G1c in real time)',
       /^G1c: .*-rt->/,
       [tx(0, 1, [read(1, 1)]), tx(2, 3, [append(1, 1)])],
     ],
@@ -96,7 +96,7 @@ describe('names', () => {
       ],
     ],
     [
-      'a snapshot that is half old (G-single)',
+      'a snapshot that is partly old (G-single)',
       /^G-single: /,
       [
         tx(0, 9, [append(1, 1), append(2, 1)]),
@@ -141,7 +141,7 @@ describe('names', () => {
       ],
     ],
     [
-      'an append that is lost before anybody saw it',
+      'an append that is lost before it was read',
       /^G-single: .*-rt->/,
       [tx(0, 1, [append(1, 1)]), tx(2, 3, [append(1, 2)]), tx(4, 5, [read(1, 1)])],
     ],
@@ -151,43 +151,43 @@ describe('names', () => {
       [tx(0, 1, [append(1, 1), append(1, 2)]), tx(2, 3, [read(1, 2, 1)])],
     ],
     [
-      'a transaction that sees what it is yet to do',
-      /yet to append/,
+      'a read of a value that the same transaction appends later',
+      /before it appends it/,
       [tx(0, 1, [read(1, 1), append(1, 1)])],
     ],
-    ['an append that ran twice', /twice/, [tx(0, 1, [append(1, 1)]), tx(2, 3, [read(1, 1, 1)])]],
-    ['an element from nowhere', /nobody appended/, [tx(0, 1, [read(1, 9)])]],
+    ['a duplicated append', /twice/, [tx(0, 1, [append(1, 1)]), tx(2, 3, [read(1, 1, 1)])]],
+    ['an unknown element', /no transaction appended/, [tx(0, 1, [read(1, 9)])]],
     [
-      'a transaction that does not see itself',
-      /does not see/,
+      'a read without an earlier append of the same transaction',
+      /does not read its own/,
       [tx(0, 1, [append(1, 1), read(1)]), tx(2, 3, [read(1, 1)])],
     ],
   ])('%s', (_name, pattern, history) => {
-    const complaints = checkListAppend(history)
-    expect(complaints.join('\n')).toMatch(pattern)
+    const violations = checkListAppend(history)
+    expect(violations.join('\n')).toMatch(pattern)
   })
 })
 
-/** Transactions that take effect at one moment between call and return each. */
-function play(dice: Dice, transactions: number): ListTransaction[] {
+/** Generates concurrent transactions that take effect at one moment between call and return. */
+function play(random: SeededRandom, transactions: number): ListTransaction[] {
   const lists = new Map<number, number[]>()
   const freeAt = [0, 0, 0, 0, 0]
   let value = 0
   const planned = Array.from({ length: transactions }, () => {
-    const process = dice.below(freeAt.length)
-    const call = freeAt[process]! + dice.next()
-    const end = call + dice.next() * 5
+    const process = random.below(freeAt.length)
+    const call = freeAt[process]! + random.next()
+    const end = call + random.next() * 5
     freeAt[process] = end
-    return { call, end, at: dice.between(call, end) }
+    return { call, end, at: random.between(call, end) }
   })
   return planned
     .sort((a, b) => a.at - b.at)
     .map(({ call, end }) => {
-      const steps = Array.from({ length: 1 + dice.below(4) }, (): ListStep => {
-        const key = dice.below(3)
+      const steps = Array.from({ length: 1 + random.below(4) }, (): ListStep => {
+        const key = random.below(3)
         const list = lists.get(key) ?? []
         lists.set(key, list)
-        if (dice.chance(0.5)) return read(key, ...list)
+        if (random.chance(0.5)) return read(key, ...list)
         list.push(++value)
         return append(key, value)
       })
@@ -195,13 +195,14 @@ function play(dice: Dice, transactions: number): ListTransaction[] {
     })
 }
 
-test('accepts what correct transactions did at the same time, and finds one read that is too old', () => {
+test('accepts correct concurrent transactions, and finds one stale read', () => {
   let found = 0
   for (let seed = 1; seed <= 100; seed++) {
-    const dice = new Dice(seed)
-    const history = play(dice, 60)
+    const random = new SeededRandom(seed)
+    const history = play(random, 60)
     expect(checkListAppend(history), `seed ${seed}`).toEqual([])
-    // The last read of a list shows nothing although others had been acknowledged long before.
+    // The last read of a list is replaced by an empty one, although earlier appends were
+    // acknowledged.
     const victim = history.findLast(({ steps }) =>
       steps.every((step) => step.kind === 'read' && step.values.length > 10),
     )
@@ -215,7 +216,7 @@ test('accepts what correct transactions did at the same time, and finds one read
   expect(found).toBeGreaterThan(50)
 })
 
-/** Whether some order explains everything: by trying all of them. */
+/** Tries all orders, and returns whether one of them explains the history. */
 function hasOrder(history: readonly ListTransaction[]): boolean {
   const lists = new Map<number, number[]>()
   const run = (steps: readonly ListStep[]): boolean => {
@@ -229,7 +230,7 @@ function hasOrder(history: readonly ListTransaction[]): boolean {
   const search = (left: readonly ListTransaction[]): boolean => {
     if (left.every(({ outcome }) => outcome !== 'committed')) return true
     return left.some((next) => {
-      // Nobody who had ended when it began may come after it.
+      // A transaction cannot follow one that began after it had ended.
       if (left.some((other) => other.return < next.call)) return false
       const before = new Map(lists)
       if (run(next.steps) && search(left.filter((each) => each !== next))) return true
@@ -238,70 +239,73 @@ function hasOrder(history: readonly ListTransaction[]): boolean {
       return false
     })
   }
-  // What was rolled back, and what nobody heard of, holds nobody up.
+  // Transactions that were rolled back or have no result may be left out.
   return search(history.filter(({ outcome }) => outcome !== 'aborted'))
 }
 
-/** A handful of transactions on two lists with answers that may be right, and a read of everything at the end. */
-function guess(dice: Dice): ListTransaction[] {
+/**
+ * A few transactions on two lists with random results, which may be right, and a final read of both
+ * lists.
+ */
+function guess(random: SeededRandom): ListTransaction[] {
   const appended = new Map<number, number[]>([
     [1, []],
     [2, []],
   ])
   let value = 0
-  const writers = Array.from({ length: 2 + dice.below(2) }, (_, i) => {
-    const steps: ListStep[] = Array.from({ length: 1 + dice.below(2) }, () => {
-      const key = 1 + dice.below(2)
+  const writers = Array.from({ length: 2 + random.below(2) }, (_, i) => {
+    const steps: ListStep[] = Array.from({ length: 1 + random.below(2) }, () => {
+      const key = 1 + random.below(2)
       appended.get(key)!.push(++value)
       return append(key, value)
     })
-    return { call: dice.next() * 4 + i / 1000, steps }
+    return { call: random.next() * 4 + i / 1000, steps }
   })
   const shuffled = (list: readonly number[]): number[] =>
     list
-      .map((each) => [dice.next(), each] as const)
+      .map((each) => [random.next(), each] as const)
       .toSorted((a, b) => a[0] - b[0])
       .map(([, each]) => each)
   const final = new Map(
-    [...appended].map(([key, list]) => [key, dice.chance(0.3) ? shuffled(list) : list]),
+    [...appended].map(([key, list]) => [key, random.chance(0.3) ? shuffled(list) : list]),
   )
   const some = (key: number): ListStep => {
     const list = final.get(key)!
-    return read(key, ...list.slice(0, dice.below(list.length + 1)))
+    return read(key, ...list.slice(0, random.below(list.length + 1)))
   }
   const history = writers.map(({ call, steps }) => {
-    const mixed = dice.chance(0.4) ? [some(1 + dice.below(2)), ...steps] : steps
-    return tx(call, call + dice.next() * 4, mixed)
+    const mixed = random.chance(0.4) ? [some(1 + random.below(2)), ...steps] : steps
+    return tx(call, call + random.next() * 4, mixed)
   })
-  for (let i = dice.below(3); i > 0; i--) {
-    const call = dice.next() * 6
-    history.push(tx(call, call + dice.next() * 3, [some(1), some(2)]))
+  for (let i = random.below(3); i > 0; i--) {
+    const call = random.next() * 6
+    history.push(tx(call, call + random.next() * 3, [some(1), some(2)]))
   }
   history.push(tx(20, 21, [read(1, ...final.get(1)!), read(2, ...final.get(2)!)]))
   return history
 }
 
-test('says of small histories that are seen whole what trying every order says', () => {
+test('agrees with a search over all orders for small histories with a final read', () => {
   const verdicts = { right: 0, wrong: 0 }
   for (let seed = 1; seed <= 3_000; seed++) {
-    const history = guess(new Dice(seed))
+    const history = guess(new SeededRandom(seed))
     const isRight = hasOrder(history)
-    const complaints = checkListAppend(history)
-    expect(complaints.length === 0, `seed ${seed}: ${complaints.join()}`).toBe(isRight)
+    const violations = checkListAppend(history)
+    expect(violations.length === 0, `seed ${seed}: ${violations.join()}`).toBe(isRight)
     verdicts[isRight ? 'right' : 'wrong']++
   }
   expect(verdicts.right).toBeGreaterThan(200)
   expect(verdicts.wrong).toBeGreaterThan(200)
 })
 
-test('never complains of a small history that some order explains, whatever is left open', () => {
+test('accepts every small history for which a valid order exists, also with unknown outcomes', () => {
   let right = 0
   for (let seed = 1; seed <= 3_000; seed++) {
-    const dice = new Dice(seed)
-    const history = guess(dice)
-      .slice(0, dice.chance(0.5) ? -1 : undefined)
+    const random = new SeededRandom(seed)
+    const history = guess(random)
+      .slice(0, random.chance(0.5) ? -1 : undefined)
       .map((each) => {
-        const fate = dice.next()
+        const fate = random.next()
         if (fate < 0.7) return each
         if (fate < 0.85) return { ...each, outcome: 'aborted' as const }
         return { ...each, outcome: 'open' as const, return: Infinity }

@@ -4,9 +4,9 @@ import {
   type RegisterAction,
   type RegisterOperation,
 } from '../../checkers/register.ts'
-import { Dice } from '../../sim/dice.ts'
+import { SeededRandom } from '../../sim/random.ts'
 
-/** An operation on register 1, or another. */
+/** An operation on register 1 by default. */
 function op(call: number, end: number, action: RegisterAction, key = 1): RegisterOperation {
   return { call, return: end, action, key }
 }
@@ -29,11 +29,11 @@ describe('accepts', () => {
       [op(0, 10, write(1)), op(0, 10, write(2)), op(11, 12, read(1))],
     ],
     [
-      'a write without an answer that takes effect late',
+      'a write without a result that takes effect late',
       [op(0, Infinity, write(1)), op(5, 6, read(undefined)), op(7, 8, read(1))],
     ],
     [
-      'a write without an answer that never happened',
+      'a write without a result that takes no effect',
       [op(0, Infinity, write(1)), op(5, 6, read(undefined))],
     ],
     [
@@ -46,7 +46,7 @@ describe('accepts', () => {
       ],
     ],
     [
-      'a swap without an answer',
+      'a swap without a result',
       [op(0, 1, write(1)), op(2, Infinity, cas(1, 2)), op(3, 4, read(1)), op(5, 6, read(2))],
     ],
   ])('%s', (_name, history) => {
@@ -58,13 +58,13 @@ describe('refuses', () => {
   test.each<[string, RegisterOperation[]]>([
     ['a stale read', [op(0, 1, write(1)), op(2, 3, write(2)), op(4, 5, read(1))]],
     ['a lost write', [op(0, 1, write(1)), op(2, 3, read(undefined))]],
-    ['a value from nowhere', [op(0, 1, read(7))]],
+    ['an unknown value', [op(0, 1, read(7))]],
     [
       'reads that go back in time',
       [op(0, 10, write(1)), op(1, 2, read(1)), op(3, 4, read(undefined))],
     ],
     [
-      'a write seen, then not, then again',
+      'a write that is visible, then not, then visible again',
       [op(0, Infinity, write(1)), op(1, 2, read(1)), op(3, 4, read(undefined)), op(5, 6, read(1))],
     ],
     [
@@ -87,7 +87,7 @@ describe('refuses', () => {
       ],
     ],
     [
-      'a lost update among three at the same time',
+      'a lost update among three concurrent ones',
       [
         op(0, 1, write(1)),
         op(2, 9, cas(1, 2, true)),
@@ -97,12 +97,12 @@ describe('refuses', () => {
       ],
     ],
     [
-      // What was rolled back is in no history: nobody wrote it.
-      'a read of what was never committed, among writes at the same time',
+      // A write that was rolled back is not in the history, so its value was never written.
+      'a read of an uncommitted value during concurrent writes',
       [op(0, 9, write(1)), op(0, 9, write(2)), op(1, 2, read(7)), op(10, 11, read(2))],
     ],
     [
-      'two readers who saw two writes in two orders',
+      'two readers that see two writes in different orders',
       [
         op(0, 9, write(1)),
         op(0, 9, write(2)),
@@ -112,11 +112,11 @@ describe('refuses', () => {
       ],
     ],
     [
-      'a swap without an answer that both happened and did not',
+      'a swap without a result that is visible and then is not',
       [op(0, 1, write(1)), op(2, Infinity, cas(1, 2)), op(3, 4, read(2)), op(5, 6, read(1))],
     ],
     [
-      'one bad register among good ones',
+      'one wrong register among correct ones',
       [op(0, 1, write(1), 2), op(2, 3, read(1), 2), op(0, 1, read(3))],
     ],
   ])('%s', (_name, history) => {
@@ -124,29 +124,32 @@ describe('refuses', () => {
   })
 })
 
-/** A register as it should be, used by several at the same time: it takes effect somewhere between call and return. */
-function play(dice: Dice, operations: number): RegisterOperation[] {
+/**
+ * Generates a correct history of a register with concurrent operations, which take effect between
+ * call and return.
+ */
+function play(random: SeededRandom, operations: number): RegisterOperation[] {
   const history: RegisterOperation[] = []
   const effects: { readonly at: number; readonly run: () => void }[] = []
   let value: number | undefined
   const freeAt = [0, 0, 0, 0]
   for (let i = 1; i <= operations; i++) {
-    const process = dice.below(freeAt.length)
-    const call = freeAt[process]! + dice.next()
-    const end = call + dice.next() * 5
+    const process = random.below(freeAt.length)
+    const call = freeAt[process]! + random.next()
+    const end = call + random.next() * 5
     freeAt[process] = end
-    const at = dice.between(call, end)
-    const kind = dice.pick(['read', 'write', 'cas'] as const)
-    const isHeard = dice.chance(0.9)
+    const at = random.between(call, end)
+    const kind = random.pick(['read', 'write', 'cas'] as const)
+    const isHeard = random.chance(0.9)
     effects.push({
       at,
       run: () => {
-        const from = dice.below(operations)
+        const from = random.below(operations)
         let action: RegisterAction
         if (kind === 'read') action = read(value)
         else if (kind === 'write') action = write((value = i))
         else {
-          const expected = dice.chance(0.5) && value !== undefined ? value : from
+          const expected = random.chance(0.5) && value !== undefined ? value : from
           const swaps = value === expected
           if (swaps) value = i
           action = cas(expected, i, isHeard ? swaps : undefined)
@@ -159,17 +162,17 @@ function play(dice: Dice, operations: number): RegisterOperation[] {
   return history
 }
 
-test('accepts what a correct register answered to many at the same time, and finds one wrong answer', () => {
+test('accepts a correct concurrent history, and finds one wrong result', () => {
   let found = 0
   for (let seed = 1; seed <= 200; seed++) {
-    const dice = new Dice(seed)
-    const history = play(dice, 60)
+    const random = new SeededRandom(seed)
+    const history = play(random, 60)
     expect(checkRegisters(history), `seed ${seed}`).toEqual([])
     const heard = history.filter(
       ({ action, return: end }) => action.kind === 'read' && end < Infinity,
     )
     if (heard.length === 0) continue
-    const victim = dice.pick(heard)
+    const victim = random.pick(heard)
     const wrong = history.map((each) => (each === victim ? { ...each, action: read(-1) } : each))
     found += checkRegisters(wrong).length
     expect(checkRegisters(wrong), `seed ${seed}`).toHaveLength(1)
@@ -177,7 +180,7 @@ test('accepts what a correct register answered to many at the same time, and fin
   expect(found).toBeGreaterThan(150)
 })
 
-/** Whether some order explains everything: by trying all of them. */
+/** Tries all orders, and returns whether one of them explains the history. */
 function hasOrder(history: readonly RegisterOperation[]): boolean {
   const search = (left: readonly RegisterOperation[], value: number | undefined): boolean => {
     if (left.every((each) => each.return === Infinity)) return true
@@ -195,21 +198,21 @@ function hasOrder(history: readonly RegisterOperation[]): boolean {
   return search(history, undefined)
 }
 
-test('says of small histories what trying every order says', () => {
+test('agrees with a search over all orders for small histories', () => {
   const verdicts = { right: 0, wrong: 0 }
   for (let seed = 1; seed <= 5_000; seed++) {
-    const dice = new Dice(seed)
-    const history = Array.from({ length: 2 + dice.below(5) }, () => {
-      const call = dice.next() * 5
-      const isHeard = dice.chance(0.85)
-      const value = dice.below(3)
-      const action = dice.pick([
+    const random = new SeededRandom(seed)
+    const history = Array.from({ length: 2 + random.below(5) }, () => {
+      const call = random.next() * 5
+      const isHeard = random.chance(0.85)
+      const value = random.below(3)
+      const action = random.pick([
         write(value),
         write(value),
-        read(dice.chance(0.2) ? undefined : value),
-        cas(value, dice.below(3), isHeard ? dice.chance(0.5) : undefined),
+        read(random.chance(0.2) ? undefined : value),
+        cas(value, random.below(3), isHeard ? random.chance(0.5) : undefined),
       ])
-      return op(call, isHeard ? call + dice.next() * 3 : Infinity, action)
+      return op(call, isHeard ? call + random.next() * 3 : Infinity, action)
     })
     const isRight = hasOrder(
       history.filter(({ action, return: end }) => action.kind !== 'read' || end < Infinity),

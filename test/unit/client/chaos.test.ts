@@ -1,13 +1,12 @@
-// Writes and transactions through a cluster that loses, delays, repeats and misleads, by chance. Whatever the client says
-// of a write must be what the log says. A failure prints its seed: QUORUMLITE_SEED=<seed> runs that one alone.
+// Random writes and transactions, with random faults: lost, delayed and duplicated messages, and wrong redirects. The outcome that the client
+// reports for each write must match the log. A failure prints its seed: QUORUMLITE_SEED=<seed> runs only that one.
 
 import { type Client, OutcomeUnknownError, WriteError } from '@quorumlite/client'
-import { randomInteger, type SeededRandom, createSeededRandom } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { randomInteger, type SeededRandom, createSeededRandom } from '@quorumlite/runtime'
+import { QuorumliteError, type ClientRequest } from '@quorumlite/wire'
 import { describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
-import type { FakeNode, FakeStream } from './support/fake-node.ts'
-import type { ClientRequest } from '@quorumlite/wire'
+import { type FakeNode, type FakeStream, textsOf } from './support/fake-node.ts'
 
 const SEED = process.env['QUORUMLITE_SEED']
 const SEEDS = SEED === undefined ? Array.from({ length: 12 }, (_, i) => `${i}`) : [SEED]
@@ -19,7 +18,7 @@ interface Operation {
   readonly verdict: Promise<Verdict>
 }
 
-describe('what a client says of a write is true', () => {
+describe('the reported outcome of each write matches the log', () => {
   it.each(SEEDS)('with seed %s', async (seed) => {
     const random = createSeededRandom(`chaos ${seed}`)
     const cluster = await FakeCluster.start()
@@ -50,7 +49,7 @@ async function askLater(
   return outcome.kind === 'executed' ? 'executed' : 'not-executed'
 }
 
-/** Starts operations over a while, at most some of them at the same time. */
+/** Starts operations over some time, with limited concurrency. */
 async function operate(
   cluster: FakeCluster,
   clients: readonly Client[],
@@ -83,13 +82,13 @@ async function judge(work: Promise<unknown>): Promise<Verdict> {
   } catch (error) {
     if (error instanceof OutcomeUnknownError) return { ask: error }
     if (error instanceof WriteError && error.outcome !== 'unknown') return error.outcome
-    // Any other error is one of the request itself, which then has changed nothing.
+    // Any other error is caused by the statement, which then has changed nothing.
     if (error instanceof QuorumliteError) return 'not-executed'
     throw error
   }
 }
 
-/** Everything that may go wrong between a driver and a cluster whose log is sound. */
+/** Faults between a client and a cluster with a correct log. */
 class Faults {
   readonly #cluster: FakeCluster
   readonly #random: SeededRandom
@@ -109,7 +108,7 @@ class Faults {
     this.#moveLeader()
   }
 
-  /** Lets everything that is still on its way arrive. */
+  /** Delivers all delayed messages. */
   async end(): Promise<void> {
     this.#active = false
     this.#cluster.network.heal()
@@ -132,21 +131,21 @@ class Faults {
     if (kind === 'status' || kind === 'cancel') return false
     if (this.#chance(0.7)) return false
     const faults: (() => void)[] = [
-      // Lost before it was executed; lost after; never answered.
+      // Lost before its execution; lost after it; never answered.
       () => stream.drop(),
       () => {
         stream.serve(request)
         stream.drop()
       },
       () => undefined,
-      // Answered late, or twice.
+      // Answered late or twice.
       () => this.#later(() => stream.serve(request)),
       () => {
         stream.serve(request)
-        // A statement of a transaction has no number: on a stream that is whole it never arrives twice.
+        // A statement of a transaction has no sequence number. It cannot be duplicated on an open connection.
         if (kind !== 'step') this.#later(() => stream.serve(request))
       },
-      // A leader steps down, and what it had proposed is committed all the same.
+      // A leader steps down, and its proposals are still committed.
       () => {
         const mine = node.isLeader
         stream.fail(request.id, new QuorumliteError('NO_LEADER', 'stepped down'))
@@ -159,14 +158,14 @@ class Faults {
     return true
   }
 
-  /** As an entry that was proposed by a leader of the past. */
+  /** Commits an entry that a former leader has proposed. */
   #execute({ body }: ClientRequest): void {
     if (body.kind !== 'write' || body.value.operation.kind !== 'execute') return
-    const statements = body.value.operation.value.statements.map(({ sql }) => sql)
+    const statements = textsOf(body.value.operation.value)
     try {
       this.#cluster.log.execute(body.value.request, statements)
     } catch (error) {
-      // Its number is settled, and forgotten: nothing is what has to happen then.
+      // Its sequence number has a result, or has been deleted: the entry must have no effect.
       if ((error as QuorumliteError).code !== 'NUMBER_TOO_OLD') throw error
     }
   }

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
 
-it('a client that is closed while a session is being opened leaves no timer behind', async () => {
+it('closing a client while a session is being opened leaves no timer', async () => {
   const cluster = await FakeCluster.start()
   const client = await cluster.connect()
   await cluster.settle(client.execute('insert'))
-  // It needs a session of its own for its commit.
+  // Opens a session for its COMMIT.
   const beginning = client.begin()
   beginning.catch(() => undefined)
   await cluster.settle(client.close())

@@ -1,7 +1,8 @@
-import { connect } from '@quorumlite/client'
+import { administer, connect } from '@quorumlite/client'
 import { encodeFrame } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
+import { textsOf } from './support/fake-node.ts'
 
 let cluster: FakeCluster
 
@@ -14,30 +15,30 @@ afterEach(async () => {
 })
 
 describe('connecting', () => {
-  it('takes one address that answers, and learns the others', async () => {
-    const client = await cluster.connect({ addresses: ['/memory/nobody', '/memory/peer-2'] })
+  it('needs one address that answers, and learns the others', async () => {
+    const client = await cluster.connect({ addresses: ['/memory/missing', '/memory/peer-2'] })
     expect(client.members.map(({ nodeId }) => nodeId)).toEqual([1, 2, 3])
     await cluster.settle(client.execute('insert'))
     expect(cluster.node(1).received('write')).toHaveLength(1)
   })
 
-  it('needs no more than that address and the leader, whom it names', async () => {
+  it('connects to the leader that the first node reports', async () => {
     const client = await cluster.connect({ addresses: ['/memory/peer-2'] })
     await cluster.settle(client.execute('insert'))
     expect(cluster.node(1).received('write')).toHaveLength(1)
     expect(cluster.node(3).streams.size).toBe(0)
-    // Whoever uses a leader will need the others when it is gone.
+    // Spare connections are opened later.
     await cluster.clock.advance(2000)
     expect(cluster.node(3).streams.size).toBe(1)
   })
 
-  it('to a node that is not the leader leaves the others alone', async () => {
+  it('to a follower opens no connections to the others', async () => {
     await cluster.connect({ addresses: ['/memory/peer-2'] })
     await cluster.clock.advance(60_000)
     expect([1, 3].map((nodeId) => cluster.node(nodeId).streams.size)).toEqual([0, 0])
   })
 
-  it('finds the leader although that address names one that is gone', async () => {
+  it('finds the leader if the reported one is down', async () => {
     const client = await cluster.connect({ addresses: ['/memory/peer-2'] })
     cluster.kill(1)
     cluster.lead(3)
@@ -45,7 +46,7 @@ describe('connecting', () => {
     expect(cluster.node(3).received('write')).toHaveLength(1)
   })
 
-  it('accepts addresses with a peer id, and no other peer there', async () => {
+  it('rejects another peer at an address with a peer id', async () => {
     const client = await cluster.connect({ addresses: ['/memory/peer-2/p2p/peer-2'] })
     expect(client.members).toHaveLength(3)
     const wrong = cluster.connecting({ addresses: ['/memory/peer-2/p2p/peer-9'], timeoutMs: 900 })
@@ -54,7 +55,7 @@ describe('connecting', () => {
     expect((error as Error).cause).toMatchObject({ cause: { code: 'WRONG_PEER' } })
   })
 
-  it('to nobody fails with each address and what stood in its way', async () => {
+  it('fails with the error of each address', async () => {
     cluster.kill(1)
     cluster.network.loseMachine('peer-2')
     const connecting = cluster.connecting({
@@ -64,11 +65,11 @@ describe('connecting', () => {
     const error = await cluster.failure(connecting)
     expect(error).toMatchObject({ code: 'UNAVAILABLE' })
     const { message } = error as Error
-    expect(message).toMatch(/\/memory\/peer-1: .*nobody listens/)
-    expect(message).toMatch(/\/memory\/peer-2: .*no answer in time/)
+    expect(message).toMatch(/\/memory\/peer-1: .*connection was refused/)
+    expect(message).toMatch(/\/memory\/peer-2: .*no response in time/)
   })
 
-  it('waits for a node that is still starting', async () => {
+  it('waits for a node that is starting', async () => {
     const connecting = cluster.connecting({ addresses: ['/memory/peer-4'] })
     await cluster.clock.advance(2000)
     await cluster.startNode(4)
@@ -83,7 +84,7 @@ describe('connecting', () => {
     expect(error).toMatchObject({ code: 'AUTHENTICATION_FAILED', retryable: false })
   })
 
-  it('with an address that is none fails at once', async () => {
+  it('with an invalid address fails at once', async () => {
     const connecting = cluster.connecting({ addresses: ['localhost:4100'] })
     expect(await cluster.failure(connecting, 1000)).toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
@@ -95,14 +96,14 @@ describe('connecting', () => {
     await expect(bad).rejects.toMatchObject({ code: 'INVALID_NAME' })
   })
 
-  it('ends with its signal', async () => {
+  it('is aborted by its signal', async () => {
     cluster.kill(1)
     const signal = AbortSignal.abort()
     const connecting = cluster.connecting({ addresses: ['/memory/peer-1'], signal })
     expect(await cluster.failure(connecting)).toMatchObject({ code: 'ABORTED' })
   })
 
-  it('gives a node up that never ends the handshake', async () => {
+  it('tries another node if a handshake does not end', async () => {
     cluster.network.partition('peer-1', 'client-1')
     const client = await cluster.connect()
     expect(client.members).toHaveLength(3)
@@ -110,7 +111,7 @@ describe('connecting', () => {
 })
 
 describe('the list of members', () => {
-  it('is refreshed, so that the client outlives every node it was told of', async () => {
+  it('is refreshed, so that all initial nodes can be replaced', async () => {
     const client = await cluster.connect({ addresses: ['/memory/peer-1'] })
     await cluster.startNode(4)
     await cluster.startNode(5)
@@ -122,7 +123,7 @@ describe('the list of members', () => {
     expect(cluster.node(5).received('write')).toHaveLength(1)
   })
 
-  it('is refreshed also by an idle client that has no stream left', async () => {
+  it('is refreshed by an idle client without connections', async () => {
     const client = await cluster.connect()
     for (const node of cluster.nodes.values()) node.dropStreams()
     await cluster.startNode(4)
@@ -135,13 +136,15 @@ describe('the list of members', () => {
     await cluster.settle(client.execute('insert'))
     await cluster.startNode(4)
     const asked = cluster.leader!.received('status').length
-    await cluster.settle(client.administer({ kind: 'removeNode', nodeId: 2 }))
+    await cluster.settle(
+      administer(client, { kind: 'removeNode', value: { nodeId: 2, force: false } }),
+    )
     await cluster.clock.advance(100)
     expect(cluster.leader!.received('status')).toHaveLength(asked + 1)
     expect(client.members).toHaveLength(4)
   })
 
-  it('is refreshed within seconds once somebody answers again', async () => {
+  it('is refreshed within seconds after the nodes are available again', async () => {
     const client = await cluster.connect()
     const before = [...cluster.nodes.keys()]
     for (const id of before) cluster.network.partition(`peer-${id}`, 'client-1')
@@ -164,7 +167,7 @@ describe('the list of members', () => {
     expect(client.members).toHaveLength(2)
   })
 
-  it('does not go back to an older one', async () => {
+  it('ignores an older list', async () => {
     const client = await cluster.connect({ addresses: ['/memory/peer-1'] })
     cluster.node(2).status = { members: [], appliedIndex: 1 }
     cluster.node(3).status = { members: cluster.members.slice(0, 1), appliedIndex: 1 }
@@ -173,7 +176,7 @@ describe('the list of members', () => {
     expect(client.members).toHaveLength(3)
   })
 
-  it('is learned from a status alone, whatever the seeds say', async () => {
+  it('comes from a status, not from the configured addresses', async () => {
     const client = await cluster.connect({ addresses: ['/memory/peer-1'] })
     cluster.log.index++
     cluster.nodes.delete(3)
@@ -183,8 +186,8 @@ describe('the list of members', () => {
   })
 })
 
-describe('a node that sends what cannot be read', () => {
-  it('loses its stream, and the request goes to another one', async () => {
+describe('a node that sends malformed messages', () => {
+  it('is disconnected, and the request is sent to another one', async () => {
     const client = await cluster.connect()
     for (const node of cluster.nodes.values()) {
       node.script = ({ body }, stream) => {
@@ -197,7 +200,7 @@ describe('a node that sends what cannot be read', () => {
     expect(rows.nodeId).toBe(3)
   })
 
-  it('when there is no other one, is what the error tells', async () => {
+  it('is the cause of the error if there is no other node', async () => {
     const client = await cluster.connect()
     cluster.node(2).script = ({ body }, stream) => {
       if (body.kind !== 'query') return false
@@ -212,7 +215,7 @@ describe('a node that sends what cannot be read', () => {
     expect(cluster.log.count('insert')).toBe(1)
   })
 
-  it('loses its stream for an answer of the wrong kind, or to nothing that was asked', async () => {
+  it('is disconnected after an answer of the wrong kind or with an unknown id', async () => {
     const client = await cluster.connect()
     let wrong = 0
     for (const node of cluster.nodes.values()) {
@@ -237,7 +240,7 @@ describe('a node that sends what cannot be read', () => {
       cluster.log.execute(body.value.request, ['insert'])
       const result = new Uint8Array([255])
       const value = { position: cluster.log.position(), result, count: 0 }
-      stream.reply(id, { kind: 'recorded', value })
+      stream.reply(id, { kind: 'writeResult', value })
       return true
     }
     await cluster.settle(client.execute('insert'))
@@ -247,15 +250,15 @@ describe('a node that sends what cannot be read', () => {
 })
 
 describe('closing', () => {
-  it('rejects what is pending, and says what became of writes', async () => {
+  it('rejects pending calls, with the outcomes of writes', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('warm up'))
     for (const node of cluster.nodes.values()) {
       node.script = ({ body }) => {
         if (body.kind === 'write') {
-          const [statement] =
-            body.value.operation.kind === 'execute' ? body.value.operation.value.statements : []
-          if (statement?.sql === 'done') cluster.log.execute(body.value.request, ['done'])
+          const [text] =
+            body.value.operation.kind === 'execute' ? textsOf(body.value.operation.value) : []
+          if (text === 'done') cluster.log.execute(body.value.request, ['done'])
           return true
         }
         return body.kind === 'query'
@@ -273,7 +276,7 @@ describe('closing', () => {
     expect(await failures[2]!()).toMatchObject({ code: 'CLOSED' })
   })
 
-  it('does not wait for a leader for long, and leaves unknown outcomes to be asked for', async () => {
+  it('waits a short time for a leader, and keeps sessions with unknown outcomes', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('warm up'))
     const session = [...cluster.log.sessions.keys()][0]!
@@ -292,7 +295,7 @@ describe('closing', () => {
     expect(cluster.log.sessions.has(session)).toBe(true)
   })
 
-  it('is the end: every later call rejects, and closing again is nothing', async () => {
+  it('makes all later calls reject, and is idempotent', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.close())
     await cluster.settle(client.close())
@@ -308,7 +311,7 @@ describe('closing', () => {
     for (const call of calls) expect(await cluster.failure(call)).toMatchObject({ code: 'CLOSED' })
   })
 
-  it('leaves no timer behind', async () => {
+  it('leaves no timer', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('insert'))
     await cluster.settle(client.query('select'))

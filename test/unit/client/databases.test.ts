@@ -23,7 +23,7 @@ function executed(): string[] {
 }
 
 describe('databases', () => {
-  it('are created and dropped once, by numbered requests', async () => {
+  it('are created and dropped exactly once', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.createDatabase('orders', { ifNotExists: true }))
     await cluster.settle(client.copyDatabase('orders', 'backup'))
@@ -35,7 +35,7 @@ describe('databases', () => {
     ])
   })
 
-  it('are listed as the leader knows them', async () => {
+  it('are listed by the leader', async () => {
     const database = {
       id: 1,
       name: 'main',
@@ -56,7 +56,7 @@ describe('databases', () => {
     ])
   })
 
-  it('have limits of size, in whole pages, set by numbered requests', async () => {
+  it('have size limits in whole pages', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.setSizeLimit(2 ** 20 + 4095, { database: 'orders' }))
     await cluster.settle(client.setSizeLimit(null, { database: 'orders' }))
@@ -86,13 +86,13 @@ describe('databases', () => {
 })
 
 describe('an import', () => {
-  it('uploads the file in pieces, in order, and replaces the database once', async () => {
+  it('uploads the file in chunks, and replaces the database once', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.importDatabase('main', chunks('ab', 'cd', 'ef')))
     expect(executed()).toEqual(['import main abcdef'])
   })
 
-  it('cuts a large file into pieces, and has few of them under way', async () => {
+  it('sends few chunks of a large file ahead of their acknowledgements', async () => {
     const client = await cluster.connect()
     let underWay = 0
     let most = 0
@@ -112,7 +112,7 @@ describe('an import', () => {
     expect(executed()[0]).toHaveLength('import main '.length + file.length)
   })
 
-  it('keeps its pieces in order on a stream that has no room for all of them', async () => {
+  it('keeps the order of its chunks on a connection without capacity', async () => {
     const client = await cluster.connect()
     const files = Array.from({ length: 8 }, (_, i) => new Uint8Array(4 << 20).fill(65 + i))
     const numbers = new Set<number>()
@@ -129,7 +129,7 @@ describe('an import', () => {
       Promise.all(files.map((file) => client.importDatabase('main', file))).then(() => undefined),
     )
     expect(gaps).toBe(0)
-    // More than one stream may carry wait for each other's numbers; one is left for steps of transactions.
+    // Uploads above the limit wait for a free upload id. One id is reserved for statements of transactions.
     expect([...numbers].sort((a, b) => a - b)).toEqual([1, 2, 3])
     expect(executed()).toHaveLength(8)
   })
@@ -157,18 +157,18 @@ describe('an import', () => {
           .received('write')
           .map(({ body }) => {
             if (body.kind !== 'write') throw new Error('not a write')
-            return body.value.request.number
+            return body.value.request.sequenceNumber
           }),
       )
       expect(new Set(numbers)).toEqual(new Set([1]))
     },
   )
 
-  it('starts over when the stream breaks during the upload', async () => {
+  it('starts again if the connection is lost during the upload', async () => {
     const client = await cluster.connect()
-    let pieces = 0
+    let received = 0
     cluster.node(1).script = ({ body }, stream) => {
-      if (body.kind !== 'importChunk' || ++pieces !== 2) return false
+      if (body.kind !== 'importChunk' || ++received !== 2) return false
       stream.drop()
       return true
     }
@@ -176,7 +176,7 @@ describe('an import', () => {
     expect(executed()).toEqual(['import main abcdef'])
   })
 
-  it('throws what its source throws, and has imported nothing', async () => {
+  it('fails with the error of its source, and imports nothing', async () => {
     const client = await cluster.connect()
     const failure = new Error('the disk is gone')
     async function* broken(): AsyncIterable<Uint8Array> {
@@ -189,7 +189,7 @@ describe('an import', () => {
     await cluster.settle(client.execute('next'))
   })
 
-  it('ends with its signal, even while its source keeps it waiting', async () => {
+  it('is aborted by its signal, also while it waits for its source', async () => {
     const client = await cluster.connect()
     const aborting = new AbortController()
     async function* endless(): AsyncIterable<Uint8Array> {

@@ -1,9 +1,9 @@
-import { createVirtualClock } from '@quorumlite/transport'
+import { createVirtualClock } from '@quorumlite/testing'
 import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
-import { Deadline } from '../../../packages/client/src/deadline.ts'
+import { Deadline } from '../../../packages/client/src/timing/deadline.ts'
 
-test('any number of them under one signal end with it, and are no leak to Node.js', () => {
+test('a signal can end any number of deadlines without a leak warning', () => {
   const abort = new AbortController()
   const listening = (): number => getEventListeners(abort.signal, 'abort').length
   const clock = createVirtualClock()
@@ -14,7 +14,7 @@ test('any number of them under one signal end with it, and are no leak to Node.j
   for (const deadline of over) deadline[Symbol.dispose]()
   expect(listening()).toBe(0)
   const open = begin()
-  // Disposed twice: it must not take those along that came since.
+  // The second dispose() must not remove listeners that were added later.
   over[0]![Symbol.dispose]()
   abort.abort()
   expect(open.map(({ reason }) => reason?.code)).toEqual(open.map(() => 'ABORTED'))

@@ -1,4 +1,4 @@
-// An import that has to be sent again reads its source again, or what it has kept of it.
+// An import that is sent again reads its source again, or the copy that it has kept.
 
 import type { Client } from '@quorumlite/client'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -19,10 +19,10 @@ afterEach(async () => {
 const executed = (): string[] => cluster.log.executions.map(({ what }) => what)
 
 describe('an import that is sent again', () => {
-  it('has the bytes that its source gave, also if that uses one buffer for all', async () => {
-    let pieces = 0
+  it('sends the same bytes, also if its source reuses one buffer', async () => {
+    let received = 0
     cluster.node(1).script = ({ body }, stream) => {
-      if (body.kind !== 'importChunk' || ++pieces !== 3) return false
+      if (body.kind !== 'importChunk' || ++received !== 3) return false
       stream.drop()
       return true
     }
@@ -37,7 +37,7 @@ describe('an import that is sent again', () => {
     expect(executed()).toEqual(['import main abcdef'])
   })
 
-  it('was executed if its first copy was, also if its source cannot be read again', async () => {
+  it('reports that the first attempt was executed, also if its source cannot be read again', async () => {
     cluster.node(1).script = (request, stream) => {
       if (request.body.kind !== 'write') return false
       stream.serve(request)

@@ -1,5 +1,4 @@
-// Options that make no sense are the caller's mistake, said by name before anything is sent: on a stream that others share, a
-// request that cannot be encoded or read would end theirs as well.
+// Invalid options are rejected before anything is sent. A malformed request would close the connection, which other requests share.
 
 import type { Client } from '@quorumlite/client'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -50,7 +49,7 @@ const WRONG: [string, object][] = [
 ]
 
 describe.each(Object.keys(CALLS))('%s', (name) => {
-  it.each(WRONG)('refuses a wrong %s: %o', async (option, options) => {
+  it.each(WRONG)('rejects an invalid %s: %o', async (option, options) => {
     const client = await cluster.connect()
     const error = await cluster.failure((async () => CALLS[name]!(client, options as never))())
     expect(error).toMatchObject({
@@ -71,13 +70,13 @@ describe('a time limit', () => {
   })
 })
 
-it('a position to wait for is one', async () => {
+it('waitFor rejects an invalid position', async () => {
   const client = await cluster.connect()
   const error = await cluster.failure(client.waitFor(undefined as never))
   expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
 })
 
-it.each([null, {}, { session: 7, number: 0 }, { session: '7', number: '12' }])(
+it.each([null, {}, { session: 7, sequenceNumber: 0 }, { session: '7', sequenceNumber: '12' }])(
   '%o names no write whose outcome could be asked for',
   async (handle) => {
     const client = await cluster.connect()
@@ -87,13 +86,13 @@ it.each([null, {}, { session: 7, number: 0 }, { session: '7', number: '12' }])(
   },
 )
 
-it.each([null, 'file.db', 5])('%s is nothing to import from', async (source) => {
+it.each([null, 'file.db', 5])('an import rejects the source %s', async (source) => {
   const client = await cluster.connect()
   const error = await cluster.failure(client.importDatabase('other', source as never))
   expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
 })
 
-it.each([null, undefined, {}])('%s names no database', async (name) => {
+it.each([null, undefined, {}])('%s is rejected as the name of a database', async (name) => {
   const client = await cluster.connect()
   for (const call of [
     async () => client.createDatabase(name as never),
@@ -103,7 +102,7 @@ it.each([null, undefined, {}])('%s names no database', async (name) => {
   }
 })
 
-it('of a connection are checked as well', async () => {
+it('the options of connect() are checked', async () => {
   const connecting = cluster.connecting({ timeoutMs: NaN })
   expect(await cluster.failure(connecting)).toMatchObject({ code: 'INVALID_ARGUMENT' })
 })

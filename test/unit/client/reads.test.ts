@@ -1,5 +1,5 @@
 import { sql } from '@quorumlite/client'
-import { decodeParameters, QuorumliteError } from '@quorumlite/wire'
+import { decodeParameters, decodeStatement, QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
 import type { Script } from './support/fake-node.ts'
@@ -37,20 +37,20 @@ function answerWith(columns: readonly string[], rows: readonly (readonly unknown
 }
 
 describe('a read from any node', () => {
-  it('is not kept waiting by machines that are gone without a word', async () => {
+  it('does not wait for machines that are down', async () => {
     const clients = []
     for (let i = 0; i < 6; i++) clients.push(await cluster.connect())
     cluster.network.loseMachine('peer-1')
     cluster.network.loseMachine('peer-2')
-    // A stream that is open is tried first, and found silent after three seconds.
+    // The open connection is tried first. It is closed after three seconds without an answer.
     const options = { readFrom: 'any', timeoutMs: 5_000 } as const
     const answers = clients.map((client) => client.query('select 1', [], options))
     for (const rows of await cluster.settle(Promise.all(answers))) expect(rows.nodeId).toBe(3)
   })
 })
 
-describe('a read that failed at every node', () => {
-  it('goes back to them, also when an address is left where nobody answers', async () => {
+describe('a read that has failed on every node', () => {
+  it('is sent to them again, also if an unreachable address is left', async () => {
     const failed = new Set<number>()
     scriptQueries(({ id }, stream) => {
       const { nodeId } = stream.node
@@ -68,7 +68,7 @@ describe('a read that failed at every node', () => {
 })
 
 describe('rows', () => {
-  it('are objects, with columns, position and node beside them', async () => {
+  it('are objects, in an array with columns, position and node id', async () => {
     answerWith(
       ['id', 'name'],
       [
@@ -89,7 +89,7 @@ describe('rows', () => {
     expect(JSON.parse(JSON.stringify(rows))).toHaveLength(2)
   })
 
-  it('keep the last of two columns with one name, and both as arrays', async () => {
+  it('have the last value of two columns with the same name, and both as arrays', async () => {
     answerWith(['a', 'b', 'a'], [[1, 2, 3]])
     const client = await cluster.connect()
     expect(await cluster.settle(client.query('select'))).toEqual([{ a: 3, b: 2 }])
@@ -98,7 +98,7 @@ describe('rows', () => {
     expect(exact.columns).toEqual(['a', 'b', 'a'])
   })
 
-  it('hold a column that is called __proto__ as any other', async () => {
+  it('can have a column __proto__', async () => {
     answerWith(['__proto__'], [['own']])
     const client = await cluster.connect()
     const [row] = await cluster.settle(client.query('select'))
@@ -106,7 +106,7 @@ describe('rows', () => {
     expect(Object.getPrototypeOf(row)).toBe(Object.prototype)
   })
 
-  it('give integers as the caller wants them', async () => {
+  it('have integers in the requested representation', async () => {
     const large = 2n ** 60n
     answerWith(['small', 'large'], [[1, large]])
     const client = await cluster.connect({ integers: 'mixed' })
@@ -119,7 +119,7 @@ describe('rows', () => {
     expect((error as Error).message).toContain("'large'")
   })
 
-  it('hold blobs of their own', async () => {
+  it('have copies of blobs', async () => {
     answerWith(['blob'], [[new Uint8Array([1, 2, 3])]])
     const client = await cluster.connect()
     const [row] = await cluster.settle(client.query('select'))
@@ -128,7 +128,7 @@ describe('rows', () => {
     expect(blob.buffer.byteLength).toBe(3)
   })
 
-  it('may come in several pieces', async () => {
+  it('can be received in several chunks', async () => {
     scriptQueries(({ id }, stream) => {
       stream.rows(id, ['n'], [[1], [2]], false)
       stream.rows(id, ['n'], [[3]], true)
@@ -138,7 +138,7 @@ describe('rows', () => {
     expect(await cluster.settle(client.query('select'))).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }])
   })
 
-  it('are given up when they are more than the client wants to hold', async () => {
+  it('are rejected above the size limit', async () => {
     scriptQueries(({ id }, stream) => {
       for (let i = 0; i < 4; i++) stream.rows(id, ['n'], [['x'.repeat(400)]], false)
       return true
@@ -152,20 +152,20 @@ describe('rows', () => {
         cluster.node(2).received('cancel').length +
         cluster.node(3).received('cancel').length,
     ).toBe(1)
-    // The stream is as good as before.
+    // The connection stays usable.
     scriptQueries(() => false)
     expect(await cluster.settle(client.query('select'))).toHaveLength(1)
   })
 })
 
 describe('a query', () => {
-  it('carries its parameters, by position, by name, or from a template', async () => {
+  it('accepts parameters by position, by name, and from a template', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('insert'))
     await cluster.settle(client.query('select ?', [true]))
     await cluster.settle(client.query('select :a, :b', { a: 1, b: 'two' }))
     await cluster.settle(client.query(sql`select ${1} where ${'x'} = ${null}`))
-    const sent = queries(1).map(({ statement }) => statement)
+    const sent = queries(1).map(({ statement }) => decodeStatement(statement))
     expect(sent.map((statement) => statement.sql)).toEqual([
       'select ?',
       'select :a, :b',
@@ -179,7 +179,7 @@ describe('a query', () => {
     expect(sent[1]!.parameters.names).toEqual(['a', 'b'])
   })
 
-  it('prefers the leader, once there is a stream to it', async () => {
+  it('prefers the leader if it is connected', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('insert'))
     cluster.lead(2)
@@ -187,26 +187,26 @@ describe('a query', () => {
     expect((await cluster.settle(client.query('select'))).nodeId).toBe(2)
   })
 
-  it.each([1, 2, 3])('goes to node %i when asked to', async (nodeId) => {
+  it.each([1, 2, 3])('is sent to node %i on request', async (nodeId) => {
     const client = await cluster.connect()
     const rows = await cluster.settle(client.query('select', [], { readFrom: nodeId }))
     expect(rows.nodeId).toBe(nodeId)
   })
 
-  it('goes to the leader when asked to', async () => {
+  it('is sent to the leader on request', async () => {
     cluster.lead(3)
     const client = await cluster.connect()
     const rows = await cluster.settle(client.query('select', [], { readFrom: 'leader' }))
     expect(rows.nodeId).toBe(3)
   })
 
-  it('refuses to go to a node that is no member', async () => {
+  it('rejects a node that is not a member', async () => {
     const client = await cluster.connect()
     const query = client.query('select', [], { readFrom: 9 })
     expect(await cluster.failure(query)).toMatchObject({ code: 'NOT_A_MEMBER' })
   })
 
-  it('goes to another node when its stream breaks half way, from the beginning', async () => {
+  it('starts again on another node if the connection is lost', async () => {
     let dropped = 0
     scriptQueries(({ id }, stream) => {
       if (dropped > 0) return false
@@ -237,7 +237,7 @@ describe('a query', () => {
     },
   )
 
-  it('is refused as STALE once every node has refused', async () => {
+  it('fails with STALE after every node has rejected it', async () => {
     scriptQueries(({ id }, stream) => {
       stream.fail(id, new QuorumliteError('STALE', 'too old'))
       return true
@@ -248,7 +248,7 @@ describe('a query', () => {
     for (const nodeId of [1, 2, 3]) expect(queries(nodeId).length).toBeGreaterThan(0)
   })
 
-  it('throws what SQLite says of it, from the first node', async () => {
+  it('fails with the SQL error of the first node', async () => {
     scriptQueries(({ id }, stream) => {
       stream.fail(id, new QuorumliteError('SQL_ERROR', 'no such table: t'))
       return true
@@ -258,7 +258,7 @@ describe('a query', () => {
     expect([1, 2, 3].flatMap(queries)).toHaveLength(1)
   })
 
-  it('ends with its time limit, and the node is told', async () => {
+  it('is cancelled on the node after its time limit', async () => {
     scriptQueries(() => true)
     const client = await cluster.connect()
     const query = client.query('select', [], { timeoutMs: 500, readFrom: 1 })
@@ -270,7 +270,7 @@ describe('a query', () => {
     expect(sent!.timeoutMs).toBeLessThanOrEqual(500)
   })
 
-  it('ends with its signal', async () => {
+  it('is aborted by its signal', async () => {
     scriptQueries(() => true)
     const client = await cluster.connect()
     const aborting = new AbortController()
@@ -283,13 +283,13 @@ describe('a query', () => {
 })
 
 describe('consistency', () => {
-  it('is linearizable unless the caller says otherwise', async () => {
+  it('is linearizable by default', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.query('select', [], { readFrom: 1 }))
     expect(queries(1)[0]).toMatchObject({ consistency: 'linearizable', minimum: undefined })
   })
 
-  it('of a session asks for what this client has seen', async () => {
+  it('of a session requires the latest position of the client', async () => {
     const client = await cluster.connect()
     const { position } = await cluster.settle(client.execute('insert'))
     const options = { consistency: 'session', readFrom: 2 } as const
@@ -297,7 +297,7 @@ describe('consistency', () => {
     expect(queries(2)[0]).toMatchObject({ consistency: 'session', minimum: position })
   })
 
-  it('of a session asks for a position from elsewhere', async () => {
+  it('of a session can require a position of another client', async () => {
     const client = await cluster.connect()
     const other = await cluster.connect()
     const { position } = await cluster.settle(other.execute('insert'))
@@ -306,7 +306,7 @@ describe('consistency', () => {
     expect(queries(2)[0]!.minimum).toEqual(position)
   })
 
-  it('of stale reads carries its bound', async () => {
+  it('of stale reads has a maximum age', async () => {
     const client = await cluster.connect()
     const options = { consistency: 'stale', maxStalenessMs: 250, readFrom: 2 } as const
     await cluster.settle(client.query('select', [], options))
@@ -315,7 +315,7 @@ describe('consistency', () => {
 })
 
 describe('the position of a client', () => {
-  it('is the latest that it has seen, not the last', async () => {
+  it('is the highest that it has received, not the last', async () => {
     const client = await cluster.connect()
     expect(client.position).toBeUndefined()
     const { position } = await cluster.settle(client.execute('insert'))
@@ -327,10 +327,10 @@ describe('the position of a client', () => {
     expect(client.position).toEqual(position)
   })
 
-  it('follows a cluster into a new history', async () => {
+  it('changes to a new timeline', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('insert'))
-    cluster.log.historyId = new TextEncoder().encode('history-2')
+    cluster.log.timelineId = new TextEncoder().encode('history-2')
     cluster.log.index = 5
     await cluster.settle(client.query('select'))
     expect(client.position).toEqual(cluster.log.position(5))

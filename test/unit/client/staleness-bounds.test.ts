@@ -1,4 +1,4 @@
-// A bound in milliseconds may be any number from 0; requests carry whole ones, and 0 for none.
+// `maxStalenessMs` can be any number from 0. Requests encode whole milliseconds, and 0 for no limit.
 
 import type { Client } from '@quorumlite/client'
 import type { ClientRequestBody } from '@quorumlite/wire'
@@ -32,7 +32,7 @@ const BOUNDS: [given: number, sent: number][] = [
   [Infinity, 0],
 ]
 
-it.each(BOUNDS)('of %d ms holds for queries, streams and snapshots', async (given, sent) => {
+it.each(BOUNDS)('of %d ms applies to queries, streams and snapshots', async (given, sent) => {
   const options = { consistency: 'stale', maxStalenessMs: given, timeoutMs: 500 } as const
   expect(await cluster.settle(client.query('select 1', [], options))).toHaveLength(1)
   const reading = (async () => {
@@ -44,7 +44,7 @@ it.each(BOUNDS)('of %d ms holds for queries, streams and snapshots', async (give
   expect([...boundsSent('query'), ...boundsSent('begin')]).toEqual([sent, sent, sent])
 })
 
-it('of time may be longer than numbers are exact', async () => {
+it('can be larger than the largest exact integer', async () => {
   const timeoutMs = Number.MAX_VALUE
   expect(await cluster.settle(client.query('select 1', [], { timeoutMs }))).toHaveLength(1)
   await cluster.settle(client.execute('insert', [], { timeoutMs }))

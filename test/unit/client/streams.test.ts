@@ -2,7 +2,7 @@ import { type Client, StreamError } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
-import { countingRows, PieceSource } from './support/piece-source.ts'
+import { countingRows, ChunkSource } from './support/chunk-source.ts'
 
 let cluster: FakeCluster
 let client: Client
@@ -14,7 +14,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await cluster.stop()
-  // What is still on the network arrives nowhere.
+  // Messages in transit are lost.
   await cluster.clock.advance(100)
   expect(cluster.clock.timerCount).toBe(0)
 })
@@ -34,14 +34,14 @@ async function streamError(promise: Promise<unknown>): Promise<StreamError> {
 }
 
 describe('rows', () => {
-  it('come in order, one by one', async () => {
-    new PieceSource(cluster, 20, countingRows(20))
+  it('are returned in order, one by one', async () => {
+    new ChunkSource(cluster, 20, countingRows(20))
     const rows = await settle(all(client.stream('select n')))
     expect(rows).toEqual(Array.from({ length: 60 }, (_, n) => ({ n })))
   })
 
-  it('come in batches, as arrays if asked for', async () => {
-    new PieceSource(cluster, 3, countingRows(3, 2))
+  it('are returned in batches, and as arrays on request', async () => {
+    new ChunkSource(cluster, 3, countingRows(3, 2))
     const stream = client.stream('select n', [], { values: true })
     expect(await settle(all(stream.batches()))).toEqual([
       [[0], [1]],
@@ -50,8 +50,8 @@ describe('rows', () => {
     ])
   })
 
-  it('may be none, which still has a head', async () => {
-    const source = new PieceSource(cluster, 1, (_, stream) => {
+  it('have a head also if there are none', async () => {
+    const source = new ChunkSource(cluster, 1, (_, stream) => {
       return stream.rowsBody(['a', 'b'], [], true)
     })
     const stream = client.stream('select')
@@ -65,14 +65,14 @@ describe('rows', () => {
   })
 
   it('can be read once', async () => {
-    new PieceSource(cluster, 2, countingRows(2))
+    new ChunkSource(cluster, 2, countingRows(2))
     const stream = client.stream('select n')
     await settle(all(stream))
     expect(() => stream.batches()).toThrow(/only once/)
   })
 
-  it('have a head that may be asked for by others while they are read', async () => {
-    const source = new PieceSource(cluster, 2, countingRows(2))
+  it('have a head that can be requested while they are read', async () => {
+    const source = new ChunkSource(cluster, 2, countingRows(2))
     source.isOpen = false
     const stream = client.stream('select n')
     const both = Promise.all([stream.head(), all(stream), stream.head()])
@@ -83,8 +83,8 @@ describe('rows', () => {
     expect(head).toEqual(again)
   })
 
-  it('are not asked for before somebody wants them', async () => {
-    const source = new PieceSource(cluster, 2, countingRows(2))
+  it('are not requested before they are read', async () => {
+    const source = new ChunkSource(cluster, 2, countingRows(2))
     const stream = client.stream('select n')
     await cluster.clock.advance(100)
     expect(source.sent).toBe(0)
@@ -95,8 +95,8 @@ describe('rows', () => {
 })
 
 describe('a slow reader', () => {
-  it.each([1, 2, 5, 8])('is sent no more than a window of %i ahead', async (window) => {
-    const source = new PieceSource(cluster, 40, countingRows(40))
+  it.each([1, 2, 5, 8])('receives at most a window of %i chunks ahead', async (window) => {
+    const source = new ChunkSource(cluster, 40, countingRows(40))
     let rows = 0
     const reading = (async () => {
       for await (const row of client.stream('select n', [], { window })) {
@@ -106,11 +106,11 @@ describe('a slow reader', () => {
     })()
     await settle(reading)
     expect(rows).toBe(120)
-    expect(source.untakenMax).toBe(window)
+    expect(source.unconsumedMax).toBe(window)
   })
 
-  it('that stops reading stops the node, and holds up no other request', async () => {
-    const source = new PieceSource(cluster, 40, countingRows(40))
+  it('that stops reading stops the node, and does not block other requests', async () => {
+    const source = new ChunkSource(cluster, 40, countingRows(40))
     const batches = client.stream('select n', [], { window: 4 }).batches()[Symbol.asyncIterator]()
     await settle(batches.next())
     await cluster.clock.advance(60_000)
@@ -122,8 +122,8 @@ describe('a slow reader', () => {
     expect(source.cancelled).toBe(true)
   })
 
-  it('may take its time: only what the node takes counts', async () => {
-    new PieceSource(cluster, 6, countingRows(6))
+  it('does not time out: only the time of the node counts', async () => {
+    new ChunkSource(cluster, 6, countingRows(6))
     let rows = 0
     const reading = (async () => {
       for await (const _ of client.stream('select n', [], { timeoutMs: 100, window: 1 })) {
@@ -135,7 +135,7 @@ describe('a slow reader', () => {
     expect(rows).toBe(18)
   })
 
-  it('is refused a window that makes no sense', () => {
+  it('cannot request an invalid window', () => {
     for (const window of [0, -1, 1.5, 65]) {
       expect(() => client.stream('select n', [], { window })).toThrow(QuorumliteError)
     }
@@ -143,8 +143,8 @@ describe('a slow reader', () => {
 })
 
 describe('a stream ends early', () => {
-  it('by leaving the loop, at the node as well', async () => {
-    const source = new PieceSource(cluster, 40, countingRows(40))
+  it('when the loop is left, also on the node', async () => {
+    const source = new ChunkSource(cluster, 40, countingRows(40))
     const reading = (async () => {
       for await (const row of client.stream('select n')) if (row['n'] === 4) break
     })()
@@ -153,8 +153,8 @@ describe('a stream ends early', () => {
     expect(source.sent).toBeLessThan(12)
   })
 
-  it('by its signal, between two rows of one piece too', async () => {
-    const source = new PieceSource(cluster, 4, countingRows(4, 10))
+  it('when its signal aborts, also between two rows of a chunk', async () => {
+    const source = new ChunkSource(cluster, 4, countingRows(4, 10))
     const abort = new AbortController()
     let rows = 0
     const reading = (async () => {
@@ -167,15 +167,15 @@ describe('a stream ends early', () => {
     expect(source.sent).toBe(4)
   })
 
-  it('by its signal before it began', async () => {
-    const source = new PieceSource(cluster, 4, countingRows(4))
+  it('when its signal has aborted before the first row', async () => {
+    const source = new ChunkSource(cluster, 4, countingRows(4))
     const stream = client.stream('select n', [], { signal: AbortSignal.abort() })
     expect(await streamError(all(stream))).toMatchObject({ code: 'ABORTED', delivered: 0 })
     expect(source.sent).toBe(0)
   })
 
-  it('by its time limit, when nothing comes for as long', async () => {
-    const source = new PieceSource(cluster, 4, countingRows(4))
+  it('after its time limit without a chunk', async () => {
+    const source = new ChunkSource(cluster, 4, countingRows(4))
     const rows: unknown[] = []
     const reading = (async () => {
       for await (const row of client.stream('select n', [], { timeoutMs: 300, window: 2 })) {
@@ -185,21 +185,21 @@ describe('a stream ends early', () => {
     })()
     const error = await streamError(reading)
     expect(error).toMatchObject({ code: 'TIMEOUT', delivered: 6, retryable: false })
-    expect(error.hint).toContain('Start over only if')
+    expect(error.hint).toContain('Start again only if')
     expect(rows).toHaveLength(6)
     await cluster.until(() => source.cancelled)
   })
 
-  it('by the closing of its client', async () => {
-    new PieceSource(cluster, 40, countingRows(40))
+  it('when its client is closed', async () => {
+    new ChunkSource(cluster, 40, countingRows(40))
     const batches = client.stream('select n').batches()[Symbol.asyncIterator]()
     await settle(batches.next())
     await settle(client.close())
     expect((await streamError(batches.next())).code).toBe('CLOSED')
   })
 
-  it('with the loss of its node, after the rows that had come', async () => {
-    const source = new PieceSource(cluster, 40, countingRows(40))
+  it('when its node is lost, after the received rows', async () => {
+    const source = new ChunkSource(cluster, 40, countingRows(40))
     const rows: unknown[] = []
     const reading = (async () => {
       for await (const row of client.stream('select n', [], { window: 4 })) {
@@ -211,12 +211,12 @@ describe('a stream ends early', () => {
     expect(error).toMatchObject({ code: 'UNAVAILABLE', delivered: rows.length, retryable: false })
     expect(error.message).toContain(`after ${rows.length} rows were delivered`)
     expect(rows).toEqual(Array.from({ length: source.sent * 3 }, (_, n) => ({ n })))
-    // Nobody has asked another node for the same rows again.
+    // The query was not sent to another node.
     const asked = [...cluster.nodes.values()].flatMap((node) => node.received('query'))
     expect(asked).toHaveLength(1)
   })
 
-  it('with the error of a statement that fails half way', async () => {
+  it('with the error of its statement', async () => {
     for (const node of cluster.nodes.values()) {
       node.script = ({ id, body }, stream) => {
         if (body.kind !== 'query') return false
@@ -229,16 +229,16 @@ describe('a stream ends early', () => {
     expect(error).toMatchObject({ code: 'SQL_ERROR', delivered: 2 })
   })
 
-  it('with an integer that would lose digits', async () => {
-    new PieceSource(cluster, 2, (i, stream) => stream.rowsBody(['n'], [[2n ** 60n]], i === 1))
+  it('at an integer that is not exact as a number', async () => {
+    new ChunkSource(cluster, 2, (i, stream) => stream.rowsBody(['n'], [[2n ** 60n]], i === 1))
     const error = await streamError(all(client.stream('select n')))
     expect(error).toMatchObject({ code: 'INTEGER_OUT_OF_RANGE', delivered: 0 })
   })
 })
 
-describe('before anything of it has come', () => {
-  it('a stream goes to another node when the first one is lost', async () => {
-    const source = new PieceSource(cluster, 4, countingRows(4))
+describe('before the first chunk', () => {
+  it('a stream is sent to another node if the first one is lost', async () => {
+    const source = new ChunkSource(cluster, 4, countingRows(4))
     source.isOpen = false
     const reading = all(client.stream('select n'))
     await cluster.until(() => source.nodeId > 0)
@@ -250,7 +250,7 @@ describe('before anything of it has come', () => {
     expect(source.sent).toBe(4)
   })
 
-  it('a failure may be tried again, and says that nothing was delivered', async () => {
+  it('an error is retryable, and states that nothing was delivered', async () => {
     for (const nodeId of cluster.nodes.keys()) cluster.kill(nodeId)
     const error = await streamError(all(client.stream('select n', [], { timeoutMs: 500 })))
     expect(error).toMatchObject({ code: 'TIMEOUT', delivered: 0, retryable: true })
@@ -261,39 +261,39 @@ describe('before anything of it has come', () => {
 describe('an export', () => {
   const FILE = Uint8Array.from({ length: 1000 }, (_, i) => i % 251)
 
-  function exportPieces(sizes: readonly number[], bytesTotal = FILE.length): PieceSource {
-    return new PieceSource(cluster, sizes.length, (i, { node }) => {
+  function exportChunks(sizes: readonly number[], bytesTotal = FILE.length): ChunkSource {
+    return new ChunkSource(cluster, sizes.length, (i, { node }) => {
       const offset = sizes.slice(0, i).reduce((sum, size) => sum + size, 0)
       const data = FILE.subarray(offset, offset + sizes[i]!)
       const position = cluster.log.position()
       const last = i === sizes.length - 1
       const value = { offset, data, last, bytesTotal, position, nodeId: node.nodeId }
-      return { kind: 'exportPiece', value }
+      return { kind: 'exportChunk', value }
     })
   }
 
-  it('is the bytes of a file, with its size known beforehand', async () => {
-    const source = exportPieces([400, 400, 200])
+  it('returns the bytes of a file, after its size', async () => {
+    const source = exportChunks([400, 400, 200])
     const stream = client.export({ window: 1 })
     expect(await settle(stream.head())).toMatchObject({
       bytesTotal: 1000,
       nodeId: source.nodeId,
     })
     expect(Buffer.concat(await settle(all(stream)))).toEqual(Buffer.from(FILE))
-    expect(source.untakenMax).toBe(1)
+    expect(source.unconsumedMax).toBe(1)
   })
 
   it.each([
     ['ends too early', [400, 400]],
     ['ends too late', [400, 600, 100]],
-  ])('that %s is not taken for whole', async (_, sizes) => {
-    exportPieces(sizes)
+  ])('that %s is rejected', async (_, sizes) => {
+    exportChunks(sizes)
     const error = await streamError(all(client.export()))
     expect(error.code).toBe('MALFORMED')
   })
 
-  it('that is cut off says after how many bytes', async () => {
-    const source = exportPieces([100, 200, 300, 400])
+  it('states after how many bytes it has failed', async () => {
+    const source = exportChunks([100, 200, 300, 400])
     const reading = (async () => {
       for await (const chunk of client.export({ window: 1 })) {
         if (chunk.length === 200) cluster.kill(source.nodeId)

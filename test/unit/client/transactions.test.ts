@@ -28,7 +28,7 @@ function executed(): string[] {
 }
 
 describe('a transaction', () => {
-  it('commits what its function did, as one', async () => {
+  it('commits all statements of its function at once', async () => {
     const client = await cluster.connect()
     const work = client.transaction(async (tx) => {
       const [row] = await tx.query('select node')
@@ -43,7 +43,7 @@ describe('a transaction', () => {
     expect(keys.size).toBe(1)
   })
 
-  it('rolls back when its function throws, and throws that', async () => {
+  it('rolls back if its function throws, and rejects with that error', async () => {
     const client = await cluster.connect()
     const failure = new Error('changed my mind')
     const work = client.transaction(async (tx) => {
@@ -56,7 +56,7 @@ describe('a transaction', () => {
     expect(executed()).toEqual([])
   })
 
-  it('rolls back when told to, and returns what its function does', async () => {
+  it('can be rolled back by its function, and returns its value', async () => {
     const client = await cluster.connect()
     const work = client.transaction(async (tx) => {
       await tx.execute('one')
@@ -71,7 +71,7 @@ describe('a transaction', () => {
     expect(executed()).toEqual([])
   })
 
-  it('goes on after a statement that failed, if its function does', async () => {
+  it('continues after a failed statement if its function does', async () => {
     const client = await cluster.connect()
     const work = client.transaction(async (tx) => {
       await tx.execute('fail').catch(() => undefined)
@@ -94,7 +94,7 @@ describe('a transaction', () => {
     expect(executed()).toEqual(['one', 'two', 'three', 'four'])
   })
 
-  it('has at most one statement under way', async () => {
+  it('sends one statement at a time', async () => {
     const client = await cluster.connect()
     let underWay = 0
     let most = 0
@@ -114,7 +114,7 @@ describe('a transaction', () => {
     expect(most).toBe(1)
   })
 
-  it('is not committed when a statement that was not awaited fails', async () => {
+  it('is not committed if a statement fails that was not awaited', async () => {
     const client = await cluster.connect()
     const work = client.transaction(async (tx) => {
       await tx.execute('one')
@@ -124,7 +124,7 @@ describe('a transaction', () => {
     expect(executed()).toEqual([])
   })
 
-  it('cannot be used once it has ended', async () => {
+  it('cannot be used after its end', async () => {
     const client = await cluster.connect()
     let kept: Transaction | undefined
     await cluster.settle(
@@ -138,7 +138,7 @@ describe('a transaction', () => {
     expect(await cluster.failure(kept!.rollback())).toMatchObject({ code: 'CLOSED' })
   })
 
-  it('begins at the new leader when the old one says so', async () => {
+  it('begins on the new leader after NOT_LEADER', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('warm up'))
     cluster.lead(2)
@@ -146,7 +146,7 @@ describe('a transaction', () => {
     expect(cluster.node(2).received('commit')).toHaveLength(1)
   })
 
-  it('does not keep the writer when BEGIN is answered too late', async () => {
+  it('is rolled back if BEGIN is answered after the time limit', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirst('begin', (request, stream) => {
       cluster.clock.setTimer(1000, () => stream.serve(request))
@@ -158,7 +158,7 @@ describe('a transaction', () => {
     expect(cluster.node(1).received('rollback')[0]!.body.value).toEqual({ transaction: 1 })
   })
 
-  it('takes no number from writes that wait for its end', async () => {
+  it('can commit while 256 writes wait for its end', async () => {
     const client = await cluster.connect()
     let open = false
     const waiting: (() => void)[] = []
@@ -222,7 +222,7 @@ describe('a transaction whose leader is lost', () => {
     },
   )
 
-  it('runs again as often as it is allowed to', async () => {
+  it('runs again up to `retries` times', async () => {
     const client = await cluster.connect()
     let runs = 0
     const work = client.transaction(
@@ -239,7 +239,7 @@ describe('a transaction whose leader is lost', () => {
     expect(executed()).toEqual(['one', 'two'])
   })
 
-  it('does not run again unless it is allowed to', async () => {
+  it('does not run again by default', async () => {
     const client = await cluster.connect()
     let runs = 0
     const work = client.transaction(async (tx) => {
@@ -251,7 +251,7 @@ describe('a transaction whose leader is lost', () => {
     expect(runs).toBe(1)
   })
 
-  it('does not run again after an error of its own', async () => {
+  it('does not run again after an error of its function', async () => {
     const client = await cluster.connect()
     let runs = 0
     const work = client.transaction(
@@ -267,7 +267,7 @@ describe('a transaction whose leader is lost', () => {
 })
 
 describe('a COMMIT that is not answered', () => {
-  it('is learned of at the new leader: it was executed', async () => {
+  it('is looked up on the new leader: it was executed', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirst('commit', ({ body }, stream) => {
       if (body.kind === 'commit') cluster.log.execute(body.value.request, ['one'])
@@ -284,7 +284,7 @@ describe('a COMMIT that is not answered', () => {
     expect(executed()).toEqual(['one'])
   })
 
-  it('is learned of at the new leader: it was not, and the function may run again', async () => {
+  it('is looked up on the new leader: it was not executed, and the function can run again', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirst('commit', (_request, stream) => {
       cluster.lead(2)
@@ -304,7 +304,7 @@ describe('a COMMIT that is not answered', () => {
     expect(executed()).toEqual(['one'])
   })
 
-  it('is asked about after NOT_LEADER too: it may have been on its way', async () => {
+  it('is looked up after NOT_LEADER, because its log entry may be committed', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirst('commit', ({ id, body }, stream) => {
       if (body.kind === 'commit') cluster.log.execute(body.value.request, ['one'])
@@ -317,7 +317,7 @@ describe('a COMMIT that is not answered', () => {
     expect(executed()).toEqual(['one'])
   })
 
-  it('while nobody can be asked ends as OUTCOME_UNKNOWN, and not in another run', async () => {
+  it('fails with OUTCOME_UNKNOWN without a leader, and the function does not run again', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 500 })
     cluster.node(1).script = onFirst('commit', ({ body }, stream) => {
       if (body.kind === 'commit') cluster.log.execute(body.value.request, ['one'])
@@ -341,7 +341,7 @@ describe('a COMMIT that is not answered', () => {
     expect(outcome).toMatchObject({ kind: 'executed' })
   })
 
-  it('fails with what SQLite said at COMMIT', async () => {
+  it('fails with the SQL error of COMMIT', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirst('commit', ({ id, body }, stream) => {
       if (body.kind !== 'commit') return false
@@ -355,7 +355,7 @@ describe('a COMMIT that is not answered', () => {
 })
 
 describe('a transaction that is aborted', () => {
-  it('rejects at once, whatever its function waits for', async () => {
+  it('rejects at once, also while its function waits', async () => {
     const client = await cluster.connect()
     const aborting = new AbortController()
     const work = client.transaction(
@@ -374,7 +374,7 @@ describe('a transaction that is aborted', () => {
     expect(cluster.node(1).received('rollback')).toHaveLength(1)
   })
 
-  it('during COMMIT says what became of it', async () => {
+  it('during COMMIT reports the outcome', async () => {
     const client = await cluster.connect()
     const aborting = new AbortController()
     cluster.node(1).script = onFirst('commit', ({ body }) => {
@@ -386,7 +386,7 @@ describe('a transaction that is aborted', () => {
     expect(await cluster.failure(work)).toMatchObject({ code: 'ABORTED', outcome: 'executed' })
   })
 
-  it('by a statement that takes too long is rolled back', async () => {
+  it('by the timeout of a statement is rolled back', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirst('step', () => true)
     const codes: unknown[] = []
@@ -405,7 +405,7 @@ describe('a transaction that is aborted', () => {
 })
 
 describe('a read-only transaction', () => {
-  it('takes no number and runs where it is told to', async () => {
+  it('needs no session, and runs on the requested node', async () => {
     const client = await cluster.connect()
     const work = client.transaction((tx) => tx.query('select'), { readOnly: true, readFrom: 2 })
     expect((await cluster.settle(work)).nodeId).toBe(2)
@@ -414,7 +414,7 @@ describe('a read-only transaction', () => {
     expect(cluster.log.sessions.size).toBe(0)
   })
 
-  it('says what it must see', async () => {
+  it('sends its consistency requirement', async () => {
     const client = await cluster.connect()
     const { position } = await cluster.settle(client.execute('insert'))
     const options = { readOnly: true, readFrom: 3, consistency: 'session' } as const
@@ -426,7 +426,7 @@ describe('a read-only transaction', () => {
     })
   })
 
-  it('is given up in time when its node takes BEGIN and says nothing more', async () => {
+  it('times out if its node does not answer BEGIN', async () => {
     const client = await cluster.connect()
     cluster.node(3).script = ({ body }) => body.kind === 'begin'
     const options = { readOnly: true, readFrom: 3, timeoutMs: 500 } as const

@@ -14,7 +14,7 @@ afterEach(async () => {
   await cluster.stop()
 })
 
-/** Does something to the first write that comes, and lets everything else pass. */
+/** Handles the first write, and no other request. */
 function onFirstWrite(act: Script): Script {
   let seen = false
   return (request, stream) => {
@@ -24,19 +24,19 @@ function onFirstWrite(act: Script): Script {
   }
 }
 
-function writeKeys(nodeId: number): { session: number; number: number; floor: number }[] {
+function writeKeys(nodeId: number): { session: number; number: number; lowWatermark: number }[] {
   return cluster
     .node(nodeId)
     .received('write')
     .map(({ body }) => {
       if (body.kind !== 'write') throw new Error('not a write')
-      const { session, number, acknowledgedFloor } = body.value.request
-      return { session, number, floor: acknowledgedFloor }
+      const { session, sequenceNumber, lowWatermark } = body.value.request
+      return { session, number: sequenceNumber, lowWatermark }
     })
 }
 
 describe('a write', () => {
-  it('gives what its statement did, and where in the log it stands', async () => {
+  it('returns the result of its statement and its log position', async () => {
     const client = await cluster.connect()
     const result = await cluster.settle(client.execute('insert into t values (?)', [1]))
     expect(result.changes).toBe(1)
@@ -46,14 +46,14 @@ describe('a write', () => {
     expect(client.position).toEqual(result.position)
   })
 
-  it("is refused by its statement: the error is SQLite's, and nothing was executed", async () => {
+  it('fails with the SQL error of its statement', async () => {
     const client = await cluster.connect()
     const error = await cluster.failure(client.execute('fail this'))
     expect(error).toMatchObject({ code: 'SQL_ERROR', details: { sqliteCode: 1 } })
     expect(cluster.log.executions).toEqual([])
   })
 
-  it('runs a batch as one request, and says which statement failed', async () => {
+  it('sends a batch as one request, and reports which statement failed', async () => {
     const client = await cluster.connect()
     const results = await cluster.settle(client.batch(['one', sql`two ${2}`]))
     expect(results).toHaveLength(2)
@@ -62,7 +62,7 @@ describe('a write', () => {
     expect(error).toMatchObject({ code: 'SQL_ERROR', details: { statementIndex: 1 } })
   })
 
-  it('is sent again under the same number when its stream breaks after it was executed', async () => {
+  it('is sent again with the same sequence number if the connection is lost after its execution', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirstWrite((request, stream) => {
       if (request.body.kind !== 'write') return false
@@ -78,10 +78,10 @@ describe('a write', () => {
     expect(keys[1]).toEqual(keys[0])
   })
 
-  it('follows the leadership to another node under the same number', async () => {
+  it('is sent to the next leader with the same sequence number', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirstWrite(() => {
-      // Executed by nobody: lost with the leadership.
+      // Not executed: lost with the leader.
       cluster.lead(2)
       cluster.node(1).dropStreams()
       return true
@@ -92,7 +92,7 @@ describe('a write', () => {
     expect(client.leaderId).toBe(2)
   })
 
-  it('goes where NOT_LEADER points', async () => {
+  it('is sent to the leader that NOT_LEADER names', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('first'))
     cluster.lead(3)
@@ -118,7 +118,7 @@ describe('a write', () => {
     },
   )
 
-  it('takes an answer that comes twice for one', async () => {
+  it('ignores a duplicate answer', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirstWrite((request, stream) => {
       stream.serve(request)
@@ -141,7 +141,7 @@ describe('a write', () => {
     expect(cluster.log.count('insert')).toBe(1)
   })
 
-  it('gives a leader up whose machine has fallen silent, and goes to the next', async () => {
+  it('is sent to the next leader if the machine of the first one is down', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('first'))
     cluster.network.freeze('peer-1')
@@ -152,7 +152,7 @@ describe('a write', () => {
     expect(writeKeys(2).map(({ number }) => number)).toEqual([2])
   })
 
-  it('refuses parameters that SQLite has no type for without sending anything', async () => {
+  it('rejects parameters without a type in SQLite, before it is sent', async () => {
     const client = await cluster.connect()
     const bad = [{}] as never
     expect(await cluster.failure(client.execute('insert', bad))).toMatchObject({
@@ -163,7 +163,7 @@ describe('a write', () => {
     expect(cluster.leader!.received('write')).toEqual([])
   })
 
-  it.each([undefined, null, 5, {}])('refuses %s as a statement', async (input) => {
+  it.each([undefined, null, 5, {}])('rejects %s as a statement', async (input) => {
     const client = await cluster.connect()
     for (const call of ['execute', 'query'] as const) {
       const failure = await cluster.failure(client[call](input as never))
@@ -172,18 +172,18 @@ describe('a write', () => {
   })
 })
 
-describe('numbers', () => {
-  it('rise by one, with a floor that follows what was answered', async () => {
+describe('sequence numbers', () => {
+  it('rise by one, and the low watermark follows the answers', async () => {
     const client = await cluster.connect()
     for (let i = 0; i < 3; i++) await cluster.settle(client.execute('insert'))
-    expect(writeKeys(1).map(({ number, floor }) => [number, floor])).toEqual([
+    expect(writeKeys(1).map(({ number, lowWatermark }) => [number, lowWatermark])).toEqual([
       [1, 1],
       [2, 2],
       [3, 3],
     ])
   })
 
-  it('never go further than 256 beyond the first that is not answered', async () => {
+  it('are at most 256 above the first that is not answered', async () => {
     const client = await cluster.connect()
     const held: (() => void)[] = []
     cluster.node(1).script = (request, stream) => {
@@ -195,12 +195,12 @@ describe('numbers', () => {
     await cluster.until(() => held.length === 256)
     await cluster.clock.advance(500)
     expect(held).toHaveLength(256)
-    // The second is answered, the first is not: the window stays where it is, and the next number is of another session.
+    // The first write is not answered, so that the window does not move. The next number belongs to another session.
     held[1]!()
     await cluster.settle(writes[1]!)
     await cluster.clock.advance(500)
     expect(held).toHaveLength(257)
-    expect(writeKeys(1).at(-1)).toMatchObject({ number: 1, floor: 1 })
+    expect(writeKeys(1).at(-1)).toMatchObject({ number: 1, lowWatermark: 1 })
     held[0]!()
     await cluster.until(() => held.length === 258)
     for (let i = 2; i < 300; i++) {
@@ -212,7 +212,7 @@ describe('numbers', () => {
     expect(cluster.log.widestWindow).toBeLessThanOrEqual(256)
   })
 
-  it('do not run out while one write takes long', async () => {
+  it('are available while one write is slow', async () => {
     const client = await cluster.connect()
     let answer: (() => void) | undefined
     cluster.node(1).script = onFirstWrite((request, stream) => {
@@ -227,7 +227,7 @@ describe('numbers', () => {
     expect(cluster.log.executions).toHaveLength(601)
   })
 
-  it('do not let the floor pass one whose outcome is unknown, and settle it later', async () => {
+  it('with an unknown outcome hold the low watermark until it is known', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 500 })
     await cluster.settle(client.execute('first'))
     cluster.node(1).script = onFirstWrite(() => {
@@ -238,7 +238,7 @@ describe('numbers', () => {
     const error = await cluster.failure(client.execute('second', [], { timeoutMs: 1000 }))
     expect(error).toBeInstanceOf(OutcomeUnknownError)
     expect(error).toMatchObject({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown' })
-    // Node 2 leads, but does not settle the question yet.
+    // Node 2 leads, but does not answer the question for the outcome yet.
     const questions: (() => void)[] = []
     cluster.node(2).script = (request, stream) => {
       if (request.body.kind !== 'outcome') return false
@@ -247,22 +247,22 @@ describe('numbers', () => {
     }
     cluster.lead(2)
     await cluster.settle(client.execute('third'))
-    expect(writeKeys(2)).toMatchObject([{ number: 3, floor: 2 }])
+    expect(writeKeys(2)).toMatchObject([{ number: 3, lowWatermark: 2 }])
     await cluster.until(() => questions.length > 0)
     const asked = (error as OutcomeUnknownError).ask()
     questions[0]!()
     expect(await cluster.settle(asked)).toEqual({ kind: 'not-executed' })
-    // It is known for as long as somebody holds the error, though the cluster may forget it.
+    // The error keeps the outcome, although the cluster may delete it.
     await cluster.settle(client.execute('fourth'))
-    expect(writeKeys(2).at(-1)).toMatchObject({ number: 4, floor: 4 })
+    expect(writeKeys(2).at(-1)).toMatchObject({ number: 4, lowWatermark: 4 })
     expect(await cluster.settle((error as OutcomeUnknownError).ask())).toEqual({
       kind: 'not-executed',
     })
   })
 })
 
-describe('when the time is up, a write', () => {
-  it('that was never sent says so', async () => {
+describe('after its time limit, a write', () => {
+  it('that was never sent fails with NOT_EXECUTED', async () => {
     const client = await cluster.connect()
     cluster.lead(undefined)
     const error = await cluster.failure(client.execute('insert', [], { timeoutMs: 1000 }))
@@ -271,7 +271,7 @@ describe('when the time is up, a write', () => {
     expect((error as Error).message).toContain('it knows of no leader')
   })
 
-  it('that waits for its turn behind 256 others says so', async () => {
+  it('that has waited for 256 others names them in its error', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 0 })
     cluster.node(1).script = ({ body }) => body.kind === 'write' || body.kind === 'outcome'
     const others = Array.from({ length: 256 }, () => client.execute('insert'))
@@ -282,10 +282,10 @@ describe('when the time is up, a write', () => {
     expect((error as Error).message).toContain('256 earlier writes')
   })
 
-  it('that was executed is answered all the same', async () => {
+  it('that was executed still returns its result', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirstWrite(({ body }) => {
-      // Executed, but the answer gets lost on a stream that lives on.
+      // Executed, but the answer is lost, while the connection stays open.
       if (body.kind === 'write') cluster.log.execute(body.value.request, ['insert'])
       return true
     })
@@ -294,7 +294,7 @@ describe('when the time is up, a write', () => {
     expect(cluster.log.count('insert')).toBe(1)
   })
 
-  it('that failed with its statement throws the error of the statement', async () => {
+  it('whose statement has failed throws its error', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirstWrite(({ body }) => {
       if (body.kind === 'write') cluster.log.execute(body.value.request, ['fail'])
@@ -318,13 +318,13 @@ describe('when the time is up, a write', () => {
     expect(cluster.log.executions).toEqual([])
   })
 
-  it('that nobody can be asked about is OUTCOME_UNKNOWN, with a handle for later', async () => {
+  it('fails with OUTCOME_UNKNOWN if there is no leader, and can be asked for later', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 1000 })
-    let key: { session: number; number: number } | undefined
+    let key: { session: number; sequenceNumber: number } | undefined
     cluster.node(1).script = onFirstWrite(({ body }) => {
       if (body.kind !== 'write') return false
-      const { session, number } = body.value.request
-      key = { session, number }
+      const { session, sequenceNumber } = body.value.request
+      key = { session, sequenceNumber }
       cluster.log.execute(body.value.request, ['insert'])
       cluster.lead(undefined)
       return true
@@ -340,7 +340,7 @@ describe('when the time is up, a write', () => {
     expect(cluster.log.count('insert')).toBe(1)
   })
 
-  it('can be asked about in another process', async () => {
+  it('can be looked up by another process', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 0 })
     cluster.node(1).script = onFirstWrite(({ body }) => {
       if (body.kind === 'write') cluster.log.execute(body.value.request, ['insert'])
@@ -348,15 +348,17 @@ describe('when the time is up, a write', () => {
       return true
     })
     const error = await cluster.failure(client.execute('insert', [], { timeoutMs: 1000 }))
-    const { session, number } = (error as OutcomeUnknownError).details
+    const { session, sequenceNumber } = (error as OutcomeUnknownError).details
     cluster.network.kill('client-1')
     cluster.lead(2)
     const other = await cluster.connect()
-    const outcome = await cluster.settle(other.outcomeOf({ session: session!, number: number! }))
+    const outcome = await cluster.settle(
+      other.outcomeOf({ session: session!, sequenceNumber: sequenceNumber! }),
+    )
     expect(outcome).toMatchObject({ kind: 'executed' })
   })
 
-  it('asks with a handle for no longer than it is told to', async () => {
+  it('can be looked up with a time limit', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 0 })
     cluster.node(1).script = onFirstWrite(() => {
       cluster.lead(undefined)
@@ -377,18 +379,18 @@ describe('a session', () => {
     expect(new Set(writeKeys(1).map(({ session }) => session)).size).toBe(1)
   })
 
-  it('is kept alive while nothing is written', async () => {
+  it('is renewed while there are no writes', async () => {
     cluster.sessionTtlMs = 9000
     const client = await cluster.connect()
     await cluster.settle(client.execute('a'))
     await cluster.clock.advance(30_000)
     const kept = cluster.node(1).received('keepSessions')
     expect(kept.length).toBeGreaterThanOrEqual(9)
-    // What is answered need not be remembered for as long as nothing else is written.
-    expect(kept[0]!.body).toMatchObject({ value: { acknowledgedFloors: [2] } })
+    // The renewal acknowledges the results, so that the cluster can delete them without another write.
+    expect(kept[0]!.body).toMatchObject({ value: { lowWatermarks: [2] } })
   })
 
-  it('is replaced without a word when it has expired between writes', async () => {
+  it('is replaced if it has expired between writes', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('a'))
     cluster.log.sessions.clear()
@@ -398,7 +400,7 @@ describe('a session', () => {
     expect(cluster.node(1).received('openSession')).toHaveLength(2)
   })
 
-  it('that may have expired while there was no leader is not used for new writes', async () => {
+  it('that may have expired without a leader is not used for new writes', async () => {
     cluster.sessionTtlMs = 10_000
     const client = await cluster.connect()
     await cluster.settle(client.execute('a'))
@@ -410,7 +412,7 @@ describe('a session', () => {
     expect(writeKeys(2)[0]!.session).not.toBe(session)
   })
 
-  it('that expired while a write was under way leaves its outcome unknown for ever', async () => {
+  it('that expires during a write makes its outcome unknown permanently', async () => {
     const client = await cluster.connect()
     cluster.node(1).script = onFirstWrite(({ body }, stream) => {
       if (body.kind === 'write') cluster.log.execute(body.value.request, ['insert'])
@@ -428,7 +430,7 @@ describe('a session', () => {
     expect(cluster.log.count('next')).toBe(1)
   })
 
-  it('is ended when the client is closed', async () => {
+  it('is closed with the client', async () => {
     const client = await cluster.connect()
     await cluster.settle(client.execute('a'))
     await cluster.settle(client.close())
@@ -446,7 +448,7 @@ describe('a write that is aborted by its signal', () => {
     expect(cluster.node(1).received('write')).toEqual([])
   })
 
-  it('after it was executed says so', async () => {
+  it('after it was executed reports that', async () => {
     const client = await cluster.connect()
     const aborting = new AbortController()
     cluster.node(1).script = onFirstWrite(({ body }) => {
@@ -458,7 +460,7 @@ describe('a write that is aborted by its signal', () => {
     expect(await cluster.failure(write)).toMatchObject({ code: 'ABORTED', outcome: 'executed' })
   })
 
-  it('before it was executed says that it never will be', async () => {
+  it('before it was executed never will be', async () => {
     const client = await cluster.connect()
     const aborting = new AbortController()
     cluster.node(1).script = onFirstWrite(() => {
@@ -474,7 +476,7 @@ describe('a write that is aborted by its signal', () => {
     expect(cluster.log.executions).toEqual([])
   })
 
-  it('with nobody to ask says that it is not known, and can be asked later', async () => {
+  it('without a leader has an unknown outcome, which can be asked for later', async () => {
     const client = await cluster.connect({ outcomeGraceMs: 500 })
     const aborting = new AbortController()
     cluster.node(1).script = onFirstWrite(() => {

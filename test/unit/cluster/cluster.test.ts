@@ -23,7 +23,7 @@ function received(nodeId: number, kind: ClientRequest['body']['kind']): unknown[
 }
 
 describe('the status of a cluster', () => {
-  it('tells of every member, by node id', async () => {
+  it('lists all members by node id', async () => {
     const cluster = clusterOf(await fake.connect())
     const status = await fake.settle(cluster.status())
     expect(status).toMatchObject({ healthy: true, problems: [], leaderId: 1, term: fake.term })
@@ -36,7 +36,7 @@ describe('the status of a cluster', () => {
     expect(status.nodes.every(({ voter }) => voter)).toBe(true)
   })
 
-  it('asks members of which it hears from other members', async () => {
+  it('includes members that other members report', async () => {
     const client = await fake.connect({ addresses: ['/memory/peer-1'] })
     await fake.startNode(4)
     fake.log.index++
@@ -49,7 +49,7 @@ describe('the status of a cluster', () => {
     ])
   })
 
-  it('tells votes from learners by the node that has applied the most', async () => {
+  it('takes the roles from the node with the highest applied index', async () => {
     const confState = {
       voters: [1, 2],
       learners: [3],
@@ -67,7 +67,7 @@ describe('the status of a cluster', () => {
     ])
   })
 
-  it('lists a member that does not answer, with the reason, and is healthy without it', async () => {
+  it('lists a member that does not answer with the error, and is healthy without it', async () => {
     const cluster = clusterOf(await fake.connect({ addresses: ['/memory/peer-1'] }))
     fake.kill(3)
     const status = await fake.settle(cluster.status())
@@ -115,7 +115,7 @@ describe('the status of a cluster', () => {
     expect(await fake.settle(cluster.status())).toMatchObject({ healthy: true, problems: [] })
   })
 
-  it('does not take a leader of an older term for one', async () => {
+  it('ignores a leader of an older term', async () => {
     const cluster = clusterOf(await fake.connect())
     fake.lead(2)
     fake.node(1).status = { role: 'leader', term: fake.term - 1 }
@@ -123,17 +123,17 @@ describe('the status of a cluster', () => {
     expect(status).toMatchObject({ healthy: true, leaderId: 2 })
   })
 
-  it('names nodes that have failed, and members of another history', async () => {
+  it('reports failed nodes, and members on another timeline', async () => {
     const cluster = clusterOf(await fake.connect())
     fake.node(2).status = { failure: 'the disk is full' }
-    fake.node(3).status = { historyId: new Uint8Array([9]), appliedIndex: 1 }
+    fake.node(3).status = { timelineId: new Uint8Array([9]), appliedIndex: 1 }
     const status = await fake.settle(cluster.status())
     expect(status.healthy).toBe(false)
     expect(status.problems).toContain('node 2 has failed: the disk is full')
-    expect(status.problems[0]).toContain('node 3 goes on with another history')
+    expect(status.problems[0]).toContain('node 3 is on another timeline')
   })
 
-  it('throws when no member answers, with every reason', async () => {
+  it('throws the errors of all members if none answers', async () => {
     const cluster = clusterOf(await fake.connect())
     for (const nodeId of [1, 2, 3]) fake.kill(nodeId)
     await fake.clock.advance(100)
@@ -142,7 +142,7 @@ describe('the status of a cluster', () => {
     expect((error as Error).message).toMatch(/node 1: .*node 2: .*node 3: /)
   })
 
-  it('ends with its signal', async () => {
+  it('is aborted by its signal', async () => {
     const cluster = clusterOf(await fake.connect())
     for (const node of fake.nodes.values()) node.script = ({ body }) => body.kind === 'status'
     const aborting = new AbortController()
@@ -153,25 +153,38 @@ describe('the status of a cluster', () => {
 })
 
 describe('a change of the cluster', () => {
-  it('is done by the leader', async () => {
+  it('is made by the leader', async () => {
     fake.lead(2)
     const cluster = clusterOf(await fake.connect())
     await fake.settle(cluster.promote(3))
     await fake.settle(cluster.addNode(3))
     await fake.settle(cluster.demote(3))
-    await fake.settle(cluster.removeNode(1))
+    await fake.settle(cluster.removeNode(1, { force: true }))
     await fake.settle(cluster.transferLeadership(3))
     await fake.settle(cluster.transferLeadership())
     expect(received(2, 'changeRole')).toEqual([
-      { nodeId: 3, role: 'voter' },
-      { nodeId: 3, role: 'voter' },
-      { nodeId: 3, role: 'learner' },
+      { nodeId: 3, role: 'voter', force: false },
+      { nodeId: 3, role: 'voter', force: false },
+      { nodeId: 3, role: 'learner', force: false },
     ])
-    expect(received(2, 'removeNode')).toEqual([{ nodeId: 1 }])
+    expect(received(2, 'removeNode')).toEqual([{ nodeId: 1, force: true }])
     expect(received(2, 'transferLeadership')).toEqual([{ nodeId: 3 }, { nodeId: 0 }])
   })
 
-  it('follows the leadership, and is asked for again when it is lost meanwhile', async () => {
+  it('finds nodes by their names', async () => {
+    const cluster = clusterOf(await fake.connect())
+    await fake.settle(cluster.removeNode('db-3'))
+    await fake.settle(cluster.transferLeadership('db-2'))
+    expect(received(1, 'removeNode')).toEqual([{ nodeId: 3, force: false }])
+    expect(received(1, 'transferLeadership')).toEqual([{ nodeId: 2 }])
+    const error = await fake.failure(cluster.removeNode('db-4'))
+    expect(error).toMatchObject({
+      code: 'NOT_A_MEMBER',
+      message: expect.stringContaining("'db-2'"),
+    })
+  })
+
+  it('is sent again to the next leader', async () => {
     const cluster = clusterOf(await fake.connect())
     fake.node(1).script = ({ body }, stream) => {
       if (body.kind !== 'removeNode') return false
@@ -180,7 +193,7 @@ describe('a change of the cluster', () => {
       return true
     }
     await fake.settle(cluster.removeNode(2))
-    expect(received(3, 'removeNode')).toEqual([{ nodeId: 2 }])
+    expect(received(3, 'removeNode')).toEqual([{ nodeId: 2, force: false }])
   })
 
   it('waits for a learner to catch up', async () => {
@@ -195,7 +208,7 @@ describe('a change of the cluster', () => {
     expect(asked).toBe(4)
   })
 
-  it('tells in the end what stood in its way', async () => {
+  it('times out with the reason for the delay', async () => {
     const cluster = clusterOf(await fake.connect())
     fake.node(1).script = ({ id, body }, stream) => {
       if (body.kind !== 'changeRole') return false
@@ -207,7 +220,7 @@ describe('a change of the cluster', () => {
     expect((error as Error).message).toContain('has not caught up')
   })
 
-  it('fails at once for a node that is no member', async () => {
+  it('fails at once for a node that is not a member', async () => {
     const cluster = clusterOf(await fake.connect())
     fake.node(1).script = ({ id, body }, stream) => {
       if (body.kind !== 'removeNode') return false
@@ -218,7 +231,7 @@ describe('a change of the cluster', () => {
     expect(received(1, 'removeNode')).toHaveLength(1)
   })
 
-  it('is not sent for what cannot be a node id', async () => {
+  it('is not sent with an invalid node id', async () => {
     const cluster = clusterOf(await fake.connect())
     for (const nodeId of [0, -1, 1.5, Number.NaN]) {
       const error = await fake.failure(cluster.promote(nodeId))
@@ -238,7 +251,7 @@ describe('waiting for a leader', () => {
     expect(await fake.settle(waiting)).toBe(3)
   })
 
-  it('does not take the word of the last one it knew', async () => {
+  it('asks the last known leader whether it still leads', async () => {
     const client = await fake.connect()
     const cluster = clusterOf(client)
     expect(await fake.settle(cluster.waitForLeader())).toBe(1)
@@ -248,7 +261,7 @@ describe('waiting for a leader', () => {
 })
 
 describe('openCluster', () => {
-  it('connects, and closes what it connected', async () => {
+  it('connects, and closes its client', async () => {
     const cluster = await fake.settle(
       openCluster({
         addresses: ['/memory/peer-1'],

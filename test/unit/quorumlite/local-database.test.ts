@@ -1,116 +1,34 @@
 import { MessageChannel } from 'node:worker_threads'
-import {
-  createEngine,
-  createMemory,
-  type Connection,
-  type Engine,
-  type PageStore,
-} from '@quorumlite/sqlite'
-import { systemClock } from '@quorumlite/transport'
+import { createEngine } from '@quorumlite/sqlite'
+import { systemClock } from '@quorumlite/runtime'
 import type { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-// Internal to their packages: the doors that users come in by are open() and openNode().
-import { InlineStores, openThreadStores } from '../../../packages/node/src/local-stores.ts'
-import type { LocalStores } from '../../../packages/node/src/local-stores.ts'
-import {
-  LocalReaders,
-  type LocalCommand,
-  type LocalReport,
-} from '../../../packages/node/src/sql/reads/local-readers.ts'
-import type { StoreListener } from '../../../packages/node/src/sql/stores/databases.ts'
-import { failure } from '../../../packages/node/src/sql/sql-failure.ts'
-import { createThreadPort } from '../../../packages/node/src/thread-port.ts'
+// Internal to their packages: users call open() or openNode().
+import { openSharedMemoryDatabases } from '../../../packages/node/src/host/local-databases.ts'
+import type { LocalDatabases } from '../../../packages/node/src/api/node.ts'
+import { connectHostThread } from '../../../packages/sql/src/databases/page-addresses.ts'
+import { createThreadPort } from '../../../packages/runtime/src/thread-port.ts'
 import {
   createLocalDatabase,
   type LocalDatabase,
 } from '../../../packages/quorumlite/src/local-database.ts'
+import {
+  arrival,
+  openInline,
+  openThreaded,
+  type LocalCopy,
+  type Pages,
+} from './support/local-copy.ts'
 
-/** The part of a node that has the pages; here in the same thread, at the other end of a port all the same. */
-class Pages {
-  readonly engine: Engine
-  readonly listener: StoreListener
-  store: PageStore
-  writer: Connection
-
-  constructor(engine: Engine, listener: StoreListener) {
-    this.engine = engine
-    this.listener = listener
-    this.store = this.#create()
-    this.writer = this.#openWriter()
-    this.commit('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
-    this.listener.opened('main', this.store)
-  }
-
-  commit(sql: string): void {
-    this.writer.exec(sql)
-    this.store.publish(this.store.speculativeCount)
-  }
-
-  fill(rows: number): void {
-    this.commit(
-      `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
-       INSERT INTO t SELECT i, 'value ' || i FROM n`,
-    )
-  }
-
-  drop(): void {
-    const why = failure('DATABASE_NOT_FOUND', 'dropped by the test')
-    this.listener.closing('main', this.store, why)
-    this.store[Symbol.dispose]()
-  }
-
-  /** As when a snapshot takes the place of everything. */
-  replace(): void {
-    this.drop()
-    this.store = this.#create()
-    this.writer = this.#openWriter()
-    this.commit("CREATE TABLE t (id, v, w); INSERT INTO t VALUES (1, 'new', 'column')")
-    this.listener.opened('main', this.store)
-  }
-
-  #create(): PageStore {
-    const store = this.engine.createStore(`store ${++made}`)
-    const restore = store.restore()
-    restore.put(1, this.engine.blankPage1())
-    restore.finish(1)
-    return store
-  }
-
-  #openWriter(): Connection {
-    return this.store.connect({ view: 'speculative', writable: true, profile: 'writer' })
-  }
-}
-
-let made = 0
 let pages: Pages
-let stores: LocalStores
+let databases: LocalDatabases
 let local: LocalDatabase
 let close: () => void
 
-async function openThreaded(timeLimitMs?: number): Promise<void> {
-  const engine = await createEngine({ memory: createMemory({ shared: true }) })
-  const { port1, port2 } = new MessageChannel()
-  pages = new Pages(
-    engine,
-    new LocalReaders(createThreadPort<LocalReport, LocalCommand>(port1, systemClock), engine),
-  )
-  stores = await openThreadStores(port2, timeLimitMs === undefined ? {} : { timeLimitMs })
-  close = () => {
-    stores.close()
-    port1.close()
-    engine[Symbol.dispose]()
-  }
+function use(copy: LocalCopy): void {
+  ;({ pages, databases, close } = copy)
+  local = createLocalDatabase({ name: 'main', databases, waitFor: () => Promise.resolve() })
 }
-
-async function openInline(): Promise<void> {
-  const inline = new InlineStores()
-  pages = new Pages(await createEngine(), inline)
-  stores = inline
-  close = () => pages.engine[Symbol.dispose]()
-}
-
-/** Lets messages arrive. */
-const arrival = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0))
 
 const codeOf = (work: () => unknown): string => {
   try {
@@ -128,11 +46,10 @@ describe.each([
   ['of an inline node', openInline],
 ] as const)('the local copy %s', (_, openPages) => {
   beforeEach(async () => {
-    await openPages()
-    local = createLocalDatabase({ name: 'main', stores, waitFor: () => Promise.resolve() })
+    use(await openPages())
   })
 
-  test('gives rows as objects', () => {
+  test('returns rows as objects', () => {
     pages.commit("INSERT INTO t VALUES (1, 'one'), (2, x'00ff'), (3, 1.5), (4, NULL)")
     expect(local.query('SELECT * FROM t')).toEqual([
       { id: 1, v: 'one' },
@@ -150,7 +67,7 @@ describe.each([
     expect(Object.getPrototypeOf(odd)).toBe(Object.prototype)
   })
 
-  test('shows what is published when a read begins, and its columns', () => {
+  test('reads the rows and columns that are published when the read begins', () => {
     const all = local.prepare('SELECT * FROM t')
     expect(all.all()).toEqual([])
     pages.fill(2)
@@ -164,7 +81,7 @@ describe.each([
     ])
   })
 
-  test('iterates over one version, and reads newer ones meanwhile', () => {
+  test('iterates over one version, and other queries see newer ones', () => {
     pages.fill(1_000)
     const seen: unknown[] = []
     for (const { id } of local.prepare<{ id: number }>('SELECT id FROM t').iterate()) {
@@ -175,7 +92,7 @@ describe.each([
     expect(seen).toHaveLength(1_000)
   })
 
-  test('lets go of a version when a loop is left', () => {
+  test('releases a version when a loop is left', () => {
     pages.fill(1_000)
     for (const row of local.prepare('SELECT * FROM t').iterate()) {
       expect(row).toEqual({ id: 1, v: 'value 1' })
@@ -186,7 +103,7 @@ describe.each([
     expect(pages.store.info()).toMatchObject({ pinnedVersions: 0, heldPages: 0 })
   })
 
-  test('bounds how many iterations are open', () => {
+  test('limits the number of open iterations', () => {
     pages.fill(1_000)
     const all = local.prepare('SELECT * FROM t')
     const open = Array.from({ length: 64 }, () => all.iterate())
@@ -211,7 +128,7 @@ describe.each([
     expect(local.get('SELECT count(*) AS n FROM t')).toEqual({ n: 1 })
   })
 
-  test('ends a snapshot whatever happens in it', () => {
+  test('ends a snapshot also after an error', () => {
     pages.fill(600)
     const wrong = new Error('wrong')
     expect(() =>
@@ -241,16 +158,16 @@ describe.each([
     expect(local.get('SELECT 1 AS x')).toEqual({ x: 1 })
   })
 
-  test('refuses in a statement as well', () => {
+  test('refuses invalid SQL in prepared statements, too', () => {
     expect(codeOf(() => local.prepare('-- nothing').all())).toBe('INVALID_ARGUMENT')
     expect(codeOf(() => local.prepare('-- nothing').iterate().next())).toBe('INVALID_ARGUMENT')
     expect(codeOf(() => local.prepare('SELECT * FROM missing').get())).toBe('SQL_ERROR')
     expect(codeOf(() => local.prepare('SELECT ?').iterate().next())).toBe('PARAMETER_COUNT')
-    const other = createLocalDatabase({ name: 'x', stores, waitFor: () => Promise.resolve() })
+    const other = createLocalDatabase({ name: 'x', databases, waitFor: () => Promise.resolve() })
     expect(codeOf(() => other.query('SELECT 1'))).toBe('DATABASE_NOT_FOUND')
   })
 
-  test('goes on with what takes the place of the database', async () => {
+  test('reads the new content after the database was replaced', async () => {
     const all = local.prepare('SELECT * FROM t')
     pages.fill(1)
     expect(all.all()).toEqual([{ id: 1, v: 'value 1' }])
@@ -262,7 +179,7 @@ describe.each([
     expect(codeOf(() => all.all())).toBe('UNAVAILABLE')
   })
 
-  test('reads the new content by statements of the old', async () => {
+  test('reads the new content with statements that were prepared before', async () => {
     const all = local.prepare('SELECT * FROM t')
     pages.fill(1)
     for (const row of all.iterate()) expect(row).toEqual({ id: 1, v: 'value 1' })
@@ -286,29 +203,26 @@ describe.each([
 })
 
 describe('the local copy of a node with threads', () => {
-  test('hears of changes in a loop that never lets go of the thread', async () => {
-    await openThreaded()
-    local = createLocalDatabase({ name: 'main', stores, waitFor: () => Promise.resolve() })
+  test('sees changes in a loop that never returns to the event loop', async () => {
+    use(await openThreaded())
     expect(local.query('SELECT * FROM t')).toEqual([])
     pages.replace()
-    // The port posts in a task of its own; what it has posted is there without another one.
+    // The port posts in a separate task. The posted message can be received without a further task.
     await new Promise((resolve) => setImmediate(resolve))
     expect(local.query('SELECT v FROM t')).toEqual([{ v: 'new' }])
   })
 
-  test('interrupts what holds the thread up for too long', async () => {
-    await openThreaded(1)
-    local = createLocalDatabase({ name: 'main', stores, waitFor: () => Promise.resolve() })
+  test('interrupts a query that blocks the thread for too long', async () => {
+    use(await openThreaded(1))
     const endless =
       'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n'
     expect(codeOf(() => local.get(endless))).toBe('INTERRUPTED')
   })
 
   test('is closed with the node, and its reader detached', async () => {
-    await openThreaded()
-    local = createLocalDatabase({ name: 'main', stores, waitFor: () => Promise.resolve() })
+    use(await openThreaded())
     local.query('SELECT * FROM t')
-    stores.close()
+    databases.close()
     expect(codeOf(() => local.query('SELECT * FROM t'))).toBe('CLOSED')
     await arrival()
     await arrival()
@@ -318,11 +232,13 @@ describe('the local copy of a node with threads', () => {
   test('is refused by a node without shared memory', async () => {
     const engine = await createEngine()
     const { port1, port2 } = new MessageChannel()
-    new LocalReaders(createThreadPort<LocalReport, LocalCommand>(port1, systemClock), engine)
+    connectHostThread(createThreadPort(port1, systemClock), engine, () => undefined)
     close = () => {
       port1.close()
       engine[Symbol.dispose]()
     }
-    await expect(openThreadStores(port2, {})).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+    await expect(openSharedMemoryDatabases(port2, {})).rejects.toMatchObject({
+      code: 'UNAVAILABLE',
+    })
   })
 })

@@ -5,11 +5,11 @@ import {
   fit,
   pad,
   printable,
-} from '../../../packages/quorumlite/src/cli/shell/display-width.ts'
+} from '../../../packages/quorumlite/src/cli/shell/rendering/display-width.ts'
 import {
   createRowWriter,
   type OutputMode,
-} from '../../../packages/quorumlite/src/cli/shell/output-modes.ts'
+} from '../../../packages/quorumlite/src/cli/shell/rendering/output-modes.ts'
 
 function shown(
   mode: OutputMode,
@@ -22,7 +22,7 @@ function shown(
 }
 
 describe('a table', () => {
-  test('has its numbers to the right, and shows NULL', () => {
+  test('aligns numbers to the right, and shows NULL', () => {
     const rows = [
       [1, 'one', null],
       [20, 'twenty', 2.5],
@@ -38,7 +38,7 @@ describe('a table', () => {
     )
   })
 
-  test('tells NULL from the text, and a blob from both', () => {
+  test('distinguishes NULL, the text NULL and blobs', () => {
     const blob = new Uint8Array([0, 255])
     expect(shown('table', ['a', 'b', 'c'], [[null, 'NULL', blob]])).toContain(
       "NULL  'NULL'  x'00ff'",
@@ -47,11 +47,11 @@ describe('a table', () => {
     expect(shown('table', ['a'], [[large]])).toContain(`x'${'00'.repeat(32)}…' (1000 bytes)`)
   })
 
-  test('without rows has its columns', () => {
+  test('without rows shows its columns', () => {
     expect(shown('table', ['id', 'name'], [])).toBe('id  name\n--  ----\n')
   })
 
-  test('is no wider than its terminal: the widest columns give way', () => {
+  test('fits the terminal by narrowing the widest columns', () => {
     const rows = [[1, 'short', 'x'.repeat(200), 'y'.repeat(100)]]
     const text = shown('table', ['id', 'name', 'long', 'longer'], rows, 60)
     const lines = text.trimEnd().split('\n')
@@ -59,21 +59,21 @@ describe('a table', () => {
     expect(lines[2]).toMatch(/^ 1 {2}short {2}x+… {2}y+…$/)
   })
 
-  test('of more columns than fit is wider, and still shows a little of each', () => {
+  test('with too many columns is wider than the terminal', () => {
     const columns = Array.from({ length: 30 }, (_, i) => `column_${i}`)
     const lines = shown('table', columns, [], 40).split('\n')
     expect(lines[0]).toContain('col…')
     expect(displayWidth(lines[1]!)).toBe(30 * 4 + 29 * 2)
   })
 
-  test('keeps the widths of its first rows when more come', () => {
+  test('keeps the column widths of its first rows', () => {
     const writer = createRowWriter('table', ['t'], Infinity)
     const first = writer.batch([['abcde']])
     const second = writer.batch([['abcdefgh'], ['a']])
     expect(first + second + writer.end()).toBe('t\n-----\nabcde\nabcd…\na\n')
   })
 
-  test('is not moved or coloured by what is stored', () => {
+  test('escapes control characters in values', () => {
     const safe = 'x\\ny\\tz\\u{1b}[31mred\\u{202e}\\u{85}\\u{2028}'
     const text = shown('table', ['a\nb'], [['x\ny\tz\u001b[31mred\u202e\u0085\u2028']])
     expect(text.split('\n')).toEqual(['a\\nb', '-'.repeat(safe.length), safe, ''])
@@ -96,7 +96,7 @@ describe('display width', () => {
     expect(displayWidth(text)).toBe(width)
   })
 
-  test('is what text is cut and padded by, never inside of a character', () => {
+  test('is used to truncate and pad text, never within a character', () => {
     expect(fit('日本語', 6)).toBe('日本語')
     expect(fit('日本語', 5)).toBe('日本…')
     expect(fit('日本語', 4)).toBe('日…')
@@ -114,7 +114,7 @@ describe('other modes', () => {
     [2n ** 60n, '', new Uint8Array([1])],
   ]
 
-  test('json is an array of objects on one line, with every column in it', () => {
+  test('json is an array of objects on one line, with all columns', () => {
     const text = shown('json', columns, rows)
     expect(text.endsWith('\n')).toBe(true)
     expect(text.trimEnd()).not.toContain('\n')
@@ -125,21 +125,21 @@ describe('other modes', () => {
     expect(shown('json', columns, [])).toBe('[]\n')
   })
 
-  test('json that is cut off is no JSON', () => {
+  test('json that is incomplete is invalid', () => {
     const writer = createRowWriter('json', ['n'], Infinity)
-    const text = writer.batch([[1], [2]]) + writer.cut()
+    const text = writer.batch([[1], [2]]) + writer.abort()
     expect(() => JSON.parse(text)).toThrow()
     expect(text.endsWith('\n')).toBe(true)
   })
 
-  test('csv is that of RFC 4180: NULL is nothing, and an empty text is not', () => {
+  test('csv follows RFC 4180: NULL is empty, and an empty text is quoted', () => {
     expect(shown('csv', columns, rows)).toBe(
       'id,text,id\r\n1,"a ""b"", c",\r\n1152921504606846976,"",x\'01\'\r\n',
     )
     expect(shown('csv', ['a'], [])).toBe('a\r\n')
   })
 
-  test('line gives each value a line', () => {
+  test('line prints each value on a line', () => {
     expect(
       shown(
         'line',

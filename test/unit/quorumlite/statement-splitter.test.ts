@@ -45,7 +45,7 @@ describe('a trigger', () => {
     expect(texts(`${trigger}; select 2;`)).toEqual([trigger, 'select 2'])
   })
 
-  test('is not seen where there is none', () => {
+  test('is not recognized in other statements', () => {
     expect(texts('create table trigger_log (a); select 2')).toHaveLength(2)
     expect(texts('drop trigger x; select 2')).toHaveLength(2)
     expect(texts('create index trigger_x on t (a); select 2')).toHaveLength(2)
@@ -72,7 +72,7 @@ describe('the verb', () => {
 })
 
 describe('line by line', () => {
-  test('a statement is complete when its semicolon is', () => {
+  test('a statement is complete at its semicolon', () => {
     const splitter = new StatementSplitter()
     expect(splitter.push('select 1,\n')).toEqual([])
     expect(splitter.isPending).toBe(true)
@@ -87,7 +87,7 @@ describe('line by line', () => {
     expect(splitter.isPending).toBe(false)
   })
 
-  test('comments and empty lines leave nothing pending, an open comment does', () => {
+  test('comments and empty lines are complete, an open comment is not', () => {
     const splitter = new StatementSplitter()
     splitter.push('-- a comment\n')
     splitter.push('\n')
@@ -100,7 +100,7 @@ describe('line by line', () => {
     expect(splitter.push('select 1;\n')).toEqual([{ text: 'select 1', verb: 'select' }])
   })
 
-  test('what was begun can be forgotten', () => {
+  test('an incomplete statement can be discarded', () => {
     const splitter = new StatementSplitter()
     splitter.push("create trigger x after insert on t begin select '\n")
     splitter.clear()
@@ -117,7 +117,7 @@ describe('line by line', () => {
     },
   )
 
-  test('a broken rest is left to SQLite to explain, once', () => {
+  test('an incomplete last statement is returned, so that SQLite reports its error', () => {
     expect(texts("select 1; select 'a")).toEqual(['select 1', "select 'a"])
   })
 })

@@ -1,4 +1,4 @@
-// A leader that lost its quorum, and followers that are loyal to one (dissertation, 6.2 and 4.2.3).
+// Check-quorum and leader stickiness (dissertation, 6.2 and 4.2.3).
 
 import { CAMPAIGN_TRANSFER, MessageType, NotLeaderError } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
@@ -7,11 +7,11 @@ import { leading, propose } from './support/leading.ts'
 import { append, message, snapshotAt } from './support/messages.ts'
 import { Single } from './support/single.ts'
 
-describe('a leader that hears of no quorum', () => {
-  test('steps down within one election timeout of the last word, and refuses proposals and reads', () => {
+describe('a leader without messages from a quorum', () => {
+  test('steps down within one election timeout, then refuses proposals and reads', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 10 })
     const leader = cluster.elect(1)
-    // Whatever the phase of its ticks is.
+    // The timeout starts with the last message, not at a fixed interval of ticks.
     cluster.tick(1, 7)
     cluster.settle()
     cluster.isolate(1)
@@ -23,7 +23,7 @@ describe('a leader that hears of no quorum', () => {
     expect(leader.raw.readIndex(1)).toBe('noLeader')
   })
 
-  test('counts voters only, and stays with half of the rest of an odd number', () => {
+  test('counts itself and the other voters, but no learners', () => {
     const conf = { ...voters(1, 2, 3, 4, 5), learners: [6, 7] }
     const cluster = Cluster.of(conf, { electionTicks: 10 })
     const leader = cluster.elect(1)
@@ -43,7 +43,7 @@ describe('a leader that hears of no quorum', () => {
     expect(leader.raw.role).toBe('follower')
   })
 
-  test('stays in office without the option', () => {
+  test('remains leader if checkQuorum is off', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { checkQuorum: false })
     const leader = cluster.elect(1)
     cluster.isolate(1)
@@ -53,7 +53,7 @@ describe('a leader that hears of no quorum', () => {
 })
 
 describe('leader stickiness', () => {
-  test('keeps a follower from hearing campaigns within an election timeout of its leader', () => {
+  test('makes a follower ignore vote requests within an election timeout of its leader’s last message', () => {
     const node = new Single({ electionTicks: 10 })
     node.step(append(2, 1, [0, 0], [1]))
     for (const type of [MessageType.vote, MessageType.preVote]) {
@@ -71,7 +71,7 @@ describe('leader stickiness', () => {
     expect(node.raw.term).toBe(9)
   })
 
-  test('gives way to a transfer that the leader wants', () => {
+  test('does not block the vote requests of a leadership transfer', () => {
     const node = new Single({ electionTicks: 10 })
     node.step(append(2, 1, [0, 0], [1]))
     const fields = { index: 1, logTerm: 1, context: CAMPAIGN_TRANSFER }
@@ -86,12 +86,12 @@ describe('leader stickiness', () => {
     expect(node.raw).toMatchObject({ leader: 0, term: 1, role: 'follower' })
     const request = message(MessageType.preVote, 3, 2, { index: 1, logTerm: 1 })
     expect(node.step(request)).toMatchObject([{ reject: false, to: 3 }])
-    // If the leader is alive after all, nothing is lost.
+    // The next heartbeat makes the node follow the leader again.
     node.step(message(MessageType.heartbeat, 2, 1, { context: 1 }))
     expect(node.raw.leader).toBe(2)
   })
 
-  test('has nothing to forget on a leader, a candidate, or twice', () => {
+  test('is not changed by forgetLeader() on a leader, on a candidate or without a leader', () => {
     const cluster = Cluster.of(voters(1, 2, 3))
     cluster.elect(1)
     expect(cluster.node(1).raw.forgetLeader()).toBe(false)
@@ -101,7 +101,7 @@ describe('leader stickiness', () => {
     expect(cluster.node(3).raw.forgetLeader()).toBe(false)
   })
 
-  test('does not leave a node stuck in a higher term: the leader hears of it and an election follows', () => {
+  test('does not leave a node stuck in a higher term: the leader steps down and an election follows', () => {
     const cluster = new Cluster()
     for (const id of [1, 2, 3]) {
       cluster.add(id, voters(1, 2, 3), { electionTicks: 10, preVote: id !== 3 })
@@ -123,7 +123,7 @@ describe('leader stickiness', () => {
   })
 })
 
-describe('messages that are repeated minutes later', () => {
+describe('messages that arrive again minutes later', () => {
   const heartbeat = (context: number, commit = 0) =>
     message(MessageType.heartbeat, 2, 1, { context, commit })
   const first = append(2, 1, [0, 0], [1], 1)
@@ -131,35 +131,35 @@ describe('messages that are repeated minutes later', () => {
   const beyond = append(2, 1, [5, 1], [1], 1)
   const snapshot = message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(1, 1, [1, 2, 3]) })
 
-  /** Follows node 2, and would campaign in a hundred years. */
+  /** Follows node 2 and does not campaign during the test. */
   function follower(): Single {
     const node = new Single({ electionTicks: 10 })
     node.step(first, heartbeat(1), heartbeat(2))
     node.raw.setRandomizedElectionTimeout(1000)
     return node
   }
-  const hears = (node: Single): string => node.raw.step(message(MessageType.preVote, 3, 2))
+  const requestPreVote = (node: Single): string => node.raw.step(message(MessageType.preVote, 3, 2))
 
   test.each([
     ['heartbeats', [heartbeat(1), heartbeat(2)]],
     ['appends', [first, known]],
-    ['appends that do not fit', [beyond]],
+    ['appends that do not match the log', [beyond]],
     ['snapshots', [snapshot]],
-  ])('do not keep a follower loyal to a leader that is gone: %s', (_, late) => {
+  ])('do not extend leader stickiness: %s', (_, late) => {
     const node = follower()
     for (let i = 0; i < 10; i++) {
       node.raw.tick()
       node.step(...late)
       expect(node.raw.leader).toBe(2)
     }
-    expect(hears(node)).toBe('accepted')
+    expect(requestPreVote(node)).toBe('accepted')
   })
 
   test.each([
     ['a new round of heartbeats', heartbeat(3)],
     ['new entries', append(2, 1, [1, 1], [1], 1)],
     ['a new snapshot', message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(9, 1, [1, 2]) })],
-  ])('are told from %s, which keep it loyal', (_, fresh) => {
+  ])('are distinguished from new messages, which extend leader stickiness: %s', (_, fresh) => {
     const node = follower()
     node.step(append(2, 1, [1, 1], [], 1))
     node.raw.tick()
@@ -167,10 +167,10 @@ describe('messages that are repeated minutes later', () => {
     for (let i = 0; i < 9; i++) {
       node.raw.tick()
     }
-    expect(hears(node)).toBe('leaderAlive')
+    expect(requestPreVote(node)).toBe('leaderAlive')
   })
 
-  test('are told from a new commit index, which keeps it loyal', () => {
+  test('are distinguished from a new commit index, which extends leader stickiness', () => {
     const node = follower()
     node.step(append(2, 1, [1, 1], [1], 1))
     node.raw.tick()
@@ -178,10 +178,10 @@ describe('messages that are repeated minutes later', () => {
     for (let i = 0; i < 9; i++) {
       node.raw.tick()
     }
-    expect(hears(node)).toBe('leaderAlive')
+    expect(requestPreVote(node)).toBe('leaderAlive')
   })
 
-  test('are no rounds of heartbeats that would be new after a campaign that came to nothing', () => {
+  test('do not count as new heartbeats after a failed campaign', () => {
     const node = follower()
     node.raw.campaign()
     node.step(known)
@@ -191,10 +191,10 @@ describe('messages that are repeated minutes later', () => {
       node.raw.tick()
       node.step(heartbeat(2))
     }
-    expect(hears(node)).toBe('accepted')
+    expect(requestPreVote(node)).toBe('accepted')
   })
 
-  test('are no reason to doubt the next leader, who counts its rounds from one', () => {
+  test('do not affect the next leader, whose heartbeat rounds start at one again', () => {
     const node = follower()
     node.step(heartbeat(50))
     node.step(append(3, 2, [1, 1], [2]))
@@ -206,7 +206,7 @@ describe('messages that are repeated minutes later', () => {
     expect(node.raw.step(message(MessageType.preVote, 2, 3))).toBe('leaderAlive')
   })
 
-  test('do not keep a leader in office that hears of nobody', () => {
+  test('do not count as contact of a leader with its quorum', () => {
     const node = leading({ electionTicks: 10 })
     propose(node, 'a')
     node.raw.tick()
@@ -227,8 +227,8 @@ describe('messages that are repeated minutes later', () => {
   })
 })
 
-describe('a node that was removed', () => {
-  test('and does not know it, does not raise the term of the others (dissertation, 4.2.3)', () => {
+describe('a removed node that has not received its removal', () => {
+  test('does not raise the term of the other nodes (dissertation, 4.2.3)', () => {
     const cluster = Cluster.of(voters(1, 2, 3, 4), { electionTicks: 10, preVote: false })
     const leader = cluster.elect(1)
     cluster.isolate(4)

@@ -19,8 +19,8 @@ const change: fc.Arbitrary<ConfChange> = fc.record({
   context: fc.uint8Array({ maxLength: 20 }),
 })
 
-describe('the binary form of a change of configuration', () => {
-  test('holds every change', () => {
+describe('the binary format of a configuration change', () => {
+  test('encodes and decodes every change', () => {
     fc.assert(
       fc.property(change, (each) => {
         expect(decodeConfChange(encodeConfChange(each))).toEqual(each)
@@ -28,14 +28,14 @@ describe('the binary form of a change of configuration', () => {
     )
   })
 
-  test('is bytes that never change', () => {
+  test('is stable', () => {
     const bytes = encodeConfChange(
       singleConfChange(ConfChangeType.addLearner, 300, new Uint8Array([7, 8])),
     )
     expect([...bytes]).toEqual([1, 0, 1, 2, 0xac, 0x02, 7, 8])
   })
 
-  test('is nothing for leaving a joint configuration, so that no limit keeps it out', () => {
+  test('is empty for leaving a joint configuration, so that size limits never reject it', () => {
     const leave: ConfChange = {
       transition: ConfChangeTransition.auto,
       changes: [],
@@ -45,7 +45,7 @@ describe('the binary form of a change of configuration', () => {
     expect(decodeConfChange(new Uint8Array(0))).toEqual(leave)
   })
 
-  test('that nobody made is answered with undefined, never with an exception', () => {
+  test('decodes arbitrary bytes to a change or undefined, without exceptions', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 30 }), (bytes) => {
         const decoded = decodeConfChange(bytes)
@@ -63,7 +63,7 @@ describe('the binary form of a change of configuration', () => {
     ['node 0', [1, 0, 1, 1, 0]],
     ['fewer changes than announced', [1, 0, 2, 1, 1]],
     ['a count without changes', [1, 0, 0xff, 0xff, 0xff, 0x7f]],
-    ['a number that does not end', [1, 0, 1, 1, 0x80]],
+    ['an unterminated number', [1, 0, 1, 1, 0x80]],
     ['a number beyond the safe integers', [1, 0, 1, 1, ...Array(8).fill(0xff), 0x7f]],
   ])('with %s is refused', (_, bytes) => {
     expect(decodeConfChange(new Uint8Array(bytes as number[]))).toBeUndefined()

@@ -2,7 +2,7 @@ import { InvalidConfigError } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
 import { Single, type SingleOptions } from './support/single.ts'
 
-describe('an option that cannot work is refused at the start', () => {
+describe('the constructor refuses invalid options', () => {
   test.each<[string, SingleOptions]>([
     [
       'an election timeout that is not longer than a heartbeat',
@@ -10,15 +10,15 @@ describe('an option that cannot work is refused at the start', () => {
     ],
     ['no heartbeat', { heartbeatTicks: 0 }],
     ['no election timeout', { electionTicks: 0 }],
-    ['no message in flight', { maxInflightMessages: 0 }],
-    ['less in flight than a message holds', { maxBytesPerMessage: 100, maxInflightBytes: 99 }],
+    ['no messages in flight', { maxInflightMessages: 0 }],
+    [
+      'fewer bytes in flight than one message may have',
+      { maxBytesPerMessage: 100, maxInflightBytes: 99 },
+    ],
     ['no uncommitted bytes', { maxUncommittedBytes: 0 }],
-    ['no write', { maxAppendsInFlight: 0 }],
+    ['no appends in flight', { maxAppendsInFlight: 0 }],
     ['a negative size', { maxCommittedBytesPerReady: -1 }],
-    ['a size that is no number', { maxBytesPerMessage: Number.NaN }],
-    ['a priority below zero', { priority: -1 }],
-    ['a lease without check-quorum', { readOnly: 'lease', checkQuorum: false }],
-    ['a lease that outlasts the promise', { readOnly: 'lease', electionTicks: 10, leaseTicks: 9 }],
+    ['a size that is not a number', { maxBytesPerMessage: Number.NaN }],
   ])('%s', (_, options) => {
     expect(() => new Single(options)).toThrow(InvalidConfigError)
   })

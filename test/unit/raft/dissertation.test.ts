@@ -1,5 +1,5 @@
-// One test for each section of Ongaro's dissertation (Consensus: Bridging Theory and Practice, 2014) that says how a
-// cluster has to behave. The details stand in the files by subject.
+// One test for each section of Ongaro's dissertation (Consensus: Bridging Theory and Practice, 2014) that specifies
+// the behaviour of a cluster. The other files test the details.
 
 import {
   ConfChangeTransition,
@@ -20,7 +20,7 @@ const logOf = ({ storage }: SimulatedNode): number[] =>
     storage.term(storage.firstIndex() + i),
   )
 
-test('3.3: a message of a newer term makes a follower of anybody, one of an older term is refused', () => {
+test('3.3: a leader that receives a message of a newer term becomes a follower', () => {
   const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
   cluster.elect(1)
   cluster.isolate(1)
@@ -36,7 +36,7 @@ test('3.3: a message of a newer term makes a follower of anybody, one of an olde
   expect(cluster.node(2).raw.role).toBe('leader')
 })
 
-test('3.4: a follower that hears nothing for its election timeout campaigns, and one leader comes of it', () => {
+test('3.4: a follower without messages for an election timeout campaigns and is elected', () => {
   const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 5 })
   cluster.tick(2, 5)
   cluster.settle()
@@ -44,7 +44,7 @@ test('3.4: a follower that hears nothing for its election timeout campaigns, and
   expect(cluster.node(1).raw.leader).toBe(2)
 })
 
-test('3.5: a new leader makes the logs of its followers like its own, missing, uncommitted and all', () => {
+test('3.5: a new leader makes the logs of its followers equal to its own', () => {
   const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
   cluster.elect(1)
   cluster.isolate(1)
@@ -66,7 +66,7 @@ test('3.5: a new leader makes the logs of its followers like its own, missing, u
   ])
 })
 
-test('3.6.1: nobody is elected whose log lacks what may be committed', () => {
+test('3.6.1: a node whose log lacks committed entries is not elected', () => {
   const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
   cluster.elect(1)
   cluster.isolate(3)
@@ -83,14 +83,14 @@ test('3.6.1: nobody is elected whose log lacks what may be committed', () => {
   expect(cluster.node(2).raw.role).toBe('leader')
 })
 
-test('3.6.2: entries of older terms are committed by one of the own term above them', () => {
+test('3.6.2: a leader commits entries of older terms with an entry of its own term', () => {
   const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
   cluster.elect(1)
   cluster.propose(1, 'a')
   cluster.run(cluster.node(1))
   cluster.deliverTo([2])
   cluster.run(cluster.node(2))
-  // Its answer is lost with the leader.
+  // The acknowledgement of node 2 is lost.
   cluster.network.length = 0
   cluster.isolate(1)
   const next = cluster.node(2)
@@ -99,7 +99,7 @@ test('3.6.2: entries of older terms are committed by one of the own term above t
   expect(next.raw).toMatchObject({ lastIndex: 3, commit: 3 })
 })
 
-test('3.8: term, vote and log survive a restart; what is volatile is found again', () => {
+test('3.8: term, vote and log survive a restart; leader and commit index are learned from the next heartbeat', () => {
   const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
   cluster.elect(1)
   cluster.propose(1, 'a')
@@ -112,7 +112,7 @@ test('3.8: term, vote and log survive a restart; what is volatile is found again
   expect(node.raw).toMatchObject({ leader: 1, commit: 2 })
 })
 
-test('3.10: a transfer brings the target up to date, then it leads the next term', () => {
+test('3.10: a leadership transfer replicates the log to the target, which then leads the next term', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   const leader = cluster.elect(1)
   cluster.propose(1, 'a')
@@ -122,7 +122,7 @@ test('3.10: a transfer brings the target up to date, then it leads the next term
   expect(cluster.node(3).state.index).toBe(3)
 })
 
-test('4.2.1: a new server catches up without a vote, and counts once it is a voter', () => {
+test('4.2.1: a new server catches up as a learner and counts towards the quorum when it is a voter', () => {
   const cluster = Cluster.of(voters(1, 2))
   const leader = cluster.elect(1)
   leader.compact(9)
@@ -145,7 +145,7 @@ test('4.2.1: a new server catches up without a vote, and counts once it is a vot
   expect(leader.raw.commit).toBe(leader.raw.lastIndex)
 })
 
-test('4.2.2: a leader manages its own removal, does not count itself, and another takes over', () => {
+test('4.2.2: a leader commits its own removal without counting itself, then another node leads', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   cluster.elect(1).raw.proposeConfChange(singleConfChange(remove, 1))
   cluster.settle()
@@ -154,7 +154,7 @@ test('4.2.2: a leader manages its own removal, does not count itself, and anothe
   expect(cluster.leaders[0]!.confState.voters).toEqual([2, 3])
 })
 
-test('4.2.3: a server that was removed and does not know it disturbs nobody', () => {
+test('4.2.3: a removed server that has not received its removal does not depose the leader', () => {
   const cluster = Cluster.of(voters(1, 2, 3, 4), PLAIN_WITH_QUORUM)
   cluster.elect(1)
   cluster.isolate(4)
@@ -169,7 +169,7 @@ test('4.2.3: a server that was removed and does not know it disturbs nobody', ()
   expect(cluster.node(1).raw).toMatchObject({ role: 'leader', term: 1 })
 })
 
-test('4.3: any number of servers is replaced at once, through a joint configuration', () => {
+test('4.3: a joint configuration replaces several servers in one change', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   cluster.elect(1).compact(9)
   for (const id of [4, 5, 6]) {
@@ -187,7 +187,7 @@ test('4.3: any number of servers is replaced at once, through a joint configurat
   expect(cluster.leaders.map(({ confState }) => confState.voters)).toEqual([[4, 5, 6]])
 })
 
-test('5: who needs entries that are compacted gets a snapshot, then the entries after it', () => {
+test('5: a follower that needs compacted entries receives a snapshot, then the entries after it', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   const leader = cluster.elect(1)
   cluster.isolate(3)
@@ -211,7 +211,7 @@ test('6.2: a leader without a majority steps down within an election timeout', (
   expect(cluster.node(1).raw.role).toBe('follower')
 })
 
-test('6.4: a read is answered without an entry, by a majority that was asked after it came', () => {
+test('6.4: a read needs no log entry, but heartbeat responses of a majority', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   const leader = cluster.elect(1)
   const { lastIndex } = leader.raw
@@ -223,7 +223,7 @@ test('6.4: a read is answered without an entry, by a majority that was asked aft
   expect(leader.raw.lastIndex).toBe(lastIndex)
 })
 
-test('9.6: a node that was cut off asks first, and deposes nobody when it is back', () => {
+test('9.6: with pre-vote, a node that returns from a partition does not depose the leader', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   cluster.elect(1)
   cluster.isolate(3)
@@ -235,7 +235,7 @@ test('9.6: a node that was cut off asks first, and deposes nobody when it is bac
   expect(cluster.node(1).raw).toMatchObject({ role: 'leader', term: 1 })
 })
 
-test('10.2.1: the leader sends its entries while it still writes them', () => {
+test('10.2.1: the leader sends entries while it writes them to its own disk', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   const leader = cluster.elect(1)
   cluster.propose(1, 'a')
@@ -247,7 +247,7 @@ test('10.2.1: the leader sends its entries while it still writes them', () => {
   ])
 })
 
-test('10.2.2: appends go ahead of their answers, and what collects goes as one', () => {
+test('10.2.2: the leader pipelines appends and sends the proposals of one Ready together', () => {
   const cluster = Cluster.of(voters(1, 2, 3))
   const leader = cluster.elect(1)
   for (const batch of [['a'], ['b', 'c'], ['d']]) {

@@ -4,7 +4,7 @@ import { MessageType } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
 import { Cluster, voters } from './support/cluster.ts'
 import { append, entries, message } from './support/messages.ts'
-import { Dice } from '../../sim/dice.ts'
+import { SeededRandom } from '../../sim/random.ts'
 import { Single, type SingleOptions } from './support/single.ts'
 
 const PLAIN = { preVote: false, checkQuorum: false }
@@ -34,20 +34,20 @@ describe('a voter', () => {
     },
   )
 
-  test('votes once in a term, but says so again to the same candidate', () => {
+  test('votes once in a term, and repeats its vote for the same candidate', () => {
     expect(answer({ term: 3, vote: 2 }, 2, 3, [0, 0])).toBe('yes')
     expect(answer({ term: 3, vote: 2 }, 3, 3, [0, 0])).toBe('no')
     expect(answer({ term: 3, vote: 2 }, 3, 4, [0, 0])).toBe('yes')
   })
 
-  test('does not vote for another while it has a leader in the term', () => {
+  test('does not vote for another node in a term that has a leader', () => {
     const node = new Single(PLAIN)
     node.step(append(2, 3, [0, 0], [3]))
     const [response] = node.step(message(MessageType.vote, 3, 3, { index: 9, logTerm: 3 }))
     expect(response?.reject).toBe(true)
   })
 
-  test('refuses a candidate of an older term, and names its own (Raft, figure 2)', () => {
+  test('refuses a candidate of an older term and responds with its own term (Raft, figure 2)', () => {
     const node = new Single({ ...PLAIN, term: 3 })
     const candidate = message(MessageType.vote, 2, 2, { index: 9, logTerm: 2 })
     expect(node.step(candidate)).toMatchObject([
@@ -56,9 +56,9 @@ describe('a voter', () => {
     expect(node.raw.status()).toMatchObject({ term: 3, vote: 0 })
   })
 
-  test('lets a candidate win that runs after the terms of one whom nobody elects (core seed 3130004873)', () => {
+  test('elects an up-to-date candidate although another node keeps raising the term (core seed 3130004873)', () => {
     const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
-    // Node 3 was removed from the others' configuration in the meantime, or has an old log: it keeps campaigning.
+    // Node 3 has an outdated log, so it cannot win, but it keeps campaigning.
     cluster.node(1).storage.append(entries(1, 1))
     cluster.node(2).storage.append(entries(1, 1))
     for (const id of [1, 2]) {
@@ -66,16 +66,16 @@ describe('a voter', () => {
       cluster.node(id).restart()
     }
     cluster.cut(3, 1)
-    const hasty = cluster.node(3)
+    const outdated = cluster.node(3)
     for (let i = 0; i < 9; i++) {
-      hasty.raw.campaign()
+      outdated.raw.campaign()
       cluster.settle([2, 3])
     }
     expect(cluster.node(2).raw.term).toBe(9)
     for (let i = 0; i < 2; i++) {
       cluster.node(1).raw.campaign()
       cluster.settle()
-      hasty.raw.campaign()
+      outdated.raw.campaign()
       cluster.settle()
       cluster.node(1).raw.campaign()
       cluster.settle()
@@ -83,7 +83,7 @@ describe('a voter', () => {
     expect(cluster.node(1).raw.role).toBe('leader')
   })
 
-  test('writes its vote before it sends it', () => {
+  test('writes its vote to disk before it sends the response', () => {
     const node = new Single(PLAIN)
     node.raw.step(message(MessageType.vote, 2, 1))
     const ready = node.raw.ready()
@@ -93,72 +93,21 @@ describe('a voter', () => {
     expect(ready.messagesAfterAppend).toMatchObject([{ type: MessageType.voteResponse, to: 2 }])
   })
 
-  test('votes also while it believes to be a learner or no member: it may have missed the change', () => {
+  test('also votes if it is a learner or no member of its own configuration, which may be outdated', () => {
     expect(answer({ conf: { ...voters(2, 3), learners: [1] } }, 2, 1, [0, 0])).toBe('yes')
     expect(answer({ conf: voters(2, 3) }, 4, 1, [0, 0])).toBe('yes')
   })
 
-  test('does not change term or vote for a pre-vote, nor reset its timeout', () => {
+  test('does not change its term or vote for a pre-vote request', () => {
     const node = new Single({ term: 3, vote: 2, electionTicks: 10 })
     const [response] = node.step(message(MessageType.preVote, 3, 4))
     expect(response).toMatchObject({ type: MessageType.preVoteResponse, term: 4, reject: false })
     expect(node.raw.status()).toMatchObject({ term: 3, vote: 2 })
   })
-
-  test('prefers the higher priority among equal logs, and does not let it stand in the way otherwise', () => {
-    const ask = (options: SingleOptions, index: number, priority: number) => {
-      const node = new Single({ ...PLAIN, log: [1], term: 1, ...options })
-      const fields = { index, logTerm: 1, priority }
-      return node.step(message(MessageType.vote, 2, 2, fields))[0]?.reject
-    }
-    expect(ask({ priority: 5 }, 1, 4)).toBe(true)
-    expect(ask({ priority: 5 }, 1, 5)).toBe(false)
-    expect(ask({ priority: 5 }, 2, 4)).toBe(false)
-    // A learner cannot lead itself, so it has no preference.
-    expect(ask({ priority: 5, conf: { ...voters(2, 3), learners: [1] } }, 1, 4)).toBe(false)
-  })
-})
-
-describe('priority', () => {
-  /** Node 1 leads and is lost, after an entry that node 3, which is preferred, has or has not. */
-  function leaderless(isBehind: boolean): Cluster {
-    const cluster = new Cluster()
-    for (const id of [1, 2, 3]) {
-      cluster.add(id, voters(1, 2, 3), { electionTicks: 10, priority: id === 3 ? 7 : 0 })
-    }
-    cluster.elect(1)
-    if (isBehind) cluster.isolate(3)
-    cluster.propose(1, 'a')
-    cluster.settle()
-    cluster.heal()
-    cluster.network.length = 0
-    cluster.isolate(1)
-    cluster.node(3).raw.forgetLeader()
-    return cluster
-  }
-
-  const leaderAfter = (cluster: Cluster): number | undefined => {
-    for (let i = 0; i < 100; i++) {
-      // Node 2 is always the first to miss the leader.
-      if (i % 5 === 0) cluster.node(2).raw.campaign()
-      cluster.tick(2)
-      cluster.tick(3)
-      cluster.settle([2, 3])
-    }
-    return cluster.leaders.find(({ id }) => id !== 1)?.id
-  }
-
-  test('decides among equals, whoever campaigns first', () => {
-    expect(leaderAfter(leaderless(false))).toBe(3)
-  })
-
-  test('does not keep the others from electing whom they need', () => {
-    expect(leaderAfter(leaderless(true))).toBe(2)
-  })
 })
 
 describe('a candidate', () => {
-  test('of one leads as soon as its own vote is durable', () => {
+  test('in a cluster of one becomes leader when its own vote is durable', () => {
     const node = new Single({ conf: voters(1) })
     expect(node.raw.campaign()).toBe('started')
     expect(node.raw.role).toBe('candidate')
@@ -166,7 +115,7 @@ describe('a candidate', () => {
     expect(node.raw.role).toBe('leader')
   })
 
-  test('does not lead on the votes of others before its own is durable: it could lead a term twice', () => {
+  test('does not become leader before its own vote is durable: after a crash it could vote again in the same term', () => {
     const node = new Single(PLAIN)
     node.raw.campaign()
     const ready = node.raw.ready()
@@ -183,7 +132,7 @@ describe('a candidate', () => {
     expect(node.raw.role).toBe('leader')
   })
 
-  test('counts each voter once and nobody else', () => {
+  test('counts one vote per voter and no votes of other nodes', () => {
     const node = new Single({ ...PLAIN, conf: { ...voters(1, 2, 3, 4, 5), learners: [6] } })
     node.raw.campaign()
     node.run()
@@ -195,7 +144,7 @@ describe('a candidate', () => {
     expect(node.raw.role).toBe('leader')
   })
 
-  test('gives up when a majority refused, and when it hears of a leader in its term', () => {
+  test('becomes a follower if a majority refuses or another node leads the term', () => {
     const refused = new Single(PLAIN)
     refused.raw.campaign()
     refused.run()
@@ -210,7 +159,7 @@ describe('a candidate', () => {
     expect(beaten.raw).toMatchObject({ role: 'follower', leader: 3, term: 1 })
   })
 
-  test('does not take the answer to an older pre-vote for one to the present', () => {
+  test('ignores responses to an earlier pre-vote request', () => {
     const node = new Single({ term: 4 })
     node.raw.campaign()
     node.raw.step(message(MessageType.preVoteResponse, 2, 4))
@@ -219,14 +168,14 @@ describe('a candidate', () => {
     expect(node.raw.role).toBe('candidate')
   })
 
-  test('follows a higher term that a refusal names', () => {
+  test('becomes a follower if a refusal has a higher term', () => {
     const node = new Single({ term: 1 })
     node.raw.campaign()
     node.raw.step(message(MessageType.preVoteResponse, 2, 7, { reject: true }))
     expect(node.raw).toMatchObject({ role: 'follower', term: 7 })
   })
 
-  test('is no learner, no removed node and none that installs a snapshot', () => {
+  test('is never a learner or a removed node', () => {
     expect(new Single({ conf: voters(2, 3) }).raw.campaign()).toBe('notPromotable')
     const learner = new Single({ conf: { ...voters(2, 3), learners: [1] } })
     for (let i = 0; i < 100; i++) {
@@ -236,7 +185,7 @@ describe('a candidate', () => {
     expect(learner.raw.campaign()).toBe('notPromotable')
   })
 
-  test('tells, and learns from votes, what is committed: who cannot win may know why', () => {
+  test('sends its commit index with vote requests and learns a newer one from the responses', () => {
     const node = new Single({ log: [1, 1, 1], term: 1, commit: 1, preVote: true })
     node.raw.campaign()
     const [request] = node.run()
@@ -244,7 +193,7 @@ describe('a candidate', () => {
     const refusal = { reject: true, commit: 3, rejectHint: 1 }
     node.raw.step(message(MessageType.preVoteResponse, 2, 1, refusal))
     expect(node.raw.commit).toBe(3)
-    // Not if the entry there is another one.
+    // A commit index is ignored if the log has a different entry there.
     const other = new Single({ log: [1, 1, 1], term: 2, commit: 1 })
     other.step(message(MessageType.preVote, 2, 3, { commit: 3, rejectHint: 2 }))
     expect(other.raw.commit).toBe(1)
@@ -252,7 +201,7 @@ describe('a candidate', () => {
 })
 
 describe('an election timeout', () => {
-  test('is drawn from the injected randomness, between one and two timeouts', () => {
+  test('uses the injected random numbers and is between one and two times electionTicks', () => {
     const ticksToCampaign = (value: number): number => {
       const node = new Single({ electionTicks: 10, random: () => value })
       let ticks = 0
@@ -265,7 +214,7 @@ describe('an election timeout', () => {
     expect([0, 0.25, 0.5, 0.999].map(ticksToCampaign)).toEqual([10, 12, 15, 19])
   })
 
-  test('can be set from outside until the next draw', () => {
+  test('can be set by the caller until the next random timeout is drawn', () => {
     const node = new Single({ electionTicks: 10 })
     node.raw.setRandomizedElectionTimeout(2)
     node.raw.tick()
@@ -274,15 +223,15 @@ describe('an election timeout', () => {
     expect(node.raw.role).toBe('preCandidate')
   })
 
-  test('brings a leader within 10 timeouts in at least 99.9 % of seeds, in clusters of 3 and of 5', () => {
+  test('results in a leader within 10 timeouts for at least 99.9 % of seeds, in clusters of 3 and 5 nodes', () => {
     const electionTicks = 10
     let late = 0
     for (let seed = 1; seed <= 1000; seed++) {
-      const random = new Dice(seed)
+      const random = new SeededRandom(seed)
       const ids = seed % 2 === 0 ? [1, 2, 3] : [1, 2, 3, 4, 5]
       const preVote = seed % 4 < 2
       const cluster = Cluster.of(voters(...ids), { electionTicks, preVote, random: random.next })
-      // The first node is dead.
+      // Node 1 is unreachable.
       cluster.isolate(1)
       let ticks = 0
       while (cluster.leaders.length === 0 && ticks < 10 * electionTicks) {
@@ -290,7 +239,7 @@ describe('an election timeout', () => {
         for (const id of ids.slice(1)) {
           cluster.tick(id)
         }
-        // A message takes as long as a tick: campaigns do collide.
+        // A message takes one tick, so campaigns can collide.
         const sent = cluster.network.splice(0)
         sent.forEach((each) => cluster.deliver(each))
         cluster.nodes.forEach((node) => cluster.run(node))
@@ -302,7 +251,7 @@ describe('an election timeout', () => {
 })
 
 describe('pre-vote', () => {
-  test('keeps the term of a node that was cut off for 1,000 timeouts, and the leader in office', () => {
+  test('keeps term and leader when a node returns after 1,000 election timeouts without contact', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 10 })
     const leader = cluster.elect(1)
     cluster.isolate(3)
@@ -321,10 +270,10 @@ describe('pre-vote', () => {
     expect(cluster.node(3).raw).toMatchObject({ role: 'follower', leader: 1, term: 1 })
   })
 
-  test('lets nodes with and without it elect each other, also from different terms', () => {
+  test('works in clusters where only some nodes use it, also from different terms', () => {
     for (const withPreVote of [[1], [2], [1, 2], [2, 3], [1, 2, 3], []]) {
       const cluster = new Cluster()
-      const random = new Dice(7)
+      const random = new SeededRandom(7)
       for (const id of [1, 2, 3]) {
         const options = {
           random: random.next,
@@ -341,7 +290,7 @@ describe('pre-vote', () => {
       }
       cluster.network.length = 0
       cluster.heal()
-      // The leader is gone; the other two have to find together.
+      // The leader is unreachable. The other two nodes have to elect a new one.
       cluster.isolate(1)
       for (let i = 0; i < 100; i++) {
         cluster.tick(2)
@@ -352,7 +301,7 @@ describe('pre-vote', () => {
     }
   })
 
-  test('works again after the first attempt failed: no livelock after a reconnection (canonical/raft #196)', () => {
+  test('succeeds after a failed attempt: no livelock after a reconnection (canonical/raft #196)', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 10 })
     cluster.elect(1)
     cluster.isolate(1)

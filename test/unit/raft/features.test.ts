@@ -1,11 +1,11 @@
-// README.md in this folder: every test that it names exists.
+// Checks that all tests named in README.md of this folder exist.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 
 const read = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8')
 
-/** The rows of its tables: what they are about, and the titles with the file that each is in. */
+/** The rows of the tables: the subject, and the quoted test titles with their files. */
 const rows = read('README.md')
   .split('\n')
   .filter((line) => /^\| (?!\|)/.test(line) && line.includes(": '"))
@@ -20,7 +20,7 @@ const rows = read('README.md')
   })
 
 test('the tables have a row for each feature and each bug', () => {
-  expect(rows.length).toBeGreaterThanOrEqual(45)
+  expect(rows.length).toBeGreaterThanOrEqual(40)
 })
 
 test.each(rows)('$about: its tests exist', ({ titles }) => {

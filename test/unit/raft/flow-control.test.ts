@@ -1,4 +1,4 @@
-// How much a leader sends ahead of the answers, and how much it accepts ahead of the commit index.
+// The limits of a leader for unacknowledged appends and uncommitted proposals.
 
 import { MessageType, type ProposalDroppedError, type RaftError } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
@@ -18,7 +18,7 @@ function reasonOf(act: () => unknown): string {
 }
 
 describe('flow control', () => {
-  test('sends one message while it probes, and no more until an answer or a heartbeat', () => {
+  test('sends one append to a peer in state probe, and the next one after a response or a heartbeat', () => {
     const node = leading()
     node.raw.reportUnreachable(2)
     expect(peerOf(node, 2).state).toBe('probe')
@@ -27,7 +27,7 @@ describe('flow control', () => {
     node.raw.tick()
     node.run()
     for (let i = 0; i < 5; i++) {
-      // Also if many answers come within one heartbeat interval.
+      // Several responses within one heartbeat interval allow only one append.
       node.raw.step(message(MessageType.heartbeatResponse, 2, 1, { context: 1 }))
     }
     expect(
@@ -37,7 +37,7 @@ describe('flow control', () => {
     expect(peerOf(node, 2).state).toBe('replicate')
   })
 
-  test('keeps messages in flight within the count, and goes on with each answer', () => {
+  test('keeps the number of messages in flight within the limit and sends more after an acknowledgement', () => {
     const node = leading({ maxInflightMessages: 3 })
     for (let i = 0; i < 10; i++) {
       propose(node, `p${i}`)
@@ -49,7 +49,7 @@ describe('flow control', () => {
     expect(sent[0]!.entries).toHaveLength(7)
   })
 
-  test('frees what an answer covers, and nothing else', () => {
+  test('releases exactly the messages that an acknowledgement covers', () => {
     const node = leading()
     for (const text of ['a', 'b', 'c', 'd']) {
       propose(node, text)
@@ -61,7 +61,7 @@ describe('flow control', () => {
     expect(peerOf(node, 2)).toMatchObject({ inflightMessages: 0, inflightBytes: 0 })
   })
 
-  test('sends with a probe what has come meanwhile too', () => {
+  test('includes newer proposals in a probe', () => {
     const node = leading()
     node.raw.reportUnreachable(2)
     propose(node, 'a')
@@ -75,23 +75,28 @@ describe('flow control', () => {
   test.each([
     ['an append', append(2, 2, [1, 1], [2])],
     ['a snapshot', message(MessageType.snapshot, 2, 2, { snapshot: snapshotAt(2, 2, [1, 2, 3]) })],
-  ])('sends what the log has now, not what it had in an earlier office, after %s', (_, cut) => {
-    const node = leading({ checkQuorum: false })
-    propose(node, 'a')
-    // Entry 3 of term 1 goes out, is lost, and the next entry of this node at index 3 is of term 3.
-    propose(node, 'b')
-    node.step(cut)
-    expect(node.raw.lastIndex).toBe(2)
-    node.raw.campaign()
-    node.run()
-    const sent = node.step(message(MessageType.voteResponse, 2, 3))
-    expect(sent.flatMap(({ entries }) => entries.map(({ index, term }) => [index, term]))).toEqual([
-      [3, 3],
-      [3, 3],
-    ])
-  })
+  ])(
+    'sends the current entries of the log, not those of an earlier leadership, after %s',
+    (_, cut) => {
+      const node = leading({ checkQuorum: false })
+      propose(node, 'a')
+      // Entry 3 of term 1 is sent and then truncated. The next entry at index 3 has term 3.
+      propose(node, 'b')
+      node.step(cut)
+      expect(node.raw.lastIndex).toBe(2)
+      node.raw.campaign()
+      node.run()
+      const sent = node.step(message(MessageType.voteResponse, 2, 3))
+      expect(
+        sent.flatMap(({ entries }) => entries.map(({ index, term }) => [index, term])),
+      ).toEqual([
+        [3, 3],
+        [3, 3],
+      ])
+    },
+  )
 
-  test('keeps bytes in flight within the limit, but for one message', () => {
+  test('keeps the bytes in flight within the limit plus one message', () => {
     const node = leading({ maxBytesPerMessage: 100, maxInflightBytes: 250 })
     for (let i = 0; i < 20; i++) {
       propose(node, 'x'.repeat(60))
@@ -100,7 +105,7 @@ describe('flow control', () => {
     expect(peerOf(node, 2).paused).toBe(true)
   })
 
-  test('splits what exceeds a message, and lets one huge entry pass alone', () => {
+  test('splits entries into messages within the limit and sends a larger entry alone', () => {
     const node = leading({ maxBytesPerMessage: 100 })
     node.raw.propose(['a', 'b', 'c', 'd'].map((text) => bytes(text.repeat(20))))
     node.raw.propose(bytes('x'.repeat(10_000)))
@@ -114,11 +119,11 @@ describe('flow control', () => {
     ])
   })
 
-  test('falls back to probing when an append was lost, and repairs it', () => {
+  test('returns to probing after a lost append and sends the missing entries again', () => {
     const node = leading()
     propose(node, 'a')
     propose(node, 'b')
-    // The peer got the second without the first.
+    // The peer received the second append without the first.
     const [repair] = reject(node, 2, 2, 1, 1).filter(({ to }) => to === 2)
     expect(repair).toMatchObject({ index: 1 })
     expect(repair!.entries).toHaveLength(2)
@@ -127,7 +132,7 @@ describe('flow control', () => {
 })
 
 describe('the limit of uncommitted bytes', () => {
-  test('refuses with a reason of its own, which is worth a retry, and is back at zero after the commit', () => {
+  test('refuses proposals with a retryable error until entries are committed', () => {
     const node = leading({ maxUncommittedBytes: 100 })
     propose(node, 'x'.repeat(60))
     expect(reasonOf(() => node.raw.propose(bytes('y'.repeat(60))))).toBe('uncommittedLimit')
@@ -138,7 +143,7 @@ describe('the limit of uncommitted bytes', () => {
     propose(node, 'y'.repeat(60))
   })
 
-  test('lets a single larger proposal pass when nothing waits, and empty ones always', () => {
+  test('accepts one larger proposal if nothing is uncommitted, and always accepts empty ones', () => {
     const node = leading({ maxUncommittedBytes: 100 })
     propose(node, 'x'.repeat(1000))
     node.raw.propose(bytes(''))
@@ -147,7 +152,7 @@ describe('the limit of uncommitted bytes', () => {
     expect(node.raw.status().uncommittedBytes).toBe(0)
   })
 
-  test('counts only what this leader appended in its term', () => {
+  test('counts only entries that the leader appended in its own term', () => {
     const node = new Single({ preVote: false, log: [1, 1, 1], term: 1 })
     node.raw.campaign()
     node.run()

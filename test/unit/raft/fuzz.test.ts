@@ -1,6 +1,5 @@
-// Messages that no correct node sends, at any time and in any state, under any options: from junk that is no message to
-// lies that are perfectly well formed. What they say may be believed, but nothing that comes from the network makes an
-// exception, or takes back a term or a commit index. A failure prints its seed; see fast-check's `seed` and `path`.
+// Sends malformed and well-formed random messages to a node in any state and with any options. No message may cause an
+// exception or decrease the term or the commit index. A failure prints the seed and the path of fast-check.
 
 import {
   type ConfChange,
@@ -50,7 +49,7 @@ const content = fc.oneof(
   fc.uint8Array({ maxLength: 5 }).map((data) => ({ type: EntryType.confChange, data })),
 )
 
-/** Terms that rise and indexes without a gap: what gets past the first look. */
+/** Entries with contiguous indexes and terms that never decrease, which pass the validation. */
 const run = fc
   .tuple(small, fc.array(fc.tuple(fc.integer({ min: 0, max: 1 }), content), { maxLength: 4 }))
   .chain(([index, list]) =>
@@ -70,24 +69,16 @@ const fields = fc.record({
   reject: fc.boolean(),
   rejectHint: number,
   context: small,
-  priority: small,
 })
 const from = fc.integer({ min: 2, max: 6 })
 const type = fc.constantFrom(...Object.values(MessageType))
-const lie = fc
+const randomMessage = fc
   .tuple(type, from, small, fields)
   .map(([each, sender, term, rest]) => message(each, sender, term, rest))
 const append = fc
   .tuple(from, run, small, small)
   .map(([sender, { term, ...rest }, more, commit]) =>
     message(MessageType.append, sender, term + more, { ...rest, commit }),
-  )
-const proposal = fc
-  .tuple(from, fc.array(content, { minLength: 1, maxLength: 3 }))
-  .map(([sender, list]) =>
-    message(MessageType.propose, sender, 0, {
-      entries: list.map((each) => ({ index: 0, term: 0, ...each })),
-    }),
   )
 const snapshot = fc
   .tuple(from, fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 6 }), confState)
@@ -96,10 +87,10 @@ const snapshot = fc
       snapshot: { metadata: { index, term, confState: conf } },
     }),
   )
-/** A message with one field, or one of an entry, of the wrong kind, or without it. */
+/** A message in which one field, possibly of an entry or a snapshot, has an arbitrary value. */
 const broken = fc
   .tuple(
-    fc.oneof(lie, append, snapshot, proposal),
+    fc.oneof(randomMessage, append, snapshot),
     fc.nat(),
     fc.oneof(fc.anything(), fc.constant([undefined]), fc.constant(Array(2))),
   )
@@ -123,16 +114,15 @@ const act: fc.Arbitrary<Act> = fc.oneof(
   {
     weight: 10,
     arbitrary: fc
-      .oneof(lie, append, append, snapshot, proposal, broken, junk)
+      .oneof(randomMessage, append, append, snapshot, broken, junk)
       .map((each) => ({ message: each })),
   },
   { weight: 1, arbitrary: change.map((each) => ({ change: each })) },
   { weight: 10, arbitrary: fc.record({ call: fc.constantFrom(...CALLS, 'take' as const), id }) },
   { weight: 2, arbitrary: fc.record({ call: fc.constantFrom(...CALLS_OF_PEERS), id }) },
 )
-const loyalty = fc.constantFrom(
-  { preVote: true, checkQuorum: true, quiesceTicks: 1 },
-  { preVote: true, checkQuorum: true, readOnly: 'lease' as const },
+const electionOptions = fc.constantFrom(
+  { preVote: true, checkQuorum: true },
   { preVote: false, checkQuorum: true },
   { preVote: true, checkQuorum: false },
   { preVote: false, checkQuorum: false },
@@ -144,11 +134,7 @@ const options = fc.record({
   maxCommittedBytesPerReady: fc.constantFrom(0, 60, 1 << 20),
   maxAppendsInFlight: fc.constantFrom(1, 2, 9),
   maxUncommittedBytes: fc.constantFrom(1, 1 << 20),
-  applyUnstableEntries: fc.boolean(),
-  disableProposalForwarding: fc.boolean(),
-  stepDownOnRemoval: fc.boolean(),
   deferCommits: fc.boolean(),
-  priority: small,
 })
 
 class Fuzzed {
@@ -164,8 +150,7 @@ class Fuzzed {
     this.#storage.setHardState({ term: 2, vote: 0, commit: 2 })
     this.raw = new RawNode({ id: 1, storage: this.#storage, random: () => 0, ...config })
     if (leads) {
-      // It campaigns by itself; voters of a lease wait for as long.
-      for (let i = 0; i < config.electionTicks!; i++) this.raw.tick()
+      this.raw.campaign()
       for (let round = 0; round < 2; round++) {
         this.#settle()
         this.raw.step(message(MessageType.preVoteResponse, 2, 3))
@@ -249,7 +234,7 @@ class Fuzzed {
   }
 }
 
-/** What callers have to expect; anything else is a mistake. */
+/** Ignores a RaftError, which callers have to expect. Other errors are thrown. */
 function refusable(call: () => unknown): void {
   try {
     call()
@@ -258,10 +243,10 @@ function refusable(call: () => unknown): void {
   }
 }
 
-test('no message makes an exception, or takes anything back, whatever state it meets', () => {
+test('no message causes an exception or decreases the term or commit index', () => {
   fc.assert(
     fc.property(
-      fc.tuple(options, loyalty).map(([each, rest]) => ({ ...each, ...rest })),
+      fc.tuple(options, electionOptions).map(([each, rest]) => ({ ...each, ...rest })),
       fc.boolean(),
       fc.array(act, { minLength: 1, maxLength: 60, size: 'max' }),
       (config, leads, list) => {
@@ -279,7 +264,7 @@ test('no message makes an exception, or takes anything back, whatever state it m
   )
 })
 
-/** `RAFT_FUZZ_SEED` and `RAFT_FUZZ_PATH`, as a failure prints them, run it again. */
+/** `RAFT_FUZZ_SEED` and `RAFT_FUZZ_PATH` repeat a failed run. The failure prints both values. */
 function replayed(): { seed?: number; path?: string } {
   const seed = process.env['RAFT_FUZZ_SEED']
   const path = process.env['RAFT_FUZZ_PATH']

@@ -1,4 +1,4 @@
-// The follower's log (Raft, 5.3 and figure 2), through the node that keeps it.
+// The log of a follower (Raft, 5.3 and figure 2).
 
 import { MessageType, StorageInconsistentError } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
@@ -17,23 +17,30 @@ describe('an append', () => {
     { log: [1, 2, 3], after: [0, 0], terms: [1, 2], result: [1, 2, 3], has: 2 },
     { log: [1, 2, 3], after: [0, 0], terms: [], result: [1, 2, 3], has: 0 },
     { log: [], after: [0, 0], terms: [2, 2, 3], result: [2, 2, 3], has: 3 },
-  ])('of $terms after $after to $log makes $result', ({ log, after, terms, result, has }) => {
-    const node = new Single({ ...PLAIN, log, term: 4 })
-    const [response] = node.step(append(2, 4, after as [number, number], terms))
-    expect(response).toMatchObject({ type: MessageType.appendResponse, reject: false, index: has })
-    expect(node.log).toEqual(result)
-  })
+  ])(
+    'of terms $terms after $after changes log $log to $result',
+    ({ log, after, terms, result, has }) => {
+      const node = new Single({ ...PLAIN, log, term: 4 })
+      const [response] = node.step(append(2, 4, after as [number, number], terms))
+      expect(response).toMatchObject({
+        type: MessageType.appendResponse,
+        reject: false,
+        index: has,
+      })
+      expect(node.log).toEqual(result)
+    },
+  )
 
   test.each([
-    // The follower's log is short: its end.
+    // The follower's log is shorter: the hint is its last entry.
     { log: [1, 1], after: [5, 2], hint: 2, term: 1 },
-    // A later term stands there: before all of it.
+    // The conflicting entry has a later term: the hint is the last entry before that term.
     { log: [1, 2, 3, 3, 3], after: [5, 2], hint: 2, term: 2 },
     { log: [1, 3, 3, 3, 3], after: [4, 2], hint: 1, term: 1 },
     { log: [3, 3, 3], after: [3, 2], hint: 0, term: 0 },
-    // An earlier term stands there: the leader has to skip, by what this term is.
+    // The conflicting entry has an earlier term: the leader skips its own entries of later terms.
     { log: [1, 1, 1, 1], after: [4, 3], hint: 4, term: 1 },
-  ])('that does not match $log at $after names $hint/$term to go on from', (each) => {
+  ])('that does not match log $log at $after is rejected with the hint $hint/$term', (each) => {
     const node = new Single({ ...PLAIN, log: each.log, term: 4 })
     const [response] = node.step(append(2, 4, each.after as [number, number], [4]))
     expect(response).toMatchObject({
@@ -45,12 +52,12 @@ describe('an append', () => {
     expect(node.log).toEqual(each.log)
   })
 
-  test('before the commit index is answered with the commit index', () => {
+  test('before the commit index is acknowledged with the commit index', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1], commit: 2 })
     expect(node.step(append(2, 1, [0, 0], [1]))).toMatchObject([{ index: 2, reject: false }])
   })
 
-  test('commits no further than its last new entry', () => {
+  test('advances the commit index at most to its last new entry', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1], term: 2 })
     node.step(append(2, 2, [1, 1], [], 3))
     expect(node.raw.commit).toBe(1)
@@ -64,7 +71,7 @@ describe('an append', () => {
     { after: [1, 1], terms: [3] },
     { after: [0, 0], terms: [1, 2, 3] },
   ])(
-    'of $terms after $after denies what is committed: a divergence, which changes nothing',
+    'of terms $terms after $after that contradicts committed entries is reported as diverged and changes nothing',
     (each) => {
       const node = new Single({ ...PLAIN, log: [1, 1, 1], commit: 2 })
       expect(node.raw.step(append(2, 3, each.after as [number, number], each.terms))).toBe(
@@ -77,20 +84,20 @@ describe('an append', () => {
 })
 
 describe('a heartbeat', () => {
-  test('commits what it names', () => {
+  test('advances the commit index', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1] })
     node.step(message(MessageType.heartbeat, 2, 1, { commit: 2, context: 4 }))
     expect(node.raw.commit).toBe(2)
     expect(node.sentOf(MessageType.heartbeatResponse)).toMatchObject([{ context: 4, to: 2 }])
   })
 
-  test('does not take the commit index back', () => {
+  test('does not decrease the commit index', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1], commit: 3 })
     node.step(message(MessageType.heartbeat, 2, 1, { commit: 1 }))
     expect(node.raw.commit).toBe(3)
   })
 
-  test('of a commit index beyond the log says that acknowledged entries are lost here (etcd #10166)', () => {
+  test('with a commit index beyond the log is reported as diverged: the node has lost acknowledged entries (etcd #10166)', () => {
     const node = new Single({ ...PLAIN, log: [1, 1] })
     expect(node.raw.step(message(MessageType.heartbeat, 2, 1, { commit: 3 }))).toBe('diverged')
     expect(node.raw.commit).toBe(0)
@@ -98,8 +105,8 @@ describe('a heartbeat', () => {
   })
 })
 
-describe('a start', () => {
-  test('goes on from what storage has', () => {
+describe('the start of a node', () => {
+  test('restores the state from storage', () => {
     const node = new Single({ log: [1, 1, 2], term: 3, vote: 2, commit: 2, applied: 1 })
     expect(node.raw.status()).toMatchObject({
       term: 3,
@@ -114,7 +121,7 @@ describe('a start', () => {
     expect(node.applied.map(({ index }) => index)).toEqual([2])
   })
 
-  test('takes what is applied for committed: the commit index need not have been synced', () => {
+  test('treats applied entries as committed, because the commit index may not have been synced', () => {
     const node = new Single({ log: [1, 1, 1], commit: 1, applied: 3 })
     expect(node.raw.commit).toBe(3)
   })
@@ -127,7 +134,7 @@ describe('a start', () => {
     expect(() => new Single(options)).toThrow(StorageInconsistentError)
   })
 
-  test('from a snapshot without hard state is possible: that is how a cluster begins', () => {
+  test('from a snapshot without hard state is possible, as in a new cluster', () => {
     const node = new Single()
     node.storage.applySnapshot(snapshotAt(5, 1, [1]))
     expect(node.storage.firstIndex()).toBe(6)

@@ -1,4 +1,4 @@
-// Changes of the configuration as pure functions (dissertation, chapter 4).
+// The pure functions that compute configuration changes (dissertation, chapter 4).
 
 import {
   changeConfiguration,
@@ -77,7 +77,7 @@ describe('a simple change', () => {
     ])
   })
 
-  test('is refused if more than one voter comes or goes', () => {
+  test('is refused if it adds or removes more than one voter', () => {
     expect(
       run('simple v1', 'simple v2 v3', 'simple v2 r1', 'simple v2', 'simple v3', 'simple r2 r3'),
     ).toEqual([
@@ -90,7 +90,7 @@ describe('a simple change', () => {
     ])
   })
 
-  test('is refused if it leaves no voter', () => {
+  test('is refused if no voter remains', () => {
     expect(run('simple l1', 'simple v1', 'simple r1', 'simple l1')).toEqual([
       'noVoters',
       'voters 1',
@@ -103,11 +103,11 @@ describe('a simple change', () => {
     expect(run('simple v1', 'enter v2', 'simple v3')[2]).toBe('joint')
   })
 
-  test('that only carries an update changes nothing', () => {
+  test('that only contains updates changes nothing', () => {
     expect(run('simple v1', 'simple u1', 'simple u9')).toEqual(['voters 1', 'voters 1', 'voters 1'])
   })
 
-  test('takes the last word about a node', () => {
+  test('uses the last operation for each node', () => {
     expect(run('simple v1', 'simple v2 l2 r2', 'simple l2 v2')).toEqual([
       'voters 1',
       'voters 1',
@@ -117,7 +117,7 @@ describe('a simple change', () => {
 })
 
 describe('a joint change', () => {
-  test('keeps the outgoing majority until it is left', () => {
+  test('keeps the outgoing voters until the cluster leaves the joint configuration', () => {
     expect(run('simple v1', 'enter v2 v3', 'leave', 'autoenter v4 v5 r1 r2', 'leave')).toEqual([
       'voters 1',
       'voters 1,2,3; outgoing 1',
@@ -127,7 +127,7 @@ describe('a joint change', () => {
     ])
   })
 
-  test('makes an outgoing voter a learner only when it is left', () => {
+  test('makes an outgoing voter a learner only when the cluster leaves the joint configuration', () => {
     expect(run('simple v1', 'enter v2 l1', 'leave')).toEqual([
       'voters 1',
       'voters 2; outgoing 1; next learners 1',
@@ -135,7 +135,7 @@ describe('a joint change', () => {
     ])
   })
 
-  test('can change its mind about a demotion within itself', () => {
+  test('can demote a voter and promote or remove it again', () => {
     expect(run('simple v1', 'enter v2 l1 v1', 'leave', 'enter v3 l1 r1', 'leave')).toEqual([
       'voters 1',
       'voters 1,2; outgoing 1',
@@ -154,7 +154,7 @@ describe('a joint change', () => {
     ])
   })
 
-  test('is refused inside another, without voters, and if it would leave none', () => {
+  test('is refused within another joint change and if no voter remains', () => {
     expect(run('enter v1', 'simple v1', 'enter r1', 'enter l1', 'enter v2', 'enter v3')).toEqual([
       'noVoters',
       'voters 1',
@@ -165,12 +165,12 @@ describe('a joint change', () => {
     ])
   })
 
-  test('cannot be left where there is none', () => {
+  test('cannot be left if the configuration is not joint', () => {
     expect(run('leave', 'simple v1', 'leave')).toEqual(['empty', 'voters 1', 'empty'])
   })
 })
 
-describe('a change as it is proposed', () => {
+describe('a proposed change', () => {
   const conf = normalizeConfState({
     voters: [3, 1, 2, 2],
     learners: [4],
@@ -188,17 +188,17 @@ describe('a change as it is proposed', () => {
   }
   const { auto, jointImplicit, jointExplicit } = ConfChangeTransition
 
-  test('automatically is simple for one node, and joint for several', () => {
+  test('with automatic transition is simple for one node and joint for several', () => {
     expect(change('r3', auto)).toBe('voters 1,2; learners 4')
     expect(change('v4 r3', auto)).toBe('voters 1,2,4; outgoing 1,2,3; auto-leave')
   })
 
-  test('is joint, whatever its size, if that is asked for', () => {
+  test('with a joint transition is joint even for one node', () => {
     expect(change('r3', jointImplicit)).toBe('voters 1,2; outgoing 1,2,3; learners 4; auto-leave')
     expect(change('r3', jointExplicit)).toBe('voters 1,2; outgoing 1,2,3; learners 4')
   })
 
-  test('leaves the joint configuration if it is empty and automatic, and in no other case', () => {
+  test('leaves a joint configuration only if it is empty and its transition is automatic', () => {
     const joint = changeConfiguration(conf, {
       transition: jointExplicit,
       changes: changes('r3'),
@@ -223,7 +223,7 @@ describe('any sequence of changes', () => {
     context: fc.constant(new Uint8Array(0)),
   })
 
-  test('keeps a configuration that is whole, and majorities that overlap', () => {
+  test('results in valid configurations, and each majority overlaps with those of the previous configuration', () => {
     fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (list) => {
         let conf: ConfState = { ...EMPTY, voters: [1, 2, 3] }
@@ -252,10 +252,10 @@ const EMPTY: ConfState = {
 
 /** No two disjoint sets of nodes are a quorum of one configuration and of the next. */
 function expectOverlap(before: ConfState, after: ConfState): void {
-  const everybody = members({ ...before, voters: [...before.voters, ...after.voters] })
-  for (let set = 0; set < 2 ** everybody.length; set++) {
-    const inside = everybody.filter((_, bit) => (set >> bit) & 1)
-    const outside = everybody.filter((id) => !inside.includes(id))
+  const allIds = members({ ...before, voters: [...before.voters, ...after.voters] })
+  for (let set = 0; set < 2 ** allIds.length; set++) {
+    const inside = allIds.filter((_, bit) => (set >> bit) & 1)
+    const outside = allIds.filter((id) => !inside.includes(id))
     expect(isQuorum(before, inside) && isQuorum(after, outside)).toBe(false)
   }
 }

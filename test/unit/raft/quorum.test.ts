@@ -1,11 +1,17 @@
-import type { ConfState } from '@quorumlite/raft'
-import { jointIndex, jointVote, majorityIndex, majorityVote, NO_LIMIT } from '@quorumlite/raft'
+import {
+  type ConfState,
+  jointIndex,
+  jointVote,
+  majorityIndex,
+  majorityVote,
+  NO_LIMIT,
+} from '@quorumlite/raft'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 const ids = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 
-/** `acknowledged[i]` is what voter i + 1 has. */
+/** `acknowledged[i]` is the last index that voter i + 1 has acknowledged. */
 function indexOf(voters: number[], acknowledged: number[]): number {
   return majorityIndex(voters, (id) => acknowledged[id - 1] ?? 0)
 }
@@ -30,11 +36,11 @@ describe('the index of a majority', () => {
     expect(indexOf(ids(acknowledged.length), acknowledged)).toBe(index)
   })
 
-  test('of nobody is no limit', () => {
+  test('without voters is no limit', () => {
     expect(majorityIndex([], () => 0)).toBe(NO_LIMIT)
   })
 
-  test('is the highest that more than half have reached', () => {
+  test('is the highest index that a majority has acknowledged', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (acknowledged) => {
         const index = indexOf(ids(acknowledged.length), acknowledged)
@@ -48,7 +54,7 @@ describe('the index of a majority', () => {
 })
 
 describe('the index of a joint configuration', () => {
-  test('is what both majorities have', () => {
+  test('is the highest index that both majorities have acknowledged', () => {
     const acknowledged = [100, 101, 99, 50, 49]
     const indexOf = (id: number): number => acknowledged[id - 1]!
     expect(jointIndex(joint([1, 2, 3], [3, 4, 5]), indexOf)).toBe(50)
@@ -56,12 +62,12 @@ describe('the index of a joint configuration', () => {
     expect(jointIndex(joint([1, 2], [1, 2, 3]), indexOf)).toBe(100)
   })
 
-  test('without an outgoing one is that of the incoming', () => {
+  test('without outgoing voters is the index of the incoming majority', () => {
     expect(jointIndex(joint([1, 2, 3], []), (id) => id)).toBe(2)
   })
 })
 
-describe('a ballot', () => {
+describe('an election', () => {
   const vote = (voters: number[], ballots: string): string =>
     majorityVote(voters, (id) => ({ y: true, n: false })[ballots[id - 1] ?? '_'])
 
@@ -84,7 +90,7 @@ describe('a ballot', () => {
     ['yynn_', 'pending'],
     ['yyy__', 'won'],
     ['nnn__', 'lost'],
-  ])('of %s is %s', (ballots, result) => {
+  ])('with the votes %s is %s', (ballots, result) => {
     expect(vote(ids(ballots.length), ballots)).toBe(result)
   })
 
@@ -92,7 +98,7 @@ describe('a ballot', () => {
     expect(majorityVote([], () => undefined)).toBe('won')
   })
 
-  test('of a joint configuration needs both majorities, and is lost with either', () => {
+  test('in a joint configuration needs both majorities, and is lost if one of them refuses', () => {
     const result = (ballots: string): string =>
       jointVote(joint([1, 2, 3], [3, 4, 5]), (id) => ({ y: true, n: false })[ballots[id - 1]!])
     expect(result('yy_y_')).toBe('pending')

@@ -1,5 +1,5 @@
-// Hundreds of small clusters under loss, repetition, reordering, crashes, partitions and changes of membership. A
-// failure names its seed and how to run it again.
+// Runs hundreds of small clusters with lost, repeated and reordered messages, crashes, partitions and membership changes.
+// A failure prints its seed and the command that repeats the run.
 
 import { MessageType } from '@quorumlite/raft'
 import { expect, test } from 'vitest'
@@ -11,7 +11,7 @@ const replayed = process.env['RAFT_SEED']
 const seeds =
   replayed === undefined ? Array.from({ length: SEEDS }, (_, i) => i + 1) : [Number(replayed)]
 
-test('a cluster keeps every promise of Raft under random faults, and agrees once they end', () => {
+test('a cluster keeps the invariants of Raft under random faults and converges when they end', () => {
   const total = {
     committed: 0,
     terms: 0,
@@ -19,7 +19,6 @@ test('a cluster keeps every promise of Raft under random faults, and agrees once
     crashes: 0,
     snapshots: 0,
     confChanges: 0,
-    restingTicks: 0,
   }
   const acceptedTypes = new Set<MessageType>()
   for (const seed of seeds) {
@@ -29,7 +28,7 @@ test('a cluster keeps every promise of Raft under random faults, and agrees once
     }
   }
   if (replayed === undefined) {
-    // The schedule reaches what it is meant to reach; otherwise the test proves nothing.
+    // The random schedule must have caused all kinds of events and messages.
     for (const count of Object.values(total)) {
       expect(count).toBeGreaterThan(SEEDS / 4)
     }

@@ -1,6 +1,6 @@
 // Linearizable reads (dissertation, 6.4).
 
-import { InvalidConfigError, type Message, MessageType } from '@quorumlite/raft'
+import { type Message, MessageType } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
 import { Cluster, voters } from './support/cluster.ts'
 import { message } from './support/messages.ts'
@@ -19,7 +19,7 @@ const heartbeats = (messages: readonly Message[]): Message[] =>
   messages.filter(({ type }) => type === MessageType.heartbeat)
 
 describe('a read on the leader', () => {
-  test('is answered with the commit index once a quorum has answered a heartbeat sent after it', () => {
+  test('returns the commit index when a quorum has answered a heartbeat that was sent after the read', () => {
     const cluster = electedCluster()
     const leader = cluster.node(1)
     leader.raw.readIndex(7)
@@ -32,7 +32,7 @@ describe('a read on the leader', () => {
     expect(leader.readStates).toEqual([{ index: 2, context: 7 }])
   })
 
-  test('shares its round of heartbeats with all reads that wait with it', () => {
+  test('shares one round of heartbeats with all other waiting reads', () => {
     const cluster = electedCluster()
     const leader = cluster.node(1)
     for (let context = 1; context <= 50; context++) {
@@ -44,7 +44,7 @@ describe('a read on the leader', () => {
     expect(leader.readStates).toHaveLength(50)
   })
 
-  test('is not confirmed by answers to older rounds, however late, often and in whatever order they come', () => {
+  test('is not confirmed by late, repeated or reordered responses to earlier rounds', () => {
     const cluster = electedCluster()
     const leader = cluster.node(1)
     const answers: Message[] = []
@@ -67,7 +67,7 @@ describe('a read on the leader', () => {
     expect(leader.readStates.map(({ context }) => context)).toEqual([1, 2, 3, 4])
   })
 
-  test('is confirmed by the answer to a later round, if its own was lost', () => {
+  test('is confirmed by the response to a later round if its own round was lost', () => {
     const cluster = electedCluster()
     const leader = cluster.node(1)
     leader.raw.readIndex(1)
@@ -86,7 +86,7 @@ describe('a read on the leader', () => {
     expect(leader.readStates).toEqual([])
   })
 
-  test('waits until an entry of the leader’s term is committed: it may not know yet what is (etcd, dqlite #258)', () => {
+  test('waits until an entry of the leader’s term is committed, because its commit index may be outdated before (etcd, dqlite #258)', () => {
     const node = new Single({ preVote: false, log: [1, 1], term: 1 })
     node.raw.campaign()
     node.run()
@@ -99,7 +99,7 @@ describe('a read on the leader', () => {
     expect(node.raw.ready().readStates).toEqual([{ index: 3, context: 5 }])
   })
 
-  test('of a single voter needs no round', () => {
+  test('in a cluster with one voter needs no heartbeats', () => {
     const cluster = Cluster.of(voters(1))
     const leader = cluster.elect(1)
     leader.raw.readIndex(1)
@@ -128,7 +128,7 @@ describe('a read on the leader', () => {
     expect(node.raw.ready().readStates).toHaveLength(1)
   })
 
-  test('is dropped when the leadership is lost', () => {
+  test('is dropped when the leader steps down', () => {
     const cluster = electedCluster()
     const leader = cluster.node(1)
     leader.raw.readIndex(1)
@@ -142,7 +142,7 @@ describe('a read on the leader', () => {
 })
 
 describe('a read on a follower', () => {
-  test('asks the leader once for all reads that wait, and is answered for all', () => {
+  test('is sent to the leader in one request with all other waiting reads', () => {
     const cluster = electedCluster()
     const follower = cluster.node(3)
     for (const context of [31, 32, 33]) {
@@ -154,11 +154,11 @@ describe('a read on a follower', () => {
     expect(follower.readStates).toEqual([31, 32, 33].map((context) => ({ index: 2, context })))
   })
 
-  test('is refused without a leader: an error, not an old value', () => {
+  test('is refused without a leader', () => {
     expect(new Single().raw.readIndex(1)).toBe('noLeader')
   })
 
-  test('is asked again if request or answer were lost, and answered once', () => {
+  test('is requested again if the request or the response was lost, and completes once', () => {
     const cluster = electedCluster()
     const follower = cluster.node(3)
     follower.raw.readIndex(31)
@@ -172,7 +172,7 @@ describe('a read on a follower', () => {
     expect(follower.readStates).toHaveLength(1)
   })
 
-  test('is served by a later answer too, whose index is only higher', () => {
+  test('is also completed by the response to a later read', () => {
     const cluster = electedCluster()
     const follower = cluster.node(3)
     follower.raw.readIndex(31)
@@ -201,149 +201,12 @@ describe('a read on a follower', () => {
     expect(follower.droppedReads).toEqual([31, 32])
   })
 
-  test('is not answered by a node that leads no longer', () => {
+  test('is not answered by a former leader', () => {
     const cluster = electedCluster()
     cluster.node(3).raw.readIndex(31)
     cluster.run(cluster.node(3))
     cluster.node(1).raw.step(message(MessageType.heartbeat, 2, 9, { context: 1 }))
     const [request] = cluster.network
     expect(cluster.deliver(request!)).toBe('notLeader')
-  })
-})
-
-describe('a lease', () => {
-  const LEASE: NodeOptions = { readOnly: 'lease', electionTicks: 10, leaseTicks: 6 }
-
-  /** An elected leader that has just heard of everybody, after the promise of the start has run out. */
-  function leased(options: NodeOptions = LEASE): Cluster {
-    const cluster = Cluster.of(voters(1, 2, 3), options)
-    cluster.nodes.forEach(({ raw }) => raw.setRandomizedElectionTimeout(1000))
-    cluster.nodes.forEach(({ id }) => cluster.tick(id, 10))
-    cluster.elect(1)
-    cluster.tick(1)
-    cluster.settle()
-    cluster.network.length = 0
-    return cluster
-  }
-
-  const answersAtOnce = (cluster: Cluster, context: number): boolean => {
-    const leader = cluster.node(1)
-    leader.raw.readIndex(context)
-    cluster.take(leader)
-    return leader.readStates.splice(0).length > 0
-  }
-
-  test('answers reads at once, until it is as old as it may be; then a round is needed', () => {
-    const cluster = leased()
-    expect(answersAtOnce(cluster, 1)).toBe(true)
-    cluster.isolate(1)
-    cluster.tick(1, 5)
-    expect(answersAtOnce(cluster, 2)).toBe(true)
-    cluster.tick(1)
-    expect(answersAtOnce(cluster, 3)).toBe(false)
-  })
-
-  test('begins when the heartbeat was sent, not when it was answered', () => {
-    const cluster = leased()
-    cluster.tick(1)
-    cluster.run(cluster.node(1))
-    cluster.deliverTo([2, 3])
-    cluster.run(cluster.node(2))
-    cluster.run(cluster.node(3))
-    // The answers take five ticks; what has been sent since is lost.
-    const answers = cluster.drop(({ to }) => to === 1)
-    cluster.tick(1, 5)
-    cluster.run(cluster.node(1))
-    answers.forEach((answer) => cluster.deliver(answer))
-    expect(answersAtOnce(cluster, 1)).toBe(true)
-    cluster.tick(1)
-    expect(answersAtOnce(cluster, 2)).toBe(false)
-  })
-
-  test('is given up with a transfer, whose election may come at any time', () => {
-    const cluster = leased()
-    cluster.node(1).raw.transferLeader(2)
-    expect(answersAtOnce(cluster, 1)).toBe(false)
-    cluster.isolate(1)
-    cluster.tick(1, 9)
-    cluster.heal()
-    cluster.network.length = 0
-    cluster.tick(1)
-    cluster.settle()
-    expect(cluster.node(1).raw.status().transferTarget).toBe(0)
-    expect(answersAtOnce(cluster, 2)).toBe(false)
-  })
-
-  test('binds voters: they neither forget their leader nor campaign before their time', () => {
-    const cluster = leased()
-    expect(cluster.node(2).raw.forgetLeader()).toBe(false)
-    expect(cluster.node(2).raw.campaign()).toBe('leaderAlive')
-    expect(() => cluster.node(2).raw.setRandomizedElectionTimeout(9)).toThrow()
-  })
-
-  test('binds a voter also after it started again', () => {
-    const cluster = leased()
-    cluster.node(2).restart()
-    const request = message(MessageType.vote, 3, 9, { index: 99, logTerm: 8 }, 2)
-    expect(cluster.node(2).raw.step(request)).toBe('leaderAlive')
-    cluster.node(2).raw.setRandomizedElectionTimeout(1000)
-    cluster.tick(2, 10)
-    expect(cluster.node(2).raw.step(request)).toBe('accepted')
-  })
-
-  test('is looked at again after a read that a pause may have interrupted (etcd #20418, tikv #964)', () => {
-    const cluster = leased()
-    const leader = cluster.node(1)
-    expect(answersAtOnce(cluster, 1)).toBe(true)
-    // The process stands still for longer than the lease; the others elect and commit.
-    cluster.isolate(1)
-    cluster.node(3).raw.setRandomizedElectionTimeout(1000)
-    cluster.tick(3, 10)
-    cluster.tick(2, 10)
-    cluster.settle()
-    expect(cluster.node(2).raw.role).toBe('leader')
-    cluster.propose(2, 'what the read does not see')
-    cluster.settle()
-    expect(cluster.node(2).raw.commit).toBeGreaterThan(leader.raw.commit)
-    // It cannot know until the time that has passed is counted. Then it does.
-    expect(leader.raw.holdsLease).toBe(true)
-    cluster.tick(1, 9)
-    expect(leader.raw.holdsLease).toBe(false)
-  })
-
-  /** Whether the old leader still holds its lease when the others, whose ticks are faster, have elected another. */
-  function overlaps(leaderPeriod: number, followerPeriod: number, phase: number): boolean {
-    const cluster = leased()
-    cluster.isolate(1)
-    cluster.node(2).raw.setRandomizedElectionTimeout(10)
-    cluster.node(3).raw.setRandomizedElectionTimeout(1000)
-    for (let time = 1; time < 1000; time++) {
-      if ((time + phase) % leaderPeriod === 0) {
-        cluster.tick(1)
-      }
-      if (time % followerPeriod === 0) {
-        cluster.tick(2)
-        cluster.tick(3)
-        cluster.settle()
-      }
-      if (cluster.node(2).raw.role === 'leader') {
-        return cluster.node(1).raw.holdsLease
-      }
-    }
-    throw new Error('nobody was elected')
-  }
-
-  test('never overlaps with the next leader while clocks differ by no more than was declared', () => {
-    const phases = Array.from({ length: 12 }, (_, phase) => phase)
-    // 8 ticks of the election timeout to 6 of the lease.
-    expect(phases.filter((phase) => overlaps(8, 6, phase))).toEqual([])
-    // And beyond that it does: the declaration matters.
-    expect(phases.filter((phase) => overlaps(8, 4, phase))).not.toEqual([])
-  })
-
-  test('is not to be had without check-quorum, nor as long as the election timeout', () => {
-    const start = (options: NodeOptions) => new Single(options)
-    expect(() => start({ ...LEASE, checkQuorum: false })).toThrow(InvalidConfigError)
-    expect(() => start({ ...LEASE, leaseTicks: 9 })).toThrow(InvalidConfigError)
   })
 })

@@ -1,4 +1,4 @@
-// The README's example runs, and its tables are complete.
+// Checks the example and the tables in packages/raft/README.md.
 
 import { readFileSync } from 'node:fs'
 import { runInThisContext } from 'node:vm'
@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 
 const readme = readFileSync(new URL('../../../packages/raft/README.md', import.meta.url), 'utf8')
 
-test('the example of the README does what it says', () => {
+test('the example in the README returns the documented result', () => {
   const [, block] = /```ts\n([^]*?)```/.exec(readme)!
   const code = block!.replace(/^import .*$/m, '')
   const run = runInThisContext(`(MemoryStorage, RawNode) => { ${code}; return applied }`)
@@ -30,9 +30,9 @@ const notNamed = (names: readonly string[]): string[] => {
 const options = matches(source('config'), /^ {2}readonly (\w+)\??:/gm)
 
 test.each(options)(
-  'the README says of %s its default, what to take, and what a wrong value costs',
+  'the README describes the option %s with a recommended value and the cost of a wrong one',
   (option) => {
-    expect(options.length).toBeGreaterThan(15)
+    expect(options.length).toBeGreaterThan(10)
     const row = readme.split('\n').find((line) => line.startsWith(`| \`${option}\` |`))
     const [, , , take, costs] = row?.split('|') ?? []
     expect(take?.trim()).toBeTruthy()
@@ -40,7 +40,7 @@ test.each(options)(
   },
 )
 
-test('the README names everything that a RawNode can be asked', () => {
+test('the README names every method of RawNode', () => {
   const members = matches(source('raw-node'), /^ {2}(?:get )?([a-z]\w+)\(/gm)
   const plain = ['constructor', 'id', 'role', 'term', 'leader', 'commit', 'applied', 'lastIndex']
   expect(notNamed(members.filter((name) => !plain.includes(name)))).toEqual([])
@@ -51,7 +51,7 @@ test('the README names every field of a Ready', () => {
   expect(notNamed(fields)).toEqual([])
 })
 
-test('the README names every reason to refuse a proposal or a change, and every outcome of a step', () => {
+test('the README names every reason of a refusal and every outcome of step()', () => {
   const reasons = matches(source('errors'), /^ {2}(\w+): '/gm)
   const outcomes = matches(source('outcomes'), /^ {2}\| '(\w+)'/gm)
   expect(notNamed([...reasons, ...outcomes])).toEqual([])

@@ -1,4 +1,4 @@
-// The contract with the caller: what a Ready asks, and in which order it is done (README.md).
+// The contents of a Ready and the order in which the caller has to process them (packages/raft/README.md).
 
 import { AssertionError, MessageType } from '@quorumlite/raft'
 import { describe, expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { Single } from './support/single.ts'
 const PLAIN = { preVote: false, checkQuorum: false }
 
 describe('a Ready', () => {
-  test('is not there when nothing has happened', () => {
+  test('is not available without changes', () => {
     const node = new Single(PLAIN)
     expect(node.raw.hasReady()).toBe(false)
     node.raw.tick()
@@ -24,7 +24,7 @@ describe('a Ready', () => {
     expect(node.raw.ready().softState).toBeUndefined()
   })
 
-  test('needs a sync for entries, term and vote, and not for the commit index of ordinary entries', () => {
+  test('requires a sync for entries, term and vote, but not for the commit index of normal entries', () => {
     const node = new Single(PLAIN)
     node.raw.step(append(2, 1, [0, 0], [1]))
     const first = node.raw.ready()
@@ -39,7 +39,7 @@ describe('a Ready', () => {
     })
   })
 
-  test('needs a sync for the commit of a change of configuration: who could tell it again may be gone', () => {
+  test('requires a sync for the commit index of a configuration change, because the nodes that know it may be removed', () => {
     const cluster = Cluster.of(voters(1, 2, 3))
     cluster.elect(1)
     const change = { transition: 0, changes: [{ type: 3, nodeId: 3 }], context: bytes('') } as const
@@ -49,7 +49,7 @@ describe('a Ready', () => {
     expect(cluster.node(2).syncedHardState.commit).toBe(2)
   })
 
-  test('sends acknowledgements after the write, and heartbeats at once', () => {
+  test('has append responses to send after the write, and heartbeat responses to send immediately', () => {
     const node = new Single(PLAIN)
     node.raw.step(append(2, 1, [0, 0], [1]))
     node.raw.step(message(MessageType.heartbeat, 2, 1, { context: 1 }))
@@ -60,7 +60,7 @@ describe('a Ready', () => {
 })
 
 describe('writes', () => {
-  test('are handed out one at a time: what arrives meanwhile makes one write and one acknowledgement', () => {
+  test('are returned one at a time, and entries that arrive during a write are written and acknowledged together', () => {
     const node = new Single(PLAIN)
     node.raw.step(append(2, 1, [0, 0], [1]))
     const first = node.raw.ready()
@@ -74,7 +74,7 @@ describe('writes', () => {
     expect(second.messagesAfterAppend).toMatchObject([{ index: 4, reject: false }])
   })
 
-  test('have one acknowledgement for each leader and term, of the most that it can say', () => {
+  test('cause one acknowledgement per leader and term, with the highest index', () => {
     const node = new Single(PLAIN)
     node.raw.step(append(2, 1, [0, 0], [1, 1, 1]))
     node.raw.step(append(2, 1, [0, 0], [1]))
@@ -88,7 +88,7 @@ describe('writes', () => {
     ])
   })
 
-  test('are handed out ahead if the storage wants several, and acknowledged in their order', () => {
+  test('can overlap up to maxAppendsInFlight and must be acknowledged in order', () => {
     const node = new Single({ ...PLAIN, maxAppendsInFlight: 2 })
     const sequences = [1, 2, 3].map((index) => {
       node.raw.step(append(2, 1, [index - 1, index === 1 ? 0 : 1], [1]))
@@ -100,19 +100,19 @@ describe('writes', () => {
     expect(() => node.raw.acknowledgeAppend(sequences[1]!)).toThrow(AssertionError)
   })
 
-  test('that nobody handed out cannot be acknowledged', () => {
+  test('that were not returned cannot be acknowledged', () => {
     const node = new Single(PLAIN)
     expect(() => node.raw.acknowledgeAppend(1)).toThrow(AssertionError)
     expect(() => node.raw.acknowledgeApply(1)).toThrow(AssertionError)
   })
 
-  test('of entries that were replaced and restored meanwhile prove nothing (append ABA)', () => {
+  test('do not confirm entries that were replaced and restored in the meantime (append ABA)', () => {
     const node = new Single({ ...PLAIN, maxAppendsInFlight: 9, log: [1], term: 1, commit: 1 })
     const take = (...messages: Parameters<typeof node.raw.step>[0][]) => {
       messages.forEach((each) => node.raw.step(each))
       return node.raw.ready()
     }
-    // Entry 2 of term 1; another leader's; and, by a third leader who has it, that of term 1 again.
+    // Entry 2 of term 1 is replaced by an entry of term 2, then restored by a leader that still has it.
     const a = take(append(2, 1, [1, 1], [1]))
     const b = take(append(3, 2, [1, 1], [2]))
     const c = take(append(2, 3, [1, 1], [1, 3], 3))
@@ -122,7 +122,7 @@ describe('writes', () => {
     }
     write(a)
     write(b)
-    // Storage holds the entry of term 2 at this moment. Had the first acknowledgement counted, it would be applied now.
+    // Storage has the entry of term 2 now. If the first acknowledgement counted, this entry would be applied.
     expect(node.storage.term(2)).toBe(2)
     expect(node.raw.status().stableIndex).toBe(1)
     expect(node.raw.ready().committedEntries.map(({ index }) => index)).toEqual([])
@@ -136,7 +136,7 @@ describe('writes', () => {
 })
 
 describe('committed entries', () => {
-  test('come in batches within the limit, at least one, and none are left out', () => {
+  test('are returned in batches within the limit and without gaps', () => {
     const node = new Single({
       ...PLAIN,
       log: Array.from({ length: 20 }, () => 1),
@@ -154,7 +154,7 @@ describe('committed entries', () => {
     expect(Math.max(...batches.map(({ length }) => length))).toBeLessThanOrEqual(3)
   })
 
-  test('wait while what was handed out and not applied reaches the limit', () => {
+  test('are not returned while the entries to apply reach the limit', () => {
     const node = new Single({
       ...PLAIN,
       log: [1, 1, 1, 1],
@@ -169,7 +169,7 @@ describe('committed entries', () => {
     expect(node.raw.ready().committedEntries).toHaveLength(2)
   })
 
-  test('of any size pass one by one under a limit of nothing', () => {
+  test('are returned one at a time if the limit is zero', () => {
     const node = new Single({ ...PLAIN, log: [1, 1], commit: 2, maxCommittedBytesPerReady: 0 })
     node.run()
     expect(node.applied).toHaveLength(2)

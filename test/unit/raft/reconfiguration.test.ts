@@ -1,4 +1,4 @@
-// Changes of membership in a running cluster (dissertation, chapter 4).
+// Configuration changes in a running cluster (dissertation, chapter 4).
 
 import {
   type ConfChange,
@@ -41,7 +41,7 @@ function refusal(node: SimulatedNode, change: ConfChange): string {
   }
 }
 
-/** A leader of nodes 1 to 3, and a snapshot for whoever joins. */
+/** Nodes 1 to 3 with leader 1, which has a snapshot for the new nodes `extra`. */
 function started(extra: number[] = []): Cluster {
   const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 10 })
   cluster.elect(1).compact(100)
@@ -51,7 +51,7 @@ function started(extra: number[] = []): Cluster {
   return cluster
 }
 
-describe('a change of configuration', () => {
+describe('a configuration change', () => {
   test('takes effect when it is applied', () => {
     const cluster = started([4])
     const leader = cluster.node(1)
@@ -73,7 +73,7 @@ describe('a change of configuration', () => {
     expect(refusal(leader, singleConfChange(addLearner, 5))).toBe('accepted')
   })
 
-  test('is refused by a new leader before an entry of its term is committed, and all before is applied', () => {
+  test('is refused by a new leader before an entry of its term is committed', () => {
     const node = new Single({ preVote: false, log: [1, 1], term: 1, commit: 2 })
     node.run()
     node.raw.campaign()
@@ -85,7 +85,7 @@ describe('a change of configuration', () => {
     expect(propose()).toBe(4)
   })
 
-  test('is refused by a new leader that still has an inherited one to apply', () => {
+  test('is refused by a new leader that has not applied the change of an earlier leader', () => {
     const node = new Single({ preVote: false, log: [1], term: 1, commit: 1 })
     node.run()
     const data = encodeConfChange(singleConfChange(addLearner, 4))
@@ -95,20 +95,20 @@ describe('a change of configuration', () => {
     node.run()
     node.step(message(MessageType.voteResponse, 2, 2))
     node.raw.step(message(MessageType.appendResponse, 2, 2, { index: 3 }))
-    // Committed with the entry of the new term. It is in force when that can no longer be forgotten.
+    // The change is committed with the entry of the new term. It is applied when the commit index is durable.
     const { committedEntries, mustSync, appendSequence } = node.raw.ready()
     expect(committedEntries).toEqual([])
     expect(mustSync).toBe(true)
     expect(node.raw.hasReady()).toBe(false)
     node.raw.acknowledgeAppend(appendSequence)
-    // Handed out, and not applied yet.
+    // The entries are returned, but not applied yet.
     expect(node.raw.ready().committedEntries).toHaveLength(2)
     expect(() => node.raw.proposeConfChange(singleConfChange(addLearner, 5))).toThrow(/in flight/)
     node.raw.acknowledgeApply(3)
     expect(node.raw.proposeConfChange(singleConfChange(addLearner, 5))).toBe(4)
   })
 
-  test('is refused for ever if it makes no sense, and nothing is appended', () => {
+  test('is refused without an append if it is invalid', () => {
     const cluster = Cluster.of(voters(1))
     const leader = cluster.elect(1)
     expect(refusal(leader, singleConfChange(remove, 1))).toBe('noVoters')
@@ -120,17 +120,7 @@ describe('a change of configuration', () => {
     expect(leader.raw.lastIndex).toBe(1)
   })
 
-  test('that was forwarded and cannot be, is dropped by the leader', () => {
-    const cluster = Cluster.of(voters(1, 2, 3), { disableProposalForwarding: false })
-    cluster.elect(1)
-    cluster.node(2).raw.proposeConfChange(LEAVE)
-    cluster.node(2).raw.proposeConfChange(singleConfChange(addLearner, 4))
-    cluster.settle([1, 2, 3])
-    expect(cluster.node(3).confState).toMatchObject({ voters: [1, 2, 3], learners: [4] })
-    expect(cluster.node(1).raw.lastIndex).toBe(2)
-  })
-
-  test('that does not apply, or cannot be decoded, changes nothing and never throws', () => {
+  test('that is not applicable or not decodable changes nothing and does not throw', () => {
     const cluster = started()
     const leader = cluster.node(1)
     const before = leader.raw.status().confState
@@ -140,12 +130,12 @@ describe('a change of configuration', () => {
     leader.raw.applyConfChange(joint(jointExplicit, { type: addVoter, nodeId: 4 }))
     const inside = leader.raw.status().confState
     expect(isJoint(inside)).toBe(true)
-    // The empty explicit change, accepted by etcd while joint, has no way to apply.
+    // etcd accepts an empty explicit change in a joint configuration, but it cannot be applied.
     expect(leader.raw.applyConfChange(joint(jointExplicit))).toEqual(inside)
     expect(leader.raw.applyConfChange(singleConfChange(remove, 1))).toEqual(inside)
   })
 
-  test('keeps a node from campaigning while it is committed and not applied', () => {
+  test('prevents campaigns while it is committed but not applied', () => {
     const node = new Single({ preVote: false })
     const change = encodeConfChange(singleConfChange(addVoter, 4))
     const entry = { index: 1, term: 1, type: EntryType.confChange, data: change }
@@ -159,7 +149,7 @@ describe('a change of configuration', () => {
     expect(node.raw.campaign()).toBe('started')
   })
 
-  test('keeps nobody from campaigning once another entry has replaced it', () => {
+  test('does not prevent campaigns after another entry has replaced it', () => {
     const node = new Single({ preVote: false, checkQuorum: false })
     const data = encodeConfChange(singleConfChange(addVoter, 4))
     const entry = { index: 1, term: 1, type: EntryType.confChange, data }
@@ -169,7 +159,7 @@ describe('a change of configuration', () => {
     expect(node.raw.campaign()).toBe('started')
   })
 
-  test('keeps a node from campaigning also if it was found at the start', () => {
+  test('prevents campaigns after a restart until it is applied', () => {
     const first = new Single({ preVote: false })
     const data = encodeConfChange(singleConfChange(addVoter, 4))
     const entry = { index: 1, term: 1, type: EntryType.confChange, data }
@@ -181,7 +171,7 @@ describe('a change of configuration', () => {
 })
 
 describe('a joint configuration', () => {
-  test('commits with both majorities only', () => {
+  test('commits entries only with both majorities', () => {
     const cluster = started([4, 5])
     const leader = cluster.node(1)
     const change = joint(
@@ -204,7 +194,7 @@ describe('a joint configuration', () => {
     expect(leader.raw.commit).toBe(commit + 1)
   })
 
-  test('elects with both majorities only', () => {
+  test('elects a leader only with both majorities', () => {
     const conf = { ...voters(1, 4, 5), votersOutgoing: [1, 2, 3] }
     const node = new Single({ conf, preVote: false })
     node.raw.campaign()
@@ -216,8 +206,8 @@ describe('a joint configuration', () => {
   })
 
   test.each([
-    ['by itself if it was entered implicitly', jointImplicit, false],
-    ['when it is told to if it was entered explicitly', jointExplicit, true],
+    ['automatically after an implicit transition', jointImplicit, false],
+    ['on request after an explicit transition', jointExplicit, true],
   ])('is left %s', (_, transition, waits) => {
     const cluster = started([4])
     const leader = cluster.node(1)
@@ -233,11 +223,11 @@ describe('a joint configuration', () => {
     expect(leader.confState).toEqual(voters(1, 2, 3, 4))
   })
 
-  test('is left by the next leader, if the one that entered it is gone', () => {
+  test('is left by the next leader if the previous one fails', () => {
     const cluster = started([4])
     const leader = cluster.node(1)
     leader.raw.proposeConfChange(joint(jointImplicit, { type: addVoter, nodeId: 4 }))
-    // The leader commits it, everybody applies it, and the leader is cut off before it can propose to leave.
+    // All nodes apply the change. Then the leader is isolated before it can propose to leave.
     while (!isJoint(cluster.node(2).confState) || !isJoint(cluster.node(3).confState)) {
       cluster.take(leader)
       cluster.write(leader)
@@ -262,7 +252,7 @@ describe('a joint configuration', () => {
     expect(cluster.node(4).confState).toEqual(voters(1, 2, 3, 4))
   })
 
-  test('is left although a limit on uncommitted bytes refuses everything else', () => {
+  test('is left even if the limit of uncommitted bytes refuses other proposals', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { maxUncommittedBytes: 1 })
     const leader = cluster.elect(1)
     leader.raw.proposeConfChange(joint(jointImplicit, { type: addLearner, nodeId: 4 }))
@@ -272,7 +262,7 @@ describe('a joint configuration', () => {
     expect(isJoint(leader.confState)).toBe(false)
   })
 
-  test('is left after a transfer was given up that stood in the way', () => {
+  test('is left after the timeout of a leadership transfer that blocked proposals', () => {
     const cluster = started()
     const leader = cluster.node(1)
     leader.raw.proposeConfChange(joint(jointImplicit, { type: addLearner, nodeId: 4 }))
@@ -288,21 +278,21 @@ describe('a joint configuration', () => {
   })
 })
 
-describe('a node that joins with nothing', () => {
-  test('asks for a snapshot: the configuration that the cluster began with is in no entry', () => {
+describe('a new node without data', () => {
+  test('requests a snapshot, because no log entry contains the initial configuration', () => {
     const cluster = started([4])
     const leader = cluster.node(1)
     cluster.propose(1, 'a')
     cluster.settle()
     leader.raw.proposeConfChange(singleConfChange(addLearner, 4))
     cluster.settle()
-    // Nothing is compacted: the entries alone would do, were it not for the configuration.
+    // The log is not compacted. The snapshot is only needed for the configuration.
     expect(leader.storage.firstIndex()).toBe(1)
     expect(cluster.node(4).state).toEqual(leader.state)
     expect(cluster.node(4).confState).toEqual({ ...voters(1, 2, 3), learners: [4] })
   })
 
-  test('takes a snapshot that is older than its own addition', () => {
+  test('installs a snapshot that is older than its own addition', () => {
     const node = new Single({ conf: voters(), preVote: false })
     const snapshot = { metadata: { index: 5, term: 1, confState: voters(2, 3) } }
     node.step(message(MessageType.snapshot, 2, 1, { snapshot }))
@@ -310,7 +300,7 @@ describe('a node that joins with nothing', () => {
     expect(node.raw.campaign()).toBe('notPromotable')
   })
 
-  test('rejects appends until then, without a trace of them', () => {
+  test('rejects appends until it has a snapshot', () => {
     const node = new Single({ conf: voters() })
     const [response] = node.step(append(2, 1, [0, 0], [1]))
     expect(response).toMatchObject({ reject: true })
@@ -318,15 +308,15 @@ describe('a node that joins with nothing', () => {
   })
 })
 
-describe('a smaller quorum', () => {
-  test('commits at once what it already has', () => {
+describe('the removal of a voter', () => {
+  test('commits the entries that the smaller quorum already has', () => {
     const cluster = Cluster.of(voters(1, 2), { checkQuorum: false })
     const leader = cluster.elect(1)
     leader.raw.proposeConfChange(singleConfChange(remove, 2))
     cluster.propose(1, 'a')
     cluster.take(leader)
     cluster.write(leader)
-    // Node 2 has the change, not what follows.
+    // Node 2 has the change, but not the entry after it.
     leader.raw.step(message(MessageType.appendResponse, 2, 1, { index: 2 }))
     cluster.run(leader)
     expect(leader.raw.commit).toBe(3)

@@ -1,6 +1,5 @@
-// Bugs that Raft implementations have had, each walked through under its own name. More of them stand where they
-// belong by subject: removed servers and pre-vote livelocks in check-quorum and election, stale reads of new leaders in
-// read-index, two snapshots in a short time in snapshot, torn starts in log.
+// Known bugs of other Raft implementations. Other files test removed servers and pre-vote livelocks (check-quorum,
+// election), stale reads of new leaders (read-index), consecutive snapshots (snapshot) and inconsistent storage (log).
 
 import {
   ConfChangeType,
@@ -20,7 +19,7 @@ import { Single } from './support/single.ts'
 const PLAIN: NodeOptions = { preVote: false, checkQuorum: false }
 const { addVoter, remove } = ConfChangeType
 
-/** Nodes that start with these logs, given as terms, in the term of the longest-lived of them. */
+/** Nodes that start in `term` with these logs, given as the terms of their entries. */
 function withLogs(logs: Record<number, number[]>, term: number): Cluster {
   const ids = Object.keys(logs).map(Number)
   const cluster = new Cluster()
@@ -42,7 +41,7 @@ describe('elections and logs', () => {
   // Raft, figure 8 (a) to (c): S1 led term 2 and is elected again in term 4, S5 led term 3.
   const FIGURE_8 = { 1: [1, 2], 2: [1, 2], 3: [1], 4: [1], 5: [1, 3] }
 
-  test('figure 8 (d): an entry of an older term on a majority is not committed, and may still be replaced', () => {
+  test('figure 8 (d): an entry of an older term on a majority is not committed and can still be replaced', () => {
     const cluster = withLogs(FIGURE_8, 3)
     const leader = cluster.node(1)
     leader.raw.campaign()
@@ -52,26 +51,26 @@ describe('elections and logs', () => {
     cluster.run(cluster.node(3))
     cluster.deliverTo([1])
     expect(leader.raw.role).toBe('leader')
-    // A majority has entry 2 of term 2; nobody but S1 has its entry of term 4.
+    // A majority has entry 2 of term 2. Only S1 has the entry of term 4.
     for (const from of [2, 3]) {
       leader.raw.step(message(MessageType.appendResponse, from, 4, { index: 2 }))
     }
     cluster.run(leader)
     expect(leader.raw.commit).toBe(0)
-    // S1 is gone; S5 is elected, because its last entry is of a later term than theirs.
+    // S1 fails. S5 is elected because its last entry has a later term than those of the others.
     cluster.network.length = 0
     cluster.isolate(1)
     const other = cluster.node(5)
     other.raw.campaign()
     cluster.settle([2, 3, 4, 5])
-    // The first campaign only brought it into the present term.
+    // The first campaign only raised the term of S5 to the current one.
     other.raw.campaign()
     cluster.settle([2, 3, 4, 5])
     expect(other.raw.role).toBe('leader')
     expect(logOf(cluster, 2).slice(0, 2)).toEqual([1, 3])
   })
 
-  test('figure 8 (e): with an entry of the own term on a majority it is committed for good', () => {
+  test('figure 8 (e): an entry of an older term is committed when a majority has an entry of the leader’s term', () => {
     const cluster = withLogs(FIGURE_8, 3)
     cluster.node(1).raw.campaign()
     cluster.settle([1, 2, 3])
@@ -85,13 +84,13 @@ describe('elections and logs', () => {
     expect(cluster.node(5).raw.role).not.toBe('leader')
   })
 
-  test('a vote is durable before it is given: a crash does not let a node vote twice in a term', () => {
+  test('a vote is durable before it is sent: a node does not vote for two candidates in a term after a crash', () => {
     const cluster = withLogs({ 1: [], 2: [], 3: [] }, 0)
     cluster.node(2).raw.campaign()
     cluster.run(cluster.node(2))
     cluster.deliverTo([1])
     cluster.take(cluster.node(1))
-    // Crashed before the write: then nobody has heard of the vote either.
+    // The node crashed before the write, so it has not sent the vote.
     cluster.node(1).restart()
     expect(cluster.network.filter(({ from }) => from === 1)).toEqual([])
     const vote = (from: number) => {
@@ -105,15 +104,15 @@ describe('elections and logs', () => {
     expect(vote(3)).toEqual([[3, false]])
   })
 
-  test('nobody campaigns twice in a term with different logs: votes are asked for when term and log are durable', () => {
+  test('a candidate requests votes only when its term and log are durable', () => {
     const cluster = withLogs({ 1: [1], 2: [1], 3: [1] }, 1)
     const node = cluster.node(1)
-    // It has an entry in memory only, and campaigns.
+    // Node 1 campaigns with an entry that is only in memory.
     node.raw.step(append(3, 1, [1, 1], [1]))
     node.raw.campaign()
     cluster.take(node)
     expect(node.raw).toMatchObject({ role: 'candidate', term: 2, lastIndex: 2 })
-    // Whoever votes for that log must not find another one in office.
+    // A vote for this log must not elect a leader that has lost a part of it.
     expect(cluster.network).toEqual([])
     node.restart()
     expect(node.raw).toMatchObject({ term: 1, lastIndex: 1 })
@@ -126,16 +125,16 @@ describe('elections and logs', () => {
     expect(node.syncedHardState).toMatchObject({ term: 2, vote: 1 })
   })
 
-  test('a follower commits up to the last new entry, not to the end of its own log', () => {
+  test('a follower advances its commit index to the last new entry, not to the end of its log', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1], term: 2 })
-    // Entries 2 and 3 are of a leader that lost; the new one has committed others there.
+    // Entries 2 and 3 are from an earlier leader. The new leader has committed other entries at these indexes.
     node.step(append(2, 2, [1, 1], [], 3))
     expect(node.raw.commit).toBe(1)
     node.step(append(2, 2, [1, 1], [2, 2], 3))
     expect(node.applied.map(({ term }) => term)).toEqual([1, 2, 2])
   })
 
-  test('an append that is old or repeated does not cut off what came after it', () => {
+  test('a late or repeated append does not truncate newer entries', () => {
     const node = new Single(PLAIN)
     const first = append(2, 1, [0, 0], [1])
     node.step(first, append(2, 1, [1, 1], [1, 1]))
@@ -145,7 +144,7 @@ describe('elections and logs', () => {
     expect(node.log).toEqual([1, 1, 1])
   })
 
-  test('a late acknowledgement of an older term raises no match, nor does one from before a lost log', () => {
+  test('a late acknowledgement of an older term does not change the match index', () => {
     const cluster = withLogs({ 1: [1, 1], 2: [1, 1], 3: [1] }, 1)
     const leader = cluster.elect(1)
     const late = message(MessageType.appendResponse, 3, 1, { index: 3 })
@@ -158,7 +157,7 @@ describe('elections and logs', () => {
     expect(leader.raw.status().peers).toEqual(before)
   })
 
-  test('what was applied stays below what is committed when a conflict truncates the log (canonical/raft #355)', () => {
+  test('the applied index does not exceed the commit index when a conflict truncates the log (canonical/raft #355)', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1, 1], commit: 2, term: 1 })
     node.run()
     expect(node.raw.applied).toBe(2)
@@ -172,12 +171,12 @@ describe('elections and logs', () => {
     ])
   })
 
-  test('a node that lost acknowledged entries does not rejoin in silence (etcd #10166)', () => {
+  test('a node that lost acknowledged entries reports a divergence instead of rejoining (etcd #10166)', () => {
     const cluster = withLogs({ 1: [], 2: [], 3: [] }, 0)
     cluster.elect(1)
     cluster.propose(1, 'a')
     cluster.settle()
-    // The disk of node 3 forgets all but the first entry, which it acknowledged.
+    // Node 3 has acknowledged two entries and loses the second one.
     const lost = new Cluster()
     const node = lost.add(3, voters(1, 2, 3), PLAIN)
     node.storage.append(entries(1, 1))
@@ -188,7 +187,7 @@ describe('elections and logs', () => {
     const [heartbeat] = cluster.drop(({ to }) => to === 3)
     expect(heartbeat!.commit).toBe(2)
     expect(node.raw.step(heartbeat!)).toBe('diverged')
-    // And the leader does not take back what it was told: the node can only come back as a new one.
+    // The leader does not decrease the match index, so the node can only rejoin with a new id.
     const refusal = { reject: true, index: 2, rejectHint: 1, logTerm: 1 }
     cluster.node(1).raw.step(message(MessageType.appendResponse, 3, 1, refusal))
     expect(cluster.node(1).raw.status().peers.at(2)).toMatchObject({ match: 2, next: 3 })
@@ -196,7 +195,7 @@ describe('elections and logs', () => {
 })
 
 describe('acknowledgements and snapshots', () => {
-  test('an acknowledgement from before the snapshot raises no match and ends no wait for it', () => {
+  test('an acknowledgement from before the snapshot does not change the progress of the follower', () => {
     const cluster = withLogs({ 1: [1, 1, 1, 1], 2: [1, 1, 1, 1], 3: [1] }, 1)
     const leader = cluster.elect(1)
     cluster.isolate(3)
@@ -205,7 +204,7 @@ describe('acknowledgements and snapshots', () => {
     cluster.network.length = 0
     leader.compact(0)
     const { match } = leader.raw.status().peers.at(2)!
-    // It lost its log since, and says so: what it needs is compacted.
+    // Node 3 reports that it has lost entries, which the leader has compacted.
     leader.raw.reportUnreachable(3)
     const refusal = { reject: true, index: match, rejectHint: 1, logTerm: 1 }
     leader.raw.step(message(MessageType.appendResponse, 3, 2, refusal))
@@ -217,7 +216,7 @@ describe('acknowledgements and snapshots', () => {
     expect(leader.raw.status().peers.at(2)).toEqual(before)
   })
 
-  test('a leader whose disk stands still counts on nobody but its followers (canonical/raft #314)', () => {
+  test('a leader with a blocked disk commits entries with its followers and does not count itself (canonical/raft #314)', () => {
     const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
     const leader = cluster.elect(1)
     cluster.propose(1, 'a')
@@ -230,11 +229,11 @@ describe('acknowledgements and snapshots', () => {
       cluster.tick(1)
     }
     expect(leader.writes.length).toBeGreaterThan(0)
-    // Committed by the others, known to them, and applied by them; here it waits for the disk.
+    // The followers have applied the committed entry. The leader applies it after its own write.
     expect(leader.raw).toMatchObject({ role: 'leader', commit: 2, applied: 1 })
     expect(leader.raw.status().peers[0]).toMatchObject({ match: 1 })
     expect(cluster.node(2).raw.applied).toBe(2)
-    // The write failed: the node starts again from what its disk has, and nothing is lost.
+    // The write fails. The node restarts from its disk, and no committed entry is lost.
     leader.restart()
     expect(leader.raw.lastIndex).toBe(1)
     cluster.node(2).raw.campaign()
@@ -244,8 +243,8 @@ describe('acknowledgements and snapshots', () => {
   })
 })
 
-describe('what is durable', () => {
-  test('a cluster of one applies nothing before its own disk has it (etcd #14370)', () => {
+describe('durability', () => {
+  test('a cluster of one applies entries only when they are durable (etcd #14370)', () => {
     const cluster = Cluster.of(voters(1), PLAIN)
     const node = cluster.elect(1)
     cluster.propose(1, 'a')
@@ -258,16 +257,16 @@ describe('what is durable', () => {
     expect(node.raw).toMatchObject({ commit: 2, applied: 2 })
   })
 
-  test('a commit index that got to disk without its entries is refused at the start (etcd #8455, #10219)', () => {
+  test('a node does not start with a commit index beyond its log (etcd #8455, #10219)', () => {
     expect(() => new Single({ log: [1, 1], commit: 3 })).toThrow(StorageInconsistentError)
-    // It cannot come about by a crash: the commit index never runs ahead of what is written with it.
+    // A crash cannot cause this state: a commit index is never written before its entries.
     const node = new Single(PLAIN)
     node.raw.step(append(2, 1, [0, 0], [1, 1, 1], 3))
     const ready = node.raw.ready()
     expect(ready.entries.at(-1)!.index).toBe(ready.hardState!.commit)
   })
 
-  test('a node that was wiped and comes back under its old id is told so, and counts for nothing', () => {
+  test('a node that returns with its old id and an empty disk reports a divergence and gets no snapshot', () => {
     const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
     const leader = cluster.elect(1)
     cluster.propose(1, 'a')
@@ -277,16 +276,16 @@ describe('what is durable', () => {
     cluster.run(leader)
     const [heartbeat] = cluster.drop(({ to }) => to === 3)
     expect(wiped.raw.step(heartbeat!)).toBe('diverged')
-    // Its plea for a snapshot contradicts what it has acknowledged: the leader does not answer it.
-    const plea = { reject: true, index: 2, context: NEEDS_SNAPSHOT }
-    expect(leader.raw.step(message(MessageType.appendResponse, 3, 1, plea))).toBe('ignored')
+    // Its request for a snapshot contradicts its earlier acknowledgements, so the leader ignores it.
+    const request = { reject: true, index: 2, context: NEEDS_SNAPSHOT }
+    expect(leader.raw.step(message(MessageType.appendResponse, 3, 1, request))).toBe('ignored')
     expect(leader.raw.status().peers.at(2)).toMatchObject({ match: 2, state: 'replicate' })
   })
 })
 
 describe('leaders', () => {
   test.each([0, 1, 4, 8, 9])(
-    'check-quorum looks back from every tick, so two leaders never lead for long: last word %i ticks after the election (sofa-jraft #34)',
+    'check-quorum is evaluated at every tick: last message %i ticks after the election (sofa-jraft #34)',
     (ticksBefore) => {
       const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 10 })
       const leader = cluster.elect(1)
@@ -303,25 +302,25 @@ describe('leaders', () => {
   )
 })
 
-describe('changes of configuration', () => {
-  test('single-server changes by two leaders make no disjoint majorities (raft-dev, July 2015)', () => {
+describe('configuration changes', () => {
+  test('single-server changes by two leaders do not create disjoint majorities (raft-dev, July 2015)', () => {
     const cluster = new Cluster()
     for (const id of [1, 2, 3, 4]) {
       cluster.add(id, voters(1, 2, 3, 4), PLAIN)
     }
-    // S1 appends the addition of S5 and tells nobody but S5.
+    // S1 appends the addition of S5 and is isolated before it can replicate the entry.
     cluster.elect(1).compact(9)
     cluster.add(5, voters(), PLAIN)
     cluster.node(1).raw.proposeConfChange(singleConfChange(addVoter, 5))
     cluster.run(cluster.node(1))
     cluster.network.length = 0
     cluster.isolate(1)
-    // S2 leads the next term and removes S1, with S2, S3, S4.
+    // S2 leads the next term and removes S1. The majority consists of S2, S3 and S4.
     const second = cluster.elect(2)
     second.raw.proposeConfChange(singleConfChange(remove, 1))
     cluster.settle()
     expect(second.confState.voters).toEqual([2, 3, 4])
-    // S1 is back in a later term. Its change is not committed, so it still needs three of four: it has S5 and itself.
+    // S1 campaigns in later terms. Its change is not committed, so it needs three votes of four, but only reaches S5.
     cluster.heal()
     cluster.isolate(2)
     cluster.isolate(3)
@@ -336,7 +335,7 @@ describe('changes of configuration', () => {
     expect(cluster.node(1).confState.voters).toEqual([1, 2, 3, 4])
   })
 
-  test('a change whose entry is truncated was never in force, also with a snapshot before it (dqlite #250, #323)', () => {
+  test('a configuration change in a truncated entry has no effect, also after a snapshot (dqlite #250, #323)', () => {
     const node = new Single({ ...PLAIN, log: [1, 1], commit: 2 })
     node.run()
     node.storage.createSnapshot(2, voters(1, 2, 3))
@@ -353,7 +352,7 @@ describe('changes of configuration', () => {
     expect(node.raw.campaign()).toBe('started')
   })
 
-  test('the configuration of a snapshot is the one at its index, also if later changes follow it (scylla #20363)', () => {
+  test('a snapshot has the configuration at its index, not a later one (scylla #20363)', () => {
     const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
     const leader = cluster.elect(1)
     cluster.isolate(3)
@@ -366,15 +365,15 @@ describe('changes of configuration', () => {
     cluster.heal()
     cluster.tick(1)
     cluster.settle()
-    // Node 4 never ran, so that removing it needed all others: node 3 has the snapshot and what follows.
+    // Node 4 never ran, so its removal needed node 3, which has installed the snapshot and the entries after it.
     expect(cluster.node(3).storage.firstIndex()).toBe(3)
     expect(cluster.node(3).confState.voters).toEqual([1, 2, 3])
     expect(cluster.node(3).state).toEqual(leader.state)
   })
 
-  test('a voter that alone can be elected learns from the votes of others that it can', () => {
-    // The leader has committed and applied that nodes 1 and 3 leave; node 2 has the entry, and does not know that.
-    const cluster = Cluster.of(voters(1, 2, 3), { ...PLAIN, stepDownOnRemoval: false })
+  test('the only voter of a new configuration learns from vote responses that the change is committed', () => {
+    // The leader has applied the removal of nodes 1 and 3. Node 2 has the entry, but does not know that it is committed.
+    const cluster = Cluster.of(voters(1, 2, 3), PLAIN)
     const leader = cluster.elect(3)
     leader.raw.proposeConfChange({
       transition: 1,
@@ -396,7 +395,7 @@ describe('changes of configuration', () => {
     expect(cluster.node(2).confState.votersOutgoing).toEqual([1, 2, 3])
     leader.restart()
     expect(leader.raw.campaign()).toBe('notPromotable')
-    // The others have later entries than node 2 and may not lead: it cannot win their votes, and need not.
+    // Nodes 1 and 3 have later entries than node 2 and refuse to vote for it. It does not need their votes.
     cluster.node(1).storage.append(entries(cluster.node(1).storage.lastIndex() + 1, 1))
     cluster.node(1).restart()
     leader.storage.append(entries(leader.storage.lastIndex() + 1, 1))

@@ -1,4 +1,4 @@
-// Leaders and candidates that a change of configuration takes out (dissertation, 4.2.2).
+// Leaders and candidates that are removed by a configuration change (dissertation, 4.2.2).
 
 import {
   ConfChangeType,
@@ -32,7 +32,7 @@ function refusalOf(act: () => unknown): string {
 }
 
 describe('a leader that is removed', () => {
-  test('commits the change without itself, leads on until a quorum knows of it, and hands over at once', () => {
+  test('commits the change without counting itself and transfers its leadership when a quorum knows the commit index', () => {
     const cluster = started()
     const leader = cluster.node(1)
     leader.raw.proposeConfChange(singleConfChange(remove, 1))
@@ -40,7 +40,7 @@ describe('a leader that is removed', () => {
     cluster.deliverTo([2])
     cluster.run(cluster.node(2))
     cluster.deliverTo([1])
-    // Two of three before the change; node 3 knows nothing of it.
+    // Nodes 1 and 2 are a majority of the old configuration. Node 3 has not received the change.
     cluster.run(leader)
     expect(leader.confState.voters).toEqual([2, 3])
     expect(leader.raw.role).toBe('leader')
@@ -53,7 +53,7 @@ describe('a leader that is removed', () => {
     expect(cluster.leaders[0]!.confState.voters).toEqual([2, 3])
   })
 
-  test('does the same when it is made a learner', () => {
+  test('also transfers its leadership when it becomes a learner', () => {
     const cluster = started()
     cluster.node(1).raw.proposeConfChange(singleConfChange(addLearner, 1))
     cluster.settle()
@@ -65,22 +65,26 @@ describe('a leader that is removed', () => {
     expect(cluster.node(1).state).toEqual(cluster.node(2).state)
   })
 
-  test('leads on if it is told to, and refuses proposals', () => {
-    const cluster = Cluster.of(voters(1, 2, 3), { stepDownOnRemoval: false })
-    const leader = cluster.elect(1)
+  test('refuses proposals until it steps down', () => {
+    const cluster = started()
+    const leader = cluster.node(1)
     leader.raw.proposeConfChange(singleConfChange(remove, 1))
-    cluster.settle()
+    cluster.run(leader)
+    cluster.deliverTo([2, 3])
+    cluster.run(cluster.node(2))
+    cluster.run(cluster.node(3))
+    cluster.deliverTo([1])
+    // It applies its removal before the others learn that the change is committed.
+    cluster.run(leader)
+    expect(leader.confState.voters).toEqual([2, 3])
     expect(leader.raw.role).toBe('leader')
-    expect(() => leader.raw.propose(bytes('a'))).toThrow(ProposalDroppedError)
-    expect(leader.raw.transferLeader(2)).toBe('started')
-    cluster.settle()
-    // Nobody sends to it any more: it hears of the new term in the answers to its heartbeats.
-    cluster.tick(1)
-    cluster.settle()
-    expect(cluster.leaders.map(({ id }) => id)).toEqual([2])
+    expect(() => leader.raw.propose(bytes('a'))).toThrow(/no longer a voter/)
+    expect(refusalOf(() => leader.raw.proposeConfChange(singleConfChange(remove, 2)))).toBe(
+      'PROPOSAL_DROPPED',
+    )
   })
 
-  test('waits for a successor that still has the change to apply', () => {
+  test('steps down even if its successor has not applied the change yet', () => {
     const cluster = started()
     const leader = cluster.node(1)
     leader.raw.proposeConfChange(singleConfChange(remove, 1))
@@ -88,7 +92,7 @@ describe('a leader that is removed', () => {
       cluster.run(leader)
       cluster.deliverTo([1, 2, 3])
       for (const id of [2, 3]) {
-        // Everything but applying.
+        // Do not apply committed entries.
         cluster.take(cluster.node(id))
         cluster.write(cluster.node(id))
       }
@@ -99,12 +103,12 @@ describe('a leader that is removed', () => {
     expect(cluster.leaders).toHaveLength(1)
   })
 
-  test('goes at once if all others know of its removal before it has applied it', () => {
+  test('steps down immediately if all others have applied its removal before it', () => {
     const cluster = started()
     const leader = cluster.node(1)
     leader.raw.proposeConfChange(singleConfChange(remove, 1))
     while (cluster.node(2).confState.voters.length > 2) {
-      // Everything but applying.
+      // Do not apply committed entries.
       cluster.take(leader)
       if (leader.writes.length > 0) {
         cluster.write(leader)
@@ -122,23 +126,11 @@ describe('a leader that is removed', () => {
     cluster.settle()
     expect(cluster.leaders.map(({ confState }) => confState.voters)).toEqual([[2, 3]])
   })
-
-  test('refuses proposals as a learner too, if it is told to lead on', () => {
-    const cluster = Cluster.of(voters(1, 2, 3), { stepDownOnRemoval: false })
-    const leader = cluster.elect(1)
-    leader.raw.proposeConfChange(singleConfChange(addLearner, 1))
-    cluster.settle()
-    expect(leader.raw.role).toBe('leader')
-    expect(() => leader.raw.propose(bytes('a'))).toThrow(/no longer a voter/)
-    expect(refusalOf(() => leader.raw.proposeConfChange(singleConfChange(remove, 1)))).toBe(
-      'PROPOSAL_DROPPED',
-    )
-  })
 })
 
 describe('a candidate that is removed', () => {
   test.each([MessageType.vote, MessageType.preVote])(
-    'and learns it from the request of another (type %i), campaigns no longer, and leads on no votes',
+    'becomes a follower when a vote request shows that its removal is committed, and ignores later votes (type %i)',
     (type) => {
       const preVote = type === MessageType.preVote
       const conf = voters(1, 2, 3, 4, 5)

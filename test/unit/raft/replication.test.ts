@@ -14,14 +14,14 @@ import { message } from './support/messages.ts'
 import { Single } from './support/single.ts'
 
 describe('a proposal', () => {
-  test('gets the next index, and several get successive ones', () => {
+  test('gets the next index, and several proposals get consecutive ones', () => {
     const node = leading()
     expect(node.raw.propose(bytes('a'))).toBe(2)
     expect(node.raw.propose([bytes('b'), bytes('c')])).toBe(3)
     expect(node.raw.propose(bytes('d'))).toBe(5)
   })
 
-  test('and all others of one turn make one message to each peer', () => {
+  test('is sent with all other proposals of the same Ready in one message per peer', () => {
     const node = leading()
     node.raw.propose(bytes('a'))
     node.raw.propose([bytes('b'), bytes('c')])
@@ -31,7 +31,7 @@ describe('a proposal', () => {
     ])
   })
 
-  test('is refused with the leader by a follower, and not forwarded', () => {
+  test('is refused by a follower with an error that names the leader', () => {
     const cluster = Cluster.of(voters(1, 2, 3))
     cluster.elect(1)
     try {
@@ -43,23 +43,13 @@ describe('a proposal', () => {
     }
   })
 
-  test('is forwarded if that is wanted', () => {
-    const cluster = Cluster.of(voters(1, 2, 3), { disableProposalForwarding: false })
-    cluster.elect(1)
-    expect(cluster.propose(2, 'a')).toBe(0)
-    cluster.settle()
-    expect(cluster.node(3).state.index).toBe(2)
-    const [entry] = cluster.node(3).storage.entries(2, 3, 1000)
-    expect(entry!.data).toEqual(bytes('a'))
-  })
-
-  test('goes to the followers while the leader still writes it', () => {
+  test('is sent to the followers while the leader writes it to disk', () => {
     const node = leading()
     node.raw.propose(bytes('a'))
     const first = node.raw.ready()
     expect(first.messages).toHaveLength(2)
     expect(first.entries).toHaveLength(1)
-    // The write is under way: what is proposed now leaves at once too, and is written with the next one.
+    // New proposals are sent immediately during the write, and written together after it.
     node.raw.propose(bytes('b'))
     node.raw.propose(bytes('c'))
     const second = node.raw.ready()
@@ -72,12 +62,12 @@ describe('a proposal', () => {
 })
 
 describe('an entry', () => {
-  test('is committed by two followers before the leader has it on disk, and by the leader only after that', () => {
+  test('can be committed by two followers before it is durable on the leader, which counts itself only afterwards', () => {
     const node = leading()
     node.raw.propose(bytes('a'))
     const ready = node.raw.ready()
     node.raw.step(message(MessageType.appendResponse, 2, 1, { index: 2 }))
-    // Node 2 and the leader would be a majority, if the leader had it.
+    // Node 2 and the leader are a majority only when the entry is durable on the leader.
     expect(node.raw.commit).toBe(1)
     node.persist(ready)
     node.raw.acknowledgeAppend(ready.appendSequence)
@@ -88,7 +78,7 @@ describe('an entry', () => {
     node.raw.step(message(MessageType.appendResponse, 2, 1, { index: 3 }))
     node.raw.step(message(MessageType.appendResponse, 3, 1, { index: 3 }))
     expect(node.raw.commit).toBe(3)
-    // But it is applied here only when it is durable here.
+    // The leader applies the entry only when it is durable on its own disk.
     expect(next.committedEntries.map(({ index }) => index)).toEqual([2])
     expect(node.raw.ready().committedEntries).toEqual([])
     node.persist(next)
@@ -96,16 +86,7 @@ describe('an entry', () => {
     expect(node.raw.ready().committedEntries.map(({ index }) => index)).toEqual([3])
   })
 
-  test('is applied before it is durable here only if that is wanted', () => {
-    const node = leading({ applyUnstableEntries: true })
-    node.raw.propose(bytes('a'))
-    node.raw.ready()
-    node.raw.step(message(MessageType.appendResponse, 2, 1, { index: 2 }))
-    node.raw.step(message(MessageType.appendResponse, 3, 1, { index: 2 }))
-    expect(node.raw.ready().committedEntries).toHaveLength(1)
-  })
-
-  test('of a learner counts for nothing', () => {
+  test('is not committed by acknowledgements of learners', () => {
     const node = leading({ conf: { ...voters(1, 2, 3), learners: [4, 5] } })
     node.raw.propose(bytes('a'))
     node.run()
@@ -116,7 +97,7 @@ describe('an entry', () => {
     expect(node.raw.commit).toBe(2)
   })
 
-  test('of an older term is not committed by counting, only with one of the own term (Raft, figure 8)', () => {
+  test('of an older term is committed only with an entry of the leader’s term (Raft, figure 8)', () => {
     const node = new Single({ preVote: false, log: [1, 2], term: 3 })
     node.raw.campaign()
     node.run()
@@ -130,13 +111,12 @@ describe('an entry', () => {
 })
 
 describe('an acknowledgement', () => {
-  test('of an older term, of a stranger, or beyond the log, raises nothing', () => {
+  test('of an older term, from an unknown node or beyond the log is ignored', () => {
     const node = leading()
     node.raw.propose(bytes('a'))
     node.run()
     const response = (from: number, term: number, index: number) =>
       node.raw.step(message(MessageType.appendResponse, from, term, { index }))
-    // Term 0 cannot be; a second term makes an older one possible.
     expect(response(9, 1, 2)).toBe('unknownPeer')
     expect(response(2, 1, 3)).toBe('malformed')
     expect(peerOf(node, 2).match).toBe(1)
@@ -150,7 +130,7 @@ describe('an acknowledgement', () => {
     expect(peerOf(later, 2).match).toBe(0)
   })
 
-  test('of nothing, as an answer to a late message of an older term looks, does not end the search for the match', () => {
+  test('of index 0, which can be caused by a late message of an older term, does not end probing', () => {
     const node = new Single({ preVote: false, log: [1, 1, 1], term: 1 })
     node.raw.campaign()
     node.run()
@@ -160,7 +140,7 @@ describe('an acknowledgement', () => {
     expect(peerOf(node, 3)).toMatchObject({ state: 'probe', match: 0, next: 4 })
   })
 
-  test('that arrives twice or late takes nothing back', () => {
+  test('that arrives late or twice does not decrease the match index', () => {
     const node = leading()
     propose(node, 'a')
     propose(node, 'b')
@@ -175,7 +155,7 @@ describe('with deferred commits', () => {
   const commits = (messages: readonly Message[]): number[] =>
     messages.filter(({ to, type }) => to === 2 && type === MessageType.append).map((m) => m.commit)
 
-  test('the next entries carry what is committed, and no message of its own does', () => {
+  test('the commit index is sent with the next entries, not in a separate message', () => {
     const node = leading({ deferCommits: true })
     propose(node, 'a')
     expect(commits(acknowledge(node, 2))).toEqual([])
@@ -183,7 +163,7 @@ describe('with deferred commits', () => {
     expect(commits(propose(node, 'b'))).toEqual([2])
   })
 
-  test('whoever asks for it has it shared, once', () => {
+  test('shareCommit() sends the commit index once', () => {
     const node = leading({ deferCommits: true })
     propose(node, 'a')
     acknowledge(node, 2)
@@ -193,7 +173,7 @@ describe('with deferred commits', () => {
     expect(commits(node.run())).toEqual([])
   })
 
-  test('a heartbeat tells it to those who have the entries', () => {
+  test('heartbeats send the commit index to followers that have the entries', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { deferCommits: true })
     cluster.elect(1)
     cluster.propose(1, 'a')
@@ -204,7 +184,7 @@ describe('with deferred commits', () => {
     expect(cluster.node(2).raw.commit).toBe(2)
   })
 
-  test('a change of configuration is told at once, also to whom it removes', () => {
+  test('the commit index of a configuration change is sent immediately, also to removed nodes', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { deferCommits: true })
     cluster.elect(1)
     cluster.node(1).raw.proposeConfChange(singleConfChange(ConfChangeType.remove, 3))
@@ -212,7 +192,7 @@ describe('with deferred commits', () => {
     expect(cluster.node(3).raw.status().confState.voters).toEqual([1, 2])
   })
 
-  test('a read of a follower finds what it may read', () => {
+  test('a follower receives the commit index that a read needs', () => {
     const cluster = Cluster.of(voters(1, 2, 3), { deferCommits: true })
     cluster.elect(1)
     cluster.propose(1, 'a')
@@ -225,8 +205,8 @@ describe('with deferred commits', () => {
 })
 
 describe('probing', () => {
-  /** Counts the appends it takes until a follower with another log has the leader's. */
-  function roundTrips(leaderLog: number[], followerLog: number[]): number {
+  /** Elects a leader with `leaderLog` and counts the appends of its next proposal to a follower with `followerLog`. */
+  function countAppends(leaderLog: number[], followerLog: number[]): number {
     const cluster = new Cluster()
     const options = { preVote: false, checkQuorum: false }
     const add = (id: number, log: number[], term: number): void => {
@@ -239,7 +219,7 @@ describe('probing', () => {
     add(1, leaderLog, term)
     add(2, followerLog, term)
     cluster.elect(1)
-    // One more write finds nothing to repair.
+    // The election has already repaired the log of the follower.
     let appends = 0
     cluster.propose(1, 'x')
     cluster.run(cluster.node(1))
@@ -250,11 +230,11 @@ describe('probing', () => {
     return appends
   }
 
-  test('finds the end of a short log at once', () => {
-    expect(roundTrips([1, 1, 1, 1, 1, 1], [1, 1])).toBe(1)
+  test('repairs a shorter log during the election, so that the next proposal needs one append', () => {
+    expect(countAppends([1, 1, 1, 1, 1, 1], [1, 1])).toBe(1)
   })
 
-  test('takes as many round trips as there are terms that differ, not entries', () => {
+  test('needs one round trip per conflicting term, not per entry', () => {
     const times = (count: number, term: number): number[] =>
       Array.from({ length: count }, () => term)
     const leader = [1, ...times(200, 2), ...times(200, 6), ...times(200, 8)]

@@ -18,7 +18,7 @@ import { Single } from './support/single.ts'
 
 const PLAIN = { preVote: false, checkQuorum: false }
 
-/** Node 3 has missed entries that are compacted, and the leader has just found out. */
+/** Node 3 needs compacted entries, and the leader has just started to send it a snapshot. */
 function behind(): Cluster {
   const cluster = Cluster.of(voters(1, 2, 3), { electionTicks: 10 })
   const leader = cluster.elect(1)
@@ -46,7 +46,7 @@ const peerOf = (cluster: Cluster, id: number) =>
     .peers.find((peer) => peer.id === id)!
 
 describe('a leader', () => {
-  test('sends a snapshot when the next entry is compacted, and nothing else until it is settled', () => {
+  test('sends a snapshot if the next entry is compacted, and no appends until its result is known', () => {
     const cluster = behind()
     const toNode3 = () => cluster.network.filter(({ to }) => to === 3)
     expect(toNode3().map(({ type }) => type)).toEqual([MessageType.snapshot])
@@ -54,13 +54,13 @@ describe('a leader', () => {
     cluster.settle([1, 2])
     expect(toNode3()).toHaveLength(1)
     expect(peerOf(cluster, 3)).toMatchObject({ state: 'snapshot', pendingSnapshot: 4, match: 1 })
-    // Heartbeats are not held up.
+    // Heartbeats are still sent.
     cluster.tick(1)
     cluster.run(cluster.node(1))
     expect(toNode3().map(({ type }) => type)).toContain(MessageType.heartbeat)
   })
 
-  test('goes on with entries as soon as the snapshot is acknowledged', () => {
+  test('sends entries again after the acknowledgement of the snapshot', () => {
     const cluster = behind()
     cluster.propose(1, 'd')
     cluster.settle()
@@ -68,24 +68,24 @@ describe('a leader', () => {
     expect(cluster.node(3).state).toEqual(cluster.node(1).state)
   })
 
-  test('probes after the snapshot when it is reported as sent, and before it when it failed', () => {
+  test('probes after the snapshot if it is reported as sent, and before it if it is reported as failed', () => {
     const sent = behind()
     sent.node(1).raw.reportSnapshot(3, 'finished')
     expect(peerOf(sent, 3)).toMatchObject({ state: 'probe', next: 5, paused: true })
     const failed = behind()
     failed.node(1).raw.reportSnapshot(3, 'failed')
     expect(peerOf(failed, 3)).toMatchObject({ state: 'probe', next: 2, paused: true })
-    // And again with the next heartbeat.
+    // The next heartbeat starts a new attempt.
     failed.network.length = 0
     failed.tick(1)
     failed.settle()
     expect(failed.node(3).state).toEqual(failed.node(1).state)
   })
 
-  test('accepts any acknowledgement that lets replication go on, not only that of this snapshot', () => {
+  test('resumes replication after any sufficient acknowledgement, not only that of the last snapshot', () => {
     const cluster = behind()
     const [snapshot] = cluster.drop(({ to }) => to === 3)
-    // The leader compacts further and sends another, then the first one arrives.
+    // The leader compacts more entries and sends a second snapshot. Then the first one arrives.
     cluster.node(1).raw.reportSnapshot(3, 'failed')
     cluster.propose(1, 'd')
     cluster.settle([1, 2])
@@ -98,7 +98,7 @@ describe('a leader', () => {
     expect(peerOf(cluster, 3)).toMatchObject({ state: 'replicate', match: 5 })
   })
 
-  test('asks again later when the snapshot is not ready', () => {
+  test('retries later if storage has no snapshot available', () => {
     const cluster = behind()
     const leader = cluster.node(1)
     cluster.network.length = 0
@@ -113,7 +113,7 @@ describe('a leader', () => {
     expect(cluster.node(3).state).toEqual(leader.state)
   })
 
-  test('sends none to a peer that was not heard of lately', () => {
+  test('sends no snapshot to an inactive peer', () => {
     const cluster = behind()
     const leader = cluster.node(1)
     cluster.network.length = 0
@@ -128,20 +128,20 @@ describe('a leader', () => {
 })
 
 describe('a new leader', () => {
-  test('sends a snapshot at once to whoever has nothing, also if that is the first it hears of it', () => {
+  test('sends a snapshot immediately to a follower that requests one in its first response', () => {
     const node = new Single({ ...PLAIN, log: [1, 1], commit: 2, applied: 2 })
     node.storage.createSnapshot(2, voters(1, 2, 3))
     node.raw.campaign()
     node.run()
     node.step(message(MessageType.voteResponse, 2, 2))
-    const plea = { reject: true, index: 2, context: NEEDS_SNAPSHOT }
-    const sent = node.step(message(MessageType.appendResponse, 3, 2, plea))
+    const request = { reject: true, index: 2, context: NEEDS_SNAPSHOT }
+    const sent = node.step(message(MessageType.appendResponse, 3, 2, request))
     expect(sent.map(({ to, type }) => [to, type])).toEqual([[3, MessageType.snapshot]])
   })
 })
 
 describe('a follower', () => {
-  test('replaces log and configuration, and acknowledges when that is durable', () => {
+  test('replaces its log and configuration with a snapshot, and acknowledges it when it is durable', () => {
     const node = new Single({ ...PLAIN, log: [1, 1], term: 2 })
     node.raw.step(message(MessageType.snapshot, 2, 2, { snapshot: snapshotAt(9, 2, [1, 2, 4]) }))
     const ready = node.raw.ready()
@@ -155,13 +155,13 @@ describe('a follower', () => {
     expect(node.raw.status().confState.voters).toEqual([1, 2, 4])
   })
 
-  test('only moves its commit index if it has the entries', () => {
+  test('only advances its commit index if it already has the entries of a snapshot', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1, 1], commit: 1 })
     node.step(message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(3, 1, [1, 2, 3]) }))
     expect(node.raw.status()).toMatchObject({ commit: 3, firstIndex: 1, lastIndex: 4 })
   })
 
-  test('does not go back to an older snapshot', () => {
+  test('ignores a snapshot below its commit index', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1], commit: 3 })
     const outcome = node.raw.step(
       message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(2, 1, [1]) }),
@@ -171,7 +171,7 @@ describe('a follower', () => {
     expect(node.raw.status().confState.voters).toEqual([1, 2, 3])
   })
 
-  test('does not go back to one from before its log begins', () => {
+  test('ignores a snapshot from before the start of its log', () => {
     const node = new Single(PLAIN)
     const step = (index: number) =>
       node.raw.step(
@@ -184,7 +184,7 @@ describe('a follower', () => {
     expect(node.raw.status()).toMatchObject({ commit: 9, applied: 9, lastIndex: 9 })
   })
 
-  test('takes entries that follow a snapshot still on its way to disk', () => {
+  test('accepts entries after a snapshot that is not durable yet', () => {
     const node = new Single(PLAIN)
     node.raw.step(message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(5, 1, [1, 2, 3]) }))
     node.raw.step(append(2, 1, [5, 1], [1, 1], 7))
@@ -193,7 +193,7 @@ describe('a follower', () => {
     expect(node.applied.map(({ index }) => index)).toEqual([6, 7])
   })
 
-  test('survives two snapshots in a short time, the second while the first is written (etcd #18055)', () => {
+  test('installs a second snapshot that arrives while the first is written (etcd #18055)', () => {
     const node = new Single({ ...PLAIN, log: [1, 1], term: 1, commit: 2 })
     const step = (index: number) =>
       node.raw.step(
@@ -210,7 +210,7 @@ describe('a follower', () => {
     expect(node.raw.status()).toMatchObject({ commit: 9, applied: 9, firstIndex: 9, lastIndex: 9 })
   })
 
-  test('settles what was handed out to be applied when a snapshot overtakes it', () => {
+  test('ignores late acknowledgements of applied entries that a snapshot has replaced', () => {
     const node = new Single({ ...PLAIN, log: [1, 1, 1], commit: 3, maxCommittedBytesPerReady: 0 })
     expect(node.raw.ready().committedEntries).toHaveLength(1)
     node.raw.step(message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(9, 1, [1, 2, 3]) }))
@@ -218,14 +218,14 @@ describe('a follower', () => {
     const ready = node.raw.ready()
     node.persist(ready)
     node.raw.acknowledgeAppend(ready.appendSequence)
-    // The acknowledgement of the overtaken entry is late, and harmless.
+    // The late acknowledgement of the replaced entry has no effect.
     expect(node.raw.ready().committedEntries.map(({ index }) => index)).toEqual([10])
     node.raw.acknowledgeApply(1)
     expect(node.raw.applied).toBe(9)
   })
 })
 
-describe('a change of configuration that was handed out before a snapshot came', () => {
+describe('a configuration change that was returned in a Ready before a snapshot arrived', () => {
   const install = (node: Single, ready: Ready): void => {
     node.persist(ready)
     node.raw.acknowledgeAppend(ready.appendSequence)
@@ -233,7 +233,7 @@ describe('a change of configuration that was handed out before a snapshot came',
   const snapshotOf = (index: number, confState: ReturnType<typeof voters>) =>
     message(MessageType.snapshot, 2, 1, { snapshot: { metadata: { index, term: 1, confState } } })
 
-  /** It has taken the addition of 4, 5 and 6 out of a Ready, and applied none of it. */
+  /** A node whose last Ready returned the additions of nodes 4, 5 and 6, none of them applied yet. */
   function handedOut(): { node: Single; apply: (index: number) => number[] } {
     const node = new Single({ ...PLAIN, conf: voters(1, 2, 3) })
     const entries = [4, 5, 6].map((id, i) => ({
@@ -253,10 +253,10 @@ describe('a change of configuration that was handed out before a snapshot came',
     return { node, apply }
   }
 
-  test('is applied to the configuration before it, until the snapshot is installed (core seeds 2078452999, 2078457005)', () => {
+  test('is applied to the previous configuration until the snapshot is installed (core seeds 2078452999, 2078457005)', () => {
     const { node, apply } = handedOut()
     expect(apply(1)).toEqual([1, 2, 3, 4])
-    // The leader has gone on: 4 and 5 came and went, 6 is there, and 7.
+    // The snapshot is from after the removal of nodes 4 and 5 and the addition of node 7.
     node.raw.step(snapshotOf(9, voters(1, 2, 3, 6, 7)))
     expect(apply(2)).toEqual([1, 2, 3, 4, 5])
     const ready = node.raw.ready()
@@ -270,7 +270,7 @@ describe('a change of configuration that was handed out before a snapshot came',
     expect(node.raw.status().confState.voters).toEqual([1, 2, 3, 6])
   })
 
-  test('does not become part of the snapshot’s, also if that is joint', () => {
+  test('does not change the configuration of the snapshot, even if that is joint', () => {
     const { node, apply } = handedOut()
     const conf = { ...voters(1, 2, 3, 4), votersOutgoing: [1, 2, 3], autoLeave: true }
     node.raw.step(snapshotOf(9, conf))
@@ -280,7 +280,7 @@ describe('a change of configuration that was handed out before a snapshot came',
     expect(node.raw.status().confState).toEqual(conf)
   })
 
-  test('knows nothing of a first snapshot, if a second one replaces it before it was written', () => {
+  test('is not affected by a snapshot that another one replaces before it is written', () => {
     const { node, apply } = handedOut()
     node.raw.step(snapshotOf(6, voters(1, 2, 6)))
     node.raw.step(snapshotOf(9, voters(1, 2, 7)))
@@ -289,7 +289,7 @@ describe('a change of configuration that was handed out before a snapshot came',
     expect(node.raw.status().confState.voters).toEqual([1, 2, 7])
   })
 
-  test('that changes nothing is answered with the configuration before the snapshot too', () => {
+  test('returns the configuration before the snapshot even if it changes nothing', () => {
     const { node } = handedOut()
     node.raw.step(snapshotOf(9, voters(1, 2)))
     expect(node.raw.applyConfChange(undefined).voters).toEqual([1, 2, 3])

@@ -1,5 +1,5 @@
-// Each file in transcripts/ is a story of a small cluster, to be read line by line. To make one anew after an intended
-// change: npx vitest run test/unit/raft/transcripts.test.ts -u, and read the difference.
+// Each file in transcripts/ shows the events of a small cluster step by step. To update the files after an intended
+// change, run `npx vitest run test/unit/raft/transcripts.test.ts -u` and review the difference.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -13,14 +13,14 @@ function started(): Cluster {
 }
 
 describe('a transfer', () => {
-  test('makes the target leader in the next term, past leader stickiness and without pre-vote', () => {
+  test('makes the target leader of the next term, without pre-vote and despite leader stickiness', () => {
     const cluster = started()
     expect(cluster.node(1).raw.transferLeader(3)).toBe('started')
     cluster.settle()
     expect(cluster.leaders.map(({ id, raw }) => [id, raw.term])).toEqual([[3, 2]])
   })
 
-  test('first lets the target catch up, and loses nothing that was acknowledged', () => {
+  test('waits until the target has caught up, and loses no acknowledged entry', () => {
     const cluster = started()
     cluster.isolate(3)
     cluster.propose(1, 'a')
@@ -36,7 +36,7 @@ describe('a transfer', () => {
     expect(cluster.node(2).state).toEqual(cluster.node(3).state)
   })
 
-  test('refuses proposals meanwhile, with a reason that is worth a retry', () => {
+  test('refuses proposals until it ends', () => {
     const cluster = started()
     cluster.isolate(3)
     cluster.node(1).raw.transferLeader(3)
@@ -44,7 +44,7 @@ describe('a transfer', () => {
     expect(() => cluster.node(1).raw.propose(bytes('a'))).toThrow(/transferred/)
   })
 
-  test('is given up after an election timeout, and the leader goes on', () => {
+  test('is cancelled after an election timeout, and the leader accepts proposals again', () => {
     const cluster = started()
     cluster.isolate(3)
     cluster.node(1).raw.transferLeader(3)
@@ -60,7 +60,7 @@ describe('a transfer', () => {
     expect(cluster.node(1).raw).toMatchObject({ role: 'leader', term: 1, commit: 2 })
   })
 
-  test('to a learner, a stranger, itself, or twice, is refused', () => {
+  test('is refused if the target is a learner, an unknown node, the leader or already the target', () => {
     const { raw } = started().node(1)
     expect(raw.transferLeader(4)).toBe('notVoter')
     expect(raw.transferLeader(9)).toBe('notVoter')
@@ -71,7 +71,7 @@ describe('a transfer', () => {
     expect(raw.status().transferTarget).toBe(3)
   })
 
-  test('that is asked of a follower goes to the leader', () => {
+  test('is forwarded to the leader by a follower', () => {
     const cluster = started()
     expect(cluster.node(2).raw.transferLeader(1)).toBe('alreadyLeader')
     expect(cluster.node(2).raw.transferLeader(3)).toBe('forwarded')
@@ -95,7 +95,7 @@ describe('a transfer', () => {
     expect(cluster.propose(1, 'a')).toBeGreaterThan(0)
   })
 
-  test('is not obeyed by a learner, by a node that was removed, nor from anybody but the leader', () => {
+  test('starts no campaign on a learner or a removed node, or if the request is not from the leader', () => {
     const learner = new Single({ conf: { ...voters(2, 3), learners: [1] } })
     learner.step(append(2, 1, [0, 0], [1]))
     learner.step(message(MessageType.timeoutNow, 2, 1))
@@ -112,7 +112,7 @@ describe('a transfer', () => {
     expect(voter.raw.role).toBe('candidate')
   })
 
-  test('reaches a node that has just begun to doubt its leader', () => {
+  test('also works if the target is a pre-candidate', () => {
     const node = new Single()
     node.step(append(2, 1, [0, 0], [1]))
     node.raw.campaign()

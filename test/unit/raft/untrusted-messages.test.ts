@@ -1,4 +1,4 @@
-// Whatever comes from the network: answered with an outcome, never with an exception.
+// RawNode.step() returns an outcome for every message from the network and never throws.
 
 import { ConfChangeType, type Message, MessageType, singleConfChange } from '@quorumlite/raft'
 import fc from 'fast-check'
@@ -18,18 +18,18 @@ function snapshotWith(ids: number[]): Message {
 
 describe('a message', () => {
   test.each<[string, unknown]>([
-    ['that is no object', null],
+    ['that is not an object', null],
     ['of an unknown type', message(99 as MessageType, 2, 1)],
     ['of type 0', message(0 as MessageType, 2, 1)],
     ['from node 0', message(MessageType.heartbeat, 0, 1)],
-    ['with a fraction for a term', message(MessageType.heartbeat, 2, 1.5)],
+    ['with a fractional term', message(MessageType.heartbeat, 2, 1.5)],
     ['with a negative index', append(2, 1, [-1, 0], [1])],
     ['without a term', message(MessageType.heartbeat, 2, 0)],
     ['with a term in a request that has none', message(MessageType.readIndex, 2, 1)],
     ['with a gap between entries', message(MessageType.append, 2, 1, { entries: entries(2, 1) })],
-    ['with terms that fall', append(2, 3, [1, 3], [2])],
+    ['with decreasing terms', append(2, 3, [1, 3], [2])],
     ['with an entry of a later term', append(2, 1, [0, 0], [2])],
-    ['with a previous entry of no term', append(2, 1, [5, 0], [1])],
+    ['with a previous entry without a term', append(2, 1, [5, 0], [1])],
     [
       'with an entry without data',
       message(MessageType.append, 2, 1, {
@@ -43,7 +43,7 @@ describe('a message', () => {
       }),
     ],
     ['with indexes beyond the safe integers', append(2, 1, [HUGE, 1], [1])],
-    ['with a snapshot that is none', message(MessageType.snapshot, 2, 1)],
+    ['without its snapshot', message(MessageType.snapshot, 2, 1)],
     [
       'with a snapshot of a later term',
       message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(5, 2, [1]) }),
@@ -53,16 +53,15 @@ describe('a message', () => {
       message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(5, 1, []) }),
     ],
     [
-      'with a configuration of nonsense',
+      'with an invalid configuration',
       message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(5, 1, [0]) }),
     ],
     [
-      'with a learner that votes',
+      'with a node that is both voter and learner',
       message(MessageType.snapshot, 2, 1, {
         snapshot: { metadata: { index: 5, term: 1, confState: { ...voters(1), learners: [1] } } },
       }),
     ],
-    ['that proposes nothing', message(MessageType.propose, 2, 0)],
   ])('%s is malformed', (_, bad) => {
     const node = new Single(PLAIN)
     expect(node.raw.step(bad as Message)).toBe('malformed')
@@ -76,7 +75,7 @@ describe('a message', () => {
     expect(node.raw.term).toBe(0)
   })
 
-  test('that only a member may send is not heard from a stranger, whatever its term', () => {
+  test('that only members may send is ignored if it is from an unknown node, regardless of its term', () => {
     const cluster = Cluster.of(voters(1, 2, 3))
     const { raw } = cluster.elect(1)
     for (const type of [
@@ -92,7 +91,7 @@ describe('a message', () => {
     expect(raw).toMatchObject({ role: 'leader', term: 1 })
   })
 
-  test('of a future term, from a node that nobody knows, deposes no leader that hears of its quorum', () => {
+  test('of a later term from an unknown node does not depose a leader with a quorum', () => {
     const cluster = Cluster.of(voters(1, 2, 3))
     const leader = cluster.elect(1)
     const heard = [MessageType.preVote, MessageType.vote].flatMap((type) =>
@@ -104,7 +103,7 @@ describe('a message', () => {
     expect(leader.raw).toMatchObject({ role: 'leader', term: 1 })
   })
 
-  test('from a node that was removed changes nothing for those who removed it', () => {
+  test('from a removed node changes nothing on the leader', () => {
     const cluster = Cluster.of(voters(1, 2, 3))
     const leader = cluster.elect(1)
     leader.raw.proposeConfChange(singleConfChange(ConfChangeType.remove, 3))
@@ -122,38 +121,32 @@ describe('a message', () => {
         MessageType.readIndexResponse,
       ].includes(type as never)
       if (isLeaders) {
-        // Of the present term: it never led one that they do not know.
+        // Messages of a leader use the current term, because the removed node has not led a later one.
         expect(leader.raw.step(message(type, 3, 1))).not.toBe('accepted')
         continue
       }
       const sent = message(type, 3, isRequest ? 0 : 5, isRequest ? { context: 2 } : fields)
       const outcome = leader.raw.step(sent)
-      expect(outcome).toBe(
-        campaigns.includes(type as never)
-          ? 'leaderAlive'
-          : type === MessageType.propose
-            ? 'malformed'
-            : 'unknownPeer',
-      )
+      expect(outcome).toBe(campaigns.includes(type as never) ? 'leaderAlive' : 'unknownPeer')
     }
     expect(leader.raw.status()).toEqual(before)
   })
 
   test.each<[string, unknown]>([
-    ['a proposal', { ...message(MessageType.propose, 2, 0), entries: Array(1) }],
+    ['the entries of an append', { ...append(2, 1, [0, 0], []), entries: Array(1) }],
     ['the members of a snapshot', snapshotWith(Array(1) as number[])],
-  ])('with a hole in %s is malformed', (_, bad) => {
+  ])('with a missing element in %s is malformed', (_, bad) => {
     const cluster = Cluster.of(voters(1, 2, 3))
     expect(cluster.elect(1).raw.step(bad as Message)).toBe('malformed')
   })
 
-  test('of a leader that this node does not know as a member is obeyed: it may lag behind the change', () => {
+  test('from a leader outside the configuration of this node is accepted, because the configuration may be outdated', () => {
     const node = new Single(PLAIN)
     expect(node.raw.step(append(9, 1, [0, 0], [1]))).toBe('accepted')
     expect(node.raw.leader).toBe(9)
   })
 
-  test('of a second leader in the same term is not obeyed', () => {
+  test('from a second leader in the same term is refused', () => {
     const node = new Single(PLAIN)
     node.step(append(2, 1, [0, 0], [1]))
     expect(node.raw.step(append(3, 1, [0, 0], [1, 1]))).toBe('malformed')
@@ -207,10 +200,9 @@ describe('any message', () => {
     reject: fc.boolean(),
     rejectHint: number,
     context: number,
-    priority: number,
     snapshot: fc.option(snapshot, { nil: undefined }),
   })
-  /** Appends that hang together, so that some get past the first look. */
+  /** Consistent appends, some of which pass the validation. */
   const soundAppend = fc
     .tuple(small, small, fc.array(fc.constantFrom(1, 2, 3), { maxLength: 3 }), small)
     .map(([index, logTerm, terms, commit]) =>
@@ -228,10 +220,10 @@ describe('any message', () => {
     fc.constantFrom('tick', 'campaign', 'run', 'propose'),
   )
 
-  test('of a stranger that only members may send changes nothing, whatever term it is of', () => {
-    const { readIndex, transferLeader, propose } = MessageType
+  test('from an unknown node that only members may send changes nothing, regardless of its term', () => {
+    const { readIndex, transferLeader } = MessageType
     const { appendResponse, heartbeatResponse, voteResponse, preVoteResponse } = MessageType
-    const types: MessageType[] = [readIndex, transferLeader, propose]
+    const types: MessageType[] = [readIndex, transferLeader]
     types.push(appendResponse, heartbeatResponse, voteResponse, preVoteResponse)
     const fromStranger = fc
       .tuple(anyMessage, fc.constantFrom(...types), fc.integer({ min: 4, max: 9 }))
@@ -251,7 +243,7 @@ describe('any message', () => {
     expect([...outcomes].sort()).toEqual(['malformed', 'unknownPeer'])
   })
 
-  test('in any order and at any time makes no exception, no loss of what is committed, no way back', () => {
+  test('in any order causes no exception and does not decrease the term or commit index', () => {
     fc.assert(
       fc.property(
         fc.array(action, { minLength: 1, maxLength: 40 }),
@@ -274,7 +266,7 @@ describe('any message', () => {
             if (typeof each === 'object') {
               expect(typeof node.raw.step(each)).toBe('string')
             } else if (each === 'propose') {
-              // Refused by who does not lead, or hands over because a message asked for it.
+              // A node refuses proposals if it is not the leader or transfers its leadership.
               attempt(() => node.raw.propose(bytes('x')))
             } else if (each === 'run') {
               node.run()

@@ -5,12 +5,12 @@ import { RARE } from '../../sim/mutants/rare.ts'
 import { MUTANTS } from '../../sim/mutants/run.ts'
 
 describe('planted bugs', () => {
-  test('are at least 40, each with a name of its own', () => {
+  test('are at least 40, with unique names', () => {
     expect(MUTANTS.length).toBeGreaterThanOrEqual(40)
     expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length)
   })
 
-  test('are rare by names that they have', () => {
+  test('exist if they are listed as rare', () => {
     const names = new Set(MUTANTS.map(({ name }) => name))
     expect([...RARE].filter((name) => !names.has(name))).toEqual([])
   })
@@ -22,7 +22,7 @@ describe('planted bugs', () => {
     },
   )
 
-  test('are refused where their text does not stand, or stands twice', () => {
+  test('are refused if their text is missing or occurs twice', () => {
     const edit = { file: 'a.ts', find: 'x', replace: 'y' }
     expect(() => plant('a', edit)).toThrow('0 times')
     expect(() => plant('x x', edit)).toThrow('2 times')

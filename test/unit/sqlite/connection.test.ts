@@ -1,8 +1,6 @@
-import { SqliteError } from '@quorumlite/sqlite'
-import type { Connection } from '@quorumlite/sqlite'
+import { SqliteError, type Connection } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Database } from './support.ts'
-import { openDatabase, openReader, rows, thrownBy, value } from './support.ts'
+import { type Database, openDatabase, openReader, rows, thrownBy, value } from './support.ts'
 
 let database: Database
 let connection: Connection
@@ -15,7 +13,7 @@ beforeEach(async () => {
 afterEach(() => database[Symbol.dispose]())
 
 describe('prepare', () => {
-  test('gives the first statement and says where the next one begins', () => {
+  test('returns the first statement and the offset of the next one', () => {
     const sql = "SELECT 'é𝄞' ; -- next\n SELECT 2"
     const first = connection.prepare(sql)
     expect(first.statement?.sql).toBe("SELECT 'é𝄞' ;")
@@ -27,11 +25,11 @@ describe('prepare', () => {
     expect(connection.prepare(sql, second.tailOffset).statement).toBeUndefined()
   })
 
-  test.each(['', '  ', '-- nothing', '/* nothing */', ';;'])('%o holds no statement', (sql) => {
+  test.each(['', '  ', '-- nothing', '/* nothing */', ';;'])('%o has no statement', (sql) => {
     expect(connection.prepare(sql)).toEqual({ statement: undefined, tailOffset: sql.length })
   })
 
-  test('an error has its code, its name and its place in the text', () => {
+  test('an error has its code, its name and its offset in the text', () => {
     const sql = "SELECT 'é𝄞', nosuchcolumn FROM sqlite_schema"
     const error = thrownBy(() => connection.prepare(sql)) as SqliteError
     expect(error).toBeInstanceOf(SqliteError)
@@ -43,7 +41,7 @@ describe('prepare', () => {
     expect(sql.slice(error.offset)).toMatch(/^nosuchcolumn/)
   })
 
-  test('the place counts from the beginning of the whole text', () => {
+  test('the offset counts from the beginning of the whole text', () => {
     const sql = "SELECT 'ü'; SELECT nosuchcolumn"
     const { tailOffset } = connection.prepare(sql)
     const error = thrownBy(() => connection.prepare(sql, tailOffset)) as SqliteError
@@ -55,7 +53,7 @@ describe('prepare', () => {
     expect(error).toMatchObject({ name: 'SQLITE_ERROR', offset: 8 })
   })
 
-  test('an error of a run has the extended code', () => {
+  test('a runtime error has the extended code', () => {
     connection.exec(
       'CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE, n NOT NULL, c CHECK (c > 0))',
     )
@@ -79,7 +77,7 @@ describe('prepare', () => {
 })
 
 describe('exec and statements', () => {
-  test('a script runs to its end, each statement upon the ones before', () => {
+  test('a script runs all statements in order', () => {
     connection.exec(`
       CREATE TABLE t (a); -- a comment; with a semicolon
       ;;
@@ -89,7 +87,7 @@ describe('exec and statements', () => {
     expect(rows(connection, 'SELECT a FROM t')).toEqual([['é'], ['é!']])
   })
 
-  test('an error ends the script and leaves what was done', () => {
+  test('an error ends the script, and earlier statements keep their effect', () => {
     const script = 'CREATE TABLE t (a); SELECT nosuchcolumn; CREATE TABLE u (a)'
     const error = thrownBy(() => connection.exec(script)) as SqliteError
     expect(script.slice(error.offset)).toMatch(/^nosuchcolumn/)
@@ -102,7 +100,7 @@ describe('exec and statements', () => {
     expect(value(connection, 'SELECT count(*) FROM t')).toBe(20_000)
   })
 
-  test('a statement is closed when the next one is asked for', () => {
+  test('a statement is closed when the next one is requested', () => {
     const statements = [...connection.statements('SELECT 1; SELECT 2')]
     expect(statements.map((statement) => statement.sql)).toEqual(['SELECT 1;', 'SELECT 2'])
     expect(statements.map((statement) => statement.closed)).toEqual([true, true])
@@ -110,7 +108,7 @@ describe('exec and statements', () => {
 })
 
 describe('cached', () => {
-  test('the same text gives the same statement, reset and without bindings', () => {
+  test('the same text returns the same statement, reset and without bindings', () => {
     const first = connection.cached('SELECT ? UNION ALL SELECT 2')
     first.bind([1])
     first.step(1)
@@ -120,7 +118,7 @@ describe('cached', () => {
     expect(second.all([7])).toEqual([[7], [2]])
   })
 
-  test('the least recently used ones are closed', () => {
+  test('the least recently used statements are closed', () => {
     const small = database.store.connect({
       view: 'committed',
       profile: 'reader',
@@ -134,7 +132,7 @@ describe('cached', () => {
     expect(small.cached('SELECT 2').get()).toEqual([2])
   })
 
-  test('one that is being read from stays, whatever the bound', () => {
+  test('a running statement stays open, even beyond the limit', () => {
     const small = database.store.connect({
       view: 'committed',
       profile: 'reader',
@@ -147,7 +145,7 @@ describe('cached', () => {
     expect(running.step(10)).toEqual({ rows: [[2]], done: true })
   })
 
-  test('a statement that was disposed is prepared anew', () => {
+  test('a disposed statement is prepared again', () => {
     const first = connection.cached('SELECT 1')
     first[Symbol.dispose]()
     const second = connection.cached('SELECT 1')
@@ -155,7 +153,7 @@ describe('cached', () => {
     expect(second.get()).toEqual([1])
   })
 
-  test('a statement lives through changes of the schema by any connection', () => {
+  test('a statement can be used after changes of the schema by any connection', () => {
     connection.exec('CREATE TABLE t (a); INSERT INTO t VALUES (1)')
     database.store.publish(2)
     using reader = openReader(database.store)
@@ -176,7 +174,7 @@ describe('cached', () => {
     expect(String(error)).toContain(found)
   })
 
-  test('a semicolon and a comment at the end do no harm', () => {
+  test('a semicolon and a comment at the end are allowed', () => {
     expect(connection.cached('SELECT 1; -- done').get()).toEqual([1])
   })
 })
@@ -184,7 +182,7 @@ describe('cached', () => {
 describe('transactions of the host', () => {
   beforeEach(() => connection.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, v)'))
 
-  test('begin, commit and rollback move autocommit and make one version', () => {
+  test('begin, commit and rollback change autocommit and create one version', () => {
     const before = database.store.speculativeCount
     connection.begin()
     expect(connection.autocommit).toBe(false)
@@ -205,7 +203,7 @@ describe('transactions of the host', () => {
     expect(connection.autocommit).toBe(true)
   })
 
-  test('begin inside a transaction is an error of SQLite', () => {
+  test('begin inside a transaction fails with an error of SQLite', () => {
     connection.begin()
     expect(thrownBy(() => connection.begin())).toMatchObject({ name: 'SQLITE_ERROR' })
     connection.rollback()

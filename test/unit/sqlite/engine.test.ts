@@ -18,7 +18,7 @@ import {
 } from './support.ts'
 
 describe('an engine', () => {
-  test('says which SQLite it is, and what that was built with', async () => {
+  test('reports the version and the options of SQLite', async () => {
     using database = await openDatabase()
     expect(database.engine.sqliteVersion).toMatch(/^3\.\d+\.\d+$/)
     expect(value(database.writer, 'SELECT sqlite_version()')).toBe(database.engine.sqliteVersion)
@@ -44,7 +44,7 @@ describe('an engine', () => {
     expect(value(writer, 'PRAGMA integrity_check')).toBe('ok')
   })
 
-  test('its clock and its randomness are the ones that were given', async () => {
+  test('uses the given clock and randomness', async () => {
     const options = {
       now: () => Date.UTC(2001, 1, 3, 4, 5, 6),
       random: (into: Uint8Array) => void into.fill(1),
@@ -59,7 +59,7 @@ describe('an engine', () => {
     expect(value(random.writer, sql)).not.toBe(value(alsoRandom.writer, sql))
   })
 
-  test('a compiled module serves several engines, each with a memory of its own', async () => {
+  test('several engines with separate memories share a compiled module', async () => {
     const module = await loadModule()
     using one = await openDatabase({ module })
     using other = await openDatabase({ module })
@@ -80,7 +80,7 @@ describe('an engine', () => {
     await worker.terminate()
   })
 
-  test('disposed, everything that came of it is closed', async () => {
+  test('closes all its databases and connections when it is disposed', async () => {
     const { engine, store, writer } = await openDatabase()
     const statement = writer.cached('SELECT 1')
     const pin = store.pin()
@@ -107,7 +107,7 @@ describe('an engine', () => {
 })
 
 describe('memory', () => {
-  test('may begin with as little as the module needs: databases lie in what is asked for later', async () => {
+  test('can start at the minimum that the module needs, and grows for databases', async () => {
     const memory = createMemory({ initialBytes: 0 })
     expect(memory.buffer.byteLength).toBeLessThan(2 << 20)
     using engine = await createEngine({ memory })
@@ -115,7 +115,7 @@ describe('memory', () => {
     expect(value(writer, 'PRAGMA integrity_check')).toBe('ok')
   })
 
-  test('is counted, and given back when a store is disposed', async () => {
+  test('is counted, and freed when a store is disposed', async () => {
     using engine = await createEngine()
     const liveOnce = (): void => {
       const store = createDatabase(engine)
@@ -135,7 +135,7 @@ describe('memory', () => {
     expect(engine.memoryUsage()).toEqual(before)
   })
 
-  test('beyond its limit a statement fails, and the engine goes on', async () => {
+  test('a statement beyond the memory limit fails, and the engine stays usable', async () => {
     using database = await openDatabase()
     const { engine, store, writer } = database
     writer.exec('CREATE TABLE t (a)')
@@ -155,7 +155,7 @@ describe('memory', () => {
     expect(store.verify()).toEqual([])
   })
 
-  test('a parameter, a text and a commit that do not fit are errors of their kind', async () => {
+  test('a parameter, a text and a commit that do not fit fail with specific errors', async () => {
     using database = await openDatabase()
     const { engine, store, writer } = database
     const bytes = new Uint8Array(20_000_000)
@@ -174,7 +174,7 @@ describe('memory', () => {
     expect(value(writer, 'SELECT 1')).toBe(1)
   })
 
-  test('large parameters and rows leave no large buffers behind', async () => {
+  test('the buffers of large parameters and rows are freed', async () => {
     using database = await openDatabase()
     const echo = database.writer.cached('SELECT length(?1), ?1')
     const once = (): void => {
@@ -192,7 +192,7 @@ describe('memory', () => {
   })
 })
 
-describe('SQL that recurses deeply is an error, not the end of the engine', () => {
+describe('deeply nested SQL fails with an error, and the engine stays usable', () => {
   const depth = 20_000
   test.each([
     ['LIKE with many wildcards', `SELECT '${'ab'.repeat(depth)}' LIKE '${'%a'.repeat(depth)}c'`],
@@ -238,7 +238,7 @@ describe('SQL that recurses deeply is an error, not the end of the engine', () =
        COMMIT; SELECT * FROM v${levels}`,
     ],
     [
-      'common table expressions upon each other',
+      'common table expressions that use each other',
       `WITH a0 AS (SELECT 1 x) ${chain(levels, (i) => `, a${i + 1} AS (SELECT sum(x) x FROM a${i})`)}
        SELECT * FROM a${levels}`,
     ],
@@ -255,7 +255,7 @@ describe('SQL that recurses deeply is an error, not the end of the engine', () =
        DELETE FROM t0`,
     ],
     [
-      'generated columns upon each other',
+      'generated columns that use each other',
       `CREATE TABLE t (c0 ${chain(levels, (i) => `, c${i + 1} AS (c${i} + 1)`)}); INSERT INTO t VALUES (1);
        SELECT c${levels} FROM t`,
     ],

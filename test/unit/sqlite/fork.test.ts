@@ -1,8 +1,15 @@
-// Forks: one content, two databases, which know nothing of each other.
+// Forks share pages, but changes of one database do not affect the other.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PageStoreError, type Connection, type PageStore } from '@quorumlite/sqlite'
-import type { Database } from './support.ts'
-import { openDatabase, openReader, openWriter, rows, thrownBy, value } from './support.ts'
+import {
+  type Database,
+  openDatabase,
+  openReader,
+  openWriter,
+  rows,
+  thrownBy,
+  value,
+} from './support.ts'
 
 let database: Database
 let store: PageStore
@@ -28,7 +35,7 @@ function pageBytes(): number {
 }
 
 describe('a fork', () => {
-  test('has the committed content, whatever is speculative in its source', () => {
+  test('has the committed content of its source without speculative changes', () => {
     writer.exec('DELETE FROM t')
     const fork = store.fork('fork')
     using reader = openReader(fork)
@@ -38,7 +45,7 @@ describe('a fork', () => {
     expect(value(reader, COUNT)).toBe(500)
   })
 
-  test('takes no memory for pages until one of the two changes them', () => {
+  test('shares pages with its source until one of them changes them', () => {
     const before = pageBytes()
     const fork = store.fork('fork')
     expect(pageBytes()).toBe(before)
@@ -51,7 +58,7 @@ describe('a fork', () => {
     expect(pageBytes()).toBe(before)
   })
 
-  test('and its source go their own ways, and either may be dropped first', () => {
+  test('and its source change independently, and either can be dropped first', () => {
     const fork = store.fork('fork')
     const again = fork.fork('again')
     using other = openWriter(fork)
@@ -69,7 +76,7 @@ describe('a fork', () => {
     expect(again.verify()).toEqual([])
   })
 
-  test('applies the commits of its source as any replica does', () => {
+  test('can apply the commits of its source', () => {
     const fork = store.fork('fork')
     writer.exec("UPDATE t SET v = 'y' WHERE id % 7 = 0")
     const commit = store.takeCommit()
@@ -79,14 +86,14 @@ describe('a fork', () => {
     expect(fork.committedVersion).not.toBe(store.committedVersion)
   })
 
-  test('is refused under a name that is taken, and of a store without content', () => {
+  test('is refused if its name exists or the source has no content', () => {
     expect(thrownBy(() => store.fork('main'))).toMatchObject({ code: 'EXISTS' })
     const empty = database.engine.createStore('empty')
     expect(thrownBy(() => empty.fork('fork'))).toBeInstanceOf(PageStoreError)
     expect(thrownBy(() => empty.fork('fork'))).toMatchObject({ code: 'STATE' })
   })
 
-  test('without memory for it leaves nothing behind', () => {
+  test('that fails for lack of memory frees what it has allocated', () => {
     const { engine } = database
     const before = engine.memoryUsage()
     engine.setMemoryLimit(before.memoryBytes)
@@ -102,7 +109,7 @@ describe('a fork', () => {
 })
 
 describe('a restored fork', () => {
-  test('shares again what it shared before it was kept', () => {
+  test('shares the same pages as before the checkpoint', () => {
     const fork = store.fork('fork')
     using other = openWriter(fork)
     other.exec("UPDATE t SET v = 'x' WHERE id % 50 = 0")
@@ -110,7 +117,7 @@ describe('a restored fork', () => {
     using pin = fork.pin()
     const own = pageBytes()
     const restored = database.engine.createStore('restored')
-    const restore = restored.restore({ relatives: [store] })
+    const restore = restored.restore({ sharePagesWith: [store] })
     for (let next: number | undefined = 1; next !== undefined;) {
       const changed = pin.changedPages(0, next, 1)
       for (const { pgno, data, hash } of changed.pages) restore.put(pgno, data!.slice(), hash)

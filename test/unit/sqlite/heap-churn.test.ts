@@ -1,19 +1,19 @@
 import { createEngine, type Connection } from '@quorumlite/sqlite'
-import { createSeededRandom } from '@quorumlite/transport'
+import { createSeededRandom } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { createDatabase, openReader, openWriter } from './support.ts'
 
-// Linear memory never shrinks, so what fragments is lost for good. Work of every kind, over and over: at the end the heap
-// may be 1.3 times the pages that were alive at once, and 64 MiB. Left out are VACUUM, which holds a copy of the database
-// while it runs, and values of megabytes, for which the pages leave no holes of that size.
-// QUORUMLITE_CHURN_ROUNDS=20000 goes on for longer.
+// Linear memory never shrinks, so fragmentation would be permanent. After many operations of every
+// kind, the heap may have 1.3 times the size of all pages that existed at once, plus 64 MiB.
+// Excluded are VACUUM, which needs a copy of the database, and values of megabytes, for which freed
+// pages leave no gaps. QUORUMLITE_CHURN_ROUNDS=20000 runs longer.
 
 const MIB = 1024 * 1024
 const ROUNDS = Number(process.env['QUORUMLITE_CHURN_ROUNDS'] ?? 600)
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 5)
 
 test(
-  `the heap stays near the live pages, whatever comes and goes (QUORUMLITE_SEED=${SEED})`,
+  `the heap stays near the size of the pages in use (QUORUMLITE_SEED=${SEED})`,
   {
     timeout: 3_600_000,
   },
@@ -51,11 +51,11 @@ test(
       steps[draw(steps.length)]!()
       if (readers.length > 8) readers.splice(0, 4).forEach((reader) => reader[Symbol.dispose]())
       for (let commit = store.takeCommit(MIB); commit; commit = store.takeCommit(MIB)) {
-        if (commit.parts) {
-          for (let part = commit.parts.next(); part; part = commit.parts.next()) {
-            follower.stagePart(part)
+        if (commit.fragments) {
+          for (let part = commit.fragments.next(); part; part = commit.fragments.next()) {
+            follower.stageFragment(part)
           }
-          follower.applyStaged(commit.parts.header)
+          follower.applyStaged(commit.fragments.header)
         } else follower.apply(commit.bytes)
         store.publish(1)
       }
@@ -66,7 +66,7 @@ test(
     expect(follower.checksum).toBe(store.checksum)
     for (const reader of readers) reader[Symbol.dispose]()
     for (const pin of exports) pin[Symbol.dispose]()
-    // What a reader sorts is its own affair: these only hold pages.
+    // Readers that only keep their snapshots open.
     const { memoryBytes } = engine.memoryUsage()
     expect(memoryBytes).toBeLessThan(1.3 * livePagesMax + 64 * MIB)
   },

@@ -1,12 +1,13 @@
-// Addresses above 2 GiB are negative to whoever takes them for signed. Here every allocation lies there: the memory is that
-// large from the start (reserved, not used), and the module's heap begins behind what it was given.
+// Addresses above 2 GiB are negative if they are read as signed numbers. Here all allocations have
+// such addresses: the initial memory is that large (reserved, not used), and the heap begins after
+// it.
 import {
   createEngine,
   createMemory,
   createWaSqliteModule,
   exportDatabase,
+  type Engine,
 } from '@quorumlite/sqlite'
-import type { Engine } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import * as SQLite from 'wa-sqlite'
 import { PARAMETER_CORPUS, SQL_CORPUS } from './sql-corpus.ts'
@@ -36,7 +37,7 @@ afterEach(() => {
   low[Symbol.dispose]()
 })
 
-test('SQL does there what it does below', () => {
+test('SQL has the same results above 2 GiB', () => {
   expect(high.memoryUsage().memoryBytes).toBeGreaterThan(TWO_GIB)
   const highStore = createDatabase(high)
   const lowStore = createDatabase(low)
@@ -61,7 +62,7 @@ test('SQL does there what it does below', () => {
   expect(highStore.info().speculativeChecksum).toBe(lowStore.info().speculativeChecksum)
 })
 
-test('commits, snapshots, exports and errors work there', () => {
+test('commits, snapshots, exports and errors work above 2 GiB', () => {
   const store = createDatabase(high)
   const follower = createDatabase(low)
   using writer = openWriter(store)
@@ -89,9 +90,9 @@ test('commits, snapshots, exports and errors work there', () => {
   expect(value(reader, 'PRAGMA integrity_check')).toBe('ok')
 })
 
-test('wa-sqlite works there', async () => {
-  createDatabase(high)
-  const sqlite3 = SQLite.Factory(createWaSqliteModule(high, { writable: true }))
+test('wa-sqlite works above 2 GiB', async () => {
+  const writer = openWriter(createDatabase(high))
+  const sqlite3 = SQLite.Factory(createWaSqliteModule(() => writer))
   const db = await sqlite3.open_v2('main')
   await sqlite3.exec(db, 'CREATE TABLE t (a)')
   const blob = Uint8Array.of(1, 2, 3)
@@ -99,6 +100,11 @@ test('wa-sqlite works there', async () => {
   await sqlite3.run(db, 'INSERT INTO t VALUES (?)', ['naïve'])
   const found = await sqlite3.execWithParams(db, 'SELECT a FROM t', [])
   expect(found).toEqual({ columns: ['a'], rows: [[blob], ['naïve']] })
+  sqlite3.create_function(db, 'twice', 1, SQLite.SQLITE_UTF8, 0, (context, [value]) =>
+    sqlite3.result(context, sqlite3.value_text(value!).repeat(2)),
+  )
+  const called = await sqlite3.execWithParams(db, "SELECT twice('é')", [])
+  expect(called.rows).toEqual([['éé']])
   await expect(sqlite3.exec(db, 'SELECT nosuchcolumn')).rejects.toThrow('no such column')
   await sqlite3.close(db)
 })

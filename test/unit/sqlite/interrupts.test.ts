@@ -15,7 +15,7 @@ const ENDLESS =
   'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n'
 
 describe('the flag', () => {
-  test('set by another thread, it ends a run that would never end', async () => {
+  test('ends an endless statement when another thread sets it', async () => {
     const shared = new SharedArrayBuffer(4)
     const flag = new Int32Array(shared)
     using engine = await createEngine({ interrupt: flag })
@@ -31,7 +31,7 @@ describe('the flag', () => {
     expect(value(reader, 'SELECT 1')).toBe(1)
   })
 
-  test('it ends every statement for as long as it is set, and harms none', async () => {
+  test('ends every statement while it is set, and has no effect afterwards', async () => {
     const flag = new Int32Array(new SharedArrayBuffer(4))
     using engine = await createEngine({ interrupt: flag })
     const store = createDatabase(engine)
@@ -51,7 +51,7 @@ describe('the flag', () => {
 })
 
 describe('the time limit', () => {
-  test('ends one long run, and says what it was', async () => {
+  test('ends a long run with a message', async () => {
     let nowMs = 0
     using engine = await createEngine({ monotonicMs: () => (nowMs += 10) })
     using reader = openReader(createDatabase(engine))
@@ -60,12 +60,12 @@ describe('the time limit', () => {
     expect(error).toMatchObject({
       name: 'SQLITE_INTERRUPT',
       interruptedBy: 'time-limit',
-      message: 'interrupted: it ran longer than 500 ms without a pause',
+      message: 'interrupted: the statement ran longer than 500 ms without a pause',
     })
     expect(nowMs).toBe(510)
   })
 
-  test('is for each run: steps with pauses between them may go on for ever', async () => {
+  test('applies to each call: steps with pauses are not limited', async () => {
     let nowMs = 0
     using engine = await createEngine({ monotonicMs: () => (nowMs += 10) })
     using reader = openReader(createDatabase(engine))
@@ -78,7 +78,7 @@ describe('the time limit', () => {
     expect(Number(last)).toBeGreaterThan(1000)
   })
 
-  test('a write that it ends is rolled back, and the transaction with it', async () => {
+  test('rolls back the transaction of a write that it ends', async () => {
     let nowMs = 0
     using database = await openDatabase({ monotonicMs: () => (nowMs += 10) })
     const { engine, writer, store } = database
@@ -96,7 +96,7 @@ describe('the time limit', () => {
     expect(store.info().writing).toBe(false)
   })
 
-  test('short statements hardly ever ask the clock', async () => {
+  test('short statements rarely read the clock', async () => {
     let asked = 0
     using engine = await createEngine({ monotonicMs: () => ++asked })
     using reader = openReader(createDatabase(engine))
@@ -107,7 +107,7 @@ describe('the time limit', () => {
 })
 
 describe('onPoll', () => {
-  test('is asked during a long run, and may end it', async () => {
+  test('is called during a long run, and can end it', async () => {
     let polls = 0
     using engine = await createEngine({ onPoll: () => ++polls === 100 })
     using reader = openReader(createDatabase(engine))
@@ -120,7 +120,7 @@ describe('the limit of steps', () => {
   const countTo = (n: number): string =>
     `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${n}) SELECT max(i) FROM n`
 
-  test('ends what takes more, wherever it stands, and nothing that takes fewer', async () => {
+  test('ends statements that need more steps, and no others', async () => {
     using engine = await createEngine()
     using reader = openReader(createDatabase(engine))
     engine.setStepLimit(4_000)
@@ -128,7 +128,7 @@ describe('the limit of steps', () => {
     expect(thrownBy(() => value(reader, countTo(10_000)))).toMatchObject({
       name: 'SQLITE_INTERRUPT',
       interruptedBy: 'step-limit',
-      message: 'interrupted: it took more steps than it may',
+      message: 'interrupted: the statement exceeded its step limit',
     })
     for (let i = 0; i < 100; i++) expect(value(reader, countTo(100))).toBe(100)
     engine.setStepLimit(undefined)

@@ -1,9 +1,14 @@
-// Versions: what is withheld, published, thrown away, and who sees what meanwhile.
-import { createEngine, PageStoreError, SqliteError } from '@quorumlite/sqlite'
-import type { Connection, PageStore } from '@quorumlite/sqlite'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Database } from './support.ts'
+// Speculative, published and aborted versions, and what each connection sees.
 import {
+  createEngine,
+  PageStoreError,
+  SqliteError,
+  type Connection,
+  type PageStore,
+} from '@quorumlite/sqlite'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import {
+  type Database,
   createDatabase,
   openDatabase,
   openReader,
@@ -30,7 +35,7 @@ afterEach(() => database[Symbol.dispose]())
 const COUNT = 'SELECT count(*) FROM t'
 
 describe('publish', () => {
-  test('a commit is seen by the writer at once, and by readers when it is published', () => {
+  test('the writer sees a commit immediately, and readers see it when it is published', () => {
     using reader = openReader(store)
     const { committedVersion } = store
     writer.exec("INSERT INTO t (v) VALUES ('a')")
@@ -45,7 +50,7 @@ describe('publish', () => {
     expect(store.speculativeCount).toBe(0)
   })
 
-  test('versions are published oldest first, as many as asked for', () => {
+  test('the requested number of versions is published, oldest first', () => {
     using reader = openReader(store)
     for (const v of ['a', 'b', 'c']) writer.exec(`INSERT INTO t (v) VALUES ('${v}')`)
     store.publish(2)
@@ -53,11 +58,11 @@ describe('publish', () => {
     expect(store.speculativeCount).toBe(1)
   })
 
-  test('more than there are is a mistake of the caller', () => {
-    expect(() => store.publish(1)).toThrow('as many speculative versions')
+  test('publishing more versions than exist fails an assertion', () => {
+    expect(() => store.publish(1)).toThrow('all published versions exist')
   })
 
-  test('a transaction that is rolled back, or changes nothing, makes no version', () => {
+  test('a transaction that is rolled back or changes nothing creates no version', () => {
     writer.exec("BEGIN; INSERT INTO t (v) VALUES ('a'); ROLLBACK")
     writer.exec('DELETE FROM t WHERE id = 99')
     expect(value(writer, COUNT)).toBe(0)
@@ -66,7 +71,7 @@ describe('publish', () => {
 })
 
 describe('snapshots', () => {
-  test('a read transaction sees its version to the end, whatever is published', () => {
+  test('a read transaction sees the same version until its end', () => {
     using reader = openReader(store)
     using other = openReader(store)
     writer.exec("INSERT INTO t (v) VALUES ('a')")
@@ -84,7 +89,7 @@ describe('snapshots', () => {
     expect(value(reader, COUNT)).toBe(value(writer, COUNT))
   })
 
-  test('a statement that is being read from is a snapshot too', () => {
+  test('an open statement keeps its snapshot, too', () => {
     writer.exec('INSERT INTO t (v) SELECT value FROM json_each(\'["a","b","c"]\')')
     store.publish(1)
     using reader = openReader(store)
@@ -96,7 +101,7 @@ describe('snapshots', () => {
     expect(statement.all()).toEqual([])
   })
 
-  test('one old reader does not keep every version since', () => {
+  test('an old reader keeps its own version, not the later ones', () => {
     writer.exec("INSERT INTO t (v) SELECT randomblob(3000) FROM json_each('[1,2,3,4,5,6,7,8]')")
     store.publish(1)
     using reader = openReader(store)
@@ -111,7 +116,7 @@ describe('snapshots', () => {
     expect(store.info().heldPages).toBe(0)
   })
 
-  test('evicting the oldest readers frees what was kept for them, and they hear why', () => {
+  test('evicting the oldest readers frees their pages, and they get a specific error', () => {
     using old = openReader(store)
     using young = openReader(store)
     old.begin('deferred')
@@ -131,7 +136,7 @@ describe('snapshots', () => {
     expect(store.info().heldPages).toBe(0)
   })
 
-  test('a writer in the speculative view waits for no reader and blocks none', () => {
+  test('a writer in the speculative view neither waits for readers nor blocks them', () => {
     using reader = openReader(store)
     writer.begin()
     writer.exec("INSERT INTO t (v) VALUES ('a')")
@@ -145,7 +150,7 @@ describe('snapshots', () => {
     expect(rows(second, 'SELECT v FROM t')).toEqual([['a'], ['b']])
   })
 
-  test('a write on top of a snapshot that is not the newest is refused', () => {
+  test('a write based on an old snapshot is refused', () => {
     using second = openWriter(store)
     second.begin('deferred')
     value(second, COUNT)
@@ -162,7 +167,7 @@ describe('snapshots', () => {
     })
   })
 
-  test('a reader in the speculative view sees what is on its way', () => {
+  test('a reader in the speculative view sees unpublished commits', () => {
     using speculative = store.connect({ view: 'speculative', profile: 'reader' })
     writer.exec("INSERT INTO t (v) VALUES ('a')")
     expect(value(speculative, COUNT)).toBe(1)
@@ -173,7 +178,7 @@ describe('snapshots', () => {
 })
 
 describe('abort', () => {
-  test('throws away what was not published, and nothing else', () => {
+  test('discards unpublished versions only', () => {
     using reader = openReader(store)
     writer.exec("INSERT INTO t (v) VALUES ('a')")
     store.publish(1)
@@ -189,7 +194,7 @@ describe('abort', () => {
     expect(value(again, 'PRAGMA integrity_check')).toBe('ok')
   })
 
-  test('closes whoever saw lost state, and leaves the others alone', () => {
+  test('closes only the connections that have seen an aborted version', () => {
     using reader = openReader(store)
     using speculative = store.connect({ view: 'speculative', profile: 'reader' })
     const statement = writer.cached(COUNT)
@@ -215,7 +220,7 @@ describe('abort', () => {
     expect(rows(again, 'SELECT v FROM t')).toEqual([['c']])
   })
 
-  test('a schema cookie that comes again with another schema confuses nobody', () => {
+  test('the same schema cookie with another schema is detected', () => {
     using reader = openReader(store)
     expect(value(reader, COUNT)).toBe(0)
     writer.exec('CREATE TABLE one (a, b)')
@@ -235,7 +240,7 @@ describe('abort', () => {
     expect(value(reader, 'PRAGMA integrity_check')).toBe('ok')
   })
 
-  test('a version number never comes again', () => {
+  test('version numbers are never reused', () => {
     const seen = new Set<number>()
     for (let i = 0; i < 20; i++) {
       using writing = openWriter(store)
@@ -247,7 +252,7 @@ describe('abort', () => {
     }
   })
 
-  test('who saw nothing but what is published has nothing to lose', () => {
+  test('connections that have only seen published versions stay open', () => {
     writer.exec("INSERT INTO t (v) VALUES ('a')")
     const statement = writer.cached(COUNT)
     store.publish(1)
@@ -260,7 +265,7 @@ describe('abort', () => {
 })
 
 describe('limits', () => {
-  test('a database that is full says so, and keeps working', () => {
+  test('a full database reports SQLITE_FULL, and stays usable', () => {
     store.setMaxPages(10)
     const error = thrownBy(() => writer.exec('INSERT INTO t (v) VALUES (zeroblob(100000))'))
     expect(error).toMatchObject({ name: 'SQLITE_FULL' })
@@ -295,7 +300,7 @@ describe('stores', () => {
     })
   })
 
-  test('a name is taken once, and free again when its store was disposed', () => {
+  test('a name can be used by one store at a time', () => {
     const other = createDatabase(database.engine, 'other ü')
     expect(thrownBy(() => database.engine.createStore('other ü'))).toMatchObject({ code: 'EXISTS' })
     other[Symbol.dispose]()
@@ -304,11 +309,11 @@ describe('stores', () => {
     expect(rows(reader, 'SELECT * FROM sqlite_schema')).toEqual([])
   })
 
-  test.each(['', 'x'.repeat(300)])('a name has to be of some length, and not of any', (name) => {
+  test.each(['', 'x'.repeat(300)])('a name must have a valid length', (name) => {
     expect(thrownBy(() => database.engine.createStore(name))).toBeInstanceOf(PageStoreError)
   })
 
-  test('stores of one engine know nothing of each other', () => {
+  test('stores of one engine are independent', () => {
     const other = createDatabase(database.engine, 'other')
     using otherWriter = openWriter(other)
     otherWriter.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)')

@@ -1,13 +1,12 @@
-// Files in and out: import, export, restore.
+// Import, export and restore of whole databases.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createEngine, exportDatabase } from '@quorumlite/sqlite'
-import type { PageStore } from '@quorumlite/sqlite'
+import { createEngine, exportDatabase, type PageStore } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Database } from './support.ts'
 import {
+  type Database,
   createDatabase,
   openDatabase,
   openReader,
@@ -30,13 +29,13 @@ beforeEach(async () => {
 
 afterEach(() => database[Symbol.dispose]())
 
-/** The file that a database makes. */
+/** Exports a database as a file. */
 function fileOf(from: PageStore): Uint8Array {
   using pin = from.pin()
   return new Uint8Array(Buffer.concat([...exportDatabase(pin)]))
 }
 
-/** A database file with tables of every kind in it. */
+/** A database file with tables of every kind. */
 async function sampleFile(): Promise<Uint8Array> {
   using other = await openDatabase()
   other.writer.exec(`CREATE TABLE sample (id INTEGER PRIMARY KEY, text, blob);
@@ -59,14 +58,14 @@ function importFile(into: PageStore, file: Uint8Array): void {
 }
 
 describe('export', () => {
-  test('is a file of whole pages, in rollback-journal mode', async () => {
+  test('has whole pages and is in rollback-journal mode', async () => {
     const file = await sampleFile()
     expect(file.length % 4096).toBe(0)
     expect(Buffer.from(file.subarray(0, 15)).toString()).toBe('SQLite format 3')
     expect([file[18], file[19]]).toEqual([1, 1])
   })
 
-  test('is what was committed when it was pinned', () => {
+  test('has the state that was committed when it was pinned', () => {
     using pin = store.pin()
     database.writer.exec("INSERT INTO t (v) VALUES ('later')")
     store.publish(1)
@@ -78,7 +77,7 @@ describe('export', () => {
     expect(rows(reader, 'SELECT v FROM t')).toEqual([['old']])
   })
 
-  test('opens in stock SQLite, if the command-line tool is there', async (context) => {
+  test('can be opened by stock SQLite', async (context) => {
     if (!hasStockSqlite()) return context.skip(NO_STOCK_SQLITE)
     const folder = mkdtempSync(join(tmpdir(), 'quorumlite-'))
     try {
@@ -105,7 +104,7 @@ describe('export', () => {
 
 const NO_STOCK_SQLITE = 'no sqlite3 command-line tool on this machine'
 
-/** Whether stock SQLite's command-line tool is on this machine. */
+/** Whether the command-line tool of SQLite is installed. */
 function hasStockSqlite(): boolean {
   try {
     execFileSync('sqlite3', ['--version'])
@@ -115,7 +114,10 @@ function hasStockSqlite(): boolean {
   }
 }
 
-/** The database file that stock SQLite makes of a script; undefined without the tool. */
+/**
+ * The database file that SQLite's command-line tool creates from a script; undefined without the
+ * tool.
+ */
 function stockFile(sql: string): Uint8Array | undefined {
   if (!hasStockSqlite()) return undefined
   const folder = mkdtempSync(join(tmpdir(), 'quorumlite-'))
@@ -129,7 +131,7 @@ function stockFile(sql: string): Uint8Array | undefined {
 }
 
 describe('import', () => {
-  test('is one speculative version that replaces everything', async () => {
+  test('is one speculative version that replaces the whole content', async () => {
     using reader = openReader(store)
     importFile(store, await sampleFile())
     expect(store.speculativeCount).toBe(1)
@@ -157,7 +159,7 @@ describe('import', () => {
     expect(thrownBy(() => reader.exec('SELECT 1'))).toMatchObject(closed)
   })
 
-  test('travels as a commit, and closes the connections of the other store', async () => {
+  test('is replicated as a commit, which closes the connections of the other store', async () => {
     using engine = await createEngine()
     const follower = createDatabase(engine)
     importFile(createAsLeader(), await sampleFile())
@@ -178,7 +180,7 @@ describe('import', () => {
     return leaderCopy
   }
 
-  test('that is aborted was never there', async () => {
+  test('that is aborted has no effect', async () => {
     const { checksum } = store
     importFile(store, await sampleFile())
     using writer = openWriter(store)
@@ -194,7 +196,7 @@ describe('import', () => {
     expect(value(reader, 'SELECT count(*) FROM t')).toBe(2)
   })
 
-  test('that is given up leaves no trace, and the writer goes on', async () => {
+  test('that is cancelled has no effect, and the writer stays usable', async () => {
     const file = await sampleFile()
     const writer = store.beginImport()
     writer.put(1, file.subarray(0, 4096))
@@ -208,14 +210,14 @@ describe('import', () => {
     expect(store.speculativeCount).toBe(1)
   })
 
-  test('that an abort interrupts is closed', async () => {
+  test('is closed when speculation is aborted', async () => {
     const writer = store.beginImport()
     store.abort()
     expect(thrownBy(() => writer.finish(1))).toMatchObject({ code: 'CLOSED', reason: 'aborted' })
     database.writer.exec("INSERT INTO t (v) VALUES ('x')")
   })
 
-  test('while a transaction writes it is refused', () => {
+  test('is refused during a write transaction', () => {
     database.writer.begin()
     database.writer.exec("INSERT INTO t (v) VALUES ('x')")
     expect(thrownBy(() => store.beginImport())).toMatchObject({ code: 'STATE' })
@@ -225,7 +227,7 @@ describe('import', () => {
   test.each<[string, (page: Uint8Array) => void]>([
     ['no database at all', (page) => page.fill(0)],
     ['pages of another size', (page) => (page[16] = 0x20)],
-  ])('of a file with %s is refused, and can be given up', async (_, damage) => {
+  ])('of a file with %s is refused, and can be cancelled', async (_, damage) => {
     const file = await sampleFile()
     damage(file.subarray(0, 4096))
     const writer = store.beginImport()
@@ -261,7 +263,7 @@ describe('import', () => {
 })
 
 describe('restore', () => {
-  /** What a checkpoint would have kept. */
+  /** Copies all pages, as a checkpoint does. */
   function keep(from: PageStore): { pgno: number; data: Uint8Array; hash: Uint8Array }[] {
     using pin = from.pin()
     const kept: { pgno: number; data: Uint8Array; hash: Uint8Array }[] = []
@@ -276,7 +278,7 @@ describe('restore', () => {
     return kept
   }
 
-  test('brings back what was kept, page for page', async () => {
+  test('returns the same pages', async () => {
     importFile(store, await sampleFile())
     store.publish(1)
     using engine = await createEngine()
@@ -292,7 +294,7 @@ describe('restore', () => {
     expect(value(reader, 'SELECT count(*) FROM sample')).toBe(8)
   })
 
-  test('a page that does not have its hash is refused', async () => {
+  test('refuses a page that does not match its hash', async () => {
     using engine = await createEngine()
     const restore = engine.createStore('main').restore()
     const page = keep(store)[0]
@@ -303,7 +305,7 @@ describe('restore', () => {
     })
   })
 
-  test('with another checksum than expected the store is gone', async () => {
+  test('with an unexpected checksum disposes the store', async () => {
     using engine = await createEngine()
     const restored = engine.createStore('main')
     const restore = restored.restore()
@@ -319,7 +321,7 @@ describe('restore', () => {
     createDatabase(engine)
   })
 
-  test('is only for a store without pages', () => {
+  test('is refused for a store with pages', () => {
     const restore = store.restore()
     const page = keep(store)[0]
     expect(thrownBy(() => restore.put(1, page?.data ?? new Uint8Array(4096)))).toMatchObject({

@@ -1,7 +1,6 @@
 import type { PageStore, PinnedVersion } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Database } from './support.ts'
-import { openDatabase, thrownBy } from './support.ts'
+import { type Database, openDatabase, thrownBy } from './support.ts'
 
 let database: Database
 let store: PageStore
@@ -18,20 +17,20 @@ function run(sql: string): void {
   store.publish(store.speculativeCount)
 }
 
-/** Every change since a version, as a checkpoint would collect it. */
+/** All changes since a version, as read by a checkpoint. */
 function changes(pin: PinnedVersion, since: number, maxPages: number): [number, string][] {
   const all: [number, string][] = []
   for (let next: number | undefined = 1; next !== undefined;) {
     const changed = pin.changedPages(since, next, maxPages)
     expect(changed.pages.length).toBeLessThanOrEqual(maxPages)
-    for (const page of changed.pages) all.push([page.pgno, page.kind])
+    for (const page of changed.pages) all.push([page.pgno, page.data ? 'page' : 'deleted'])
     next = changed.next
   }
   return all
 }
 
 describe('changedPages', () => {
-  test('lists what changed since a version, and nothing else', () => {
+  test('lists only the pages that changed since a version', () => {
     run(
       "CREATE TABLE a (v); CREATE TABLE b (v); INSERT INTO a VALUES ('x'); INSERT INTO b VALUES ('y')",
     )
@@ -47,7 +46,7 @@ describe('changedPages', () => {
     ])
   })
 
-  test('in batches of any size it lists the same', () => {
+  test('lists the same pages in batches of any size', () => {
     run(
       "CREATE TABLE a (v); INSERT INTO a SELECT zeroblob(3000) FROM json_each('[1,2,3,4,5,6,7,8,9,10,11]')",
     )
@@ -57,25 +56,25 @@ describe('changedPages', () => {
     for (const maxPages of [1, 2, 3, 7]) expect(changes(pin, 0, maxPages)).toEqual(whole)
   })
 
-  test('pages that went away are listed until they are forgotten', () => {
+  test('deleted pages are listed until they are forgotten', () => {
     run('CREATE TABLE a (v); INSERT INTO a VALUES (zeroblob(40000))')
     const since = store.committedVersion
     const pagesBefore = store.pageCount
     run('DELETE FROM a; VACUUM')
-    const gone = Array.from(
+    const deleted = Array.from(
       { length: pagesBefore - store.pageCount },
       (_, i) => store.pageCount + 1 + i,
     )
-    expect(gone.length).toBeGreaterThan(5)
+    expect(deleted.length).toBeGreaterThan(5)
     using pin = store.pin()
-    const goneNow = (): number[] =>
-      changes(pin, since, 100).flatMap(([pgno, kind]) => (kind === 'gone' ? [pgno] : []))
-    expect(goneNow()).toEqual(expect.arrayContaining(gone))
-    store.forgetGone(store.committedVersion)
-    expect(goneNow()).toEqual([])
+    const deletedNow = (): number[] =>
+      changes(pin, since, 100).flatMap(([pgno, kind]) => (kind === 'deleted' ? [pgno] : []))
+    expect(deletedNow()).toEqual(expect.arrayContaining(deleted))
+    store.forgetDeletedPages(store.committedVersion)
+    expect(deletedNow()).toEqual([])
   })
 
-  test('a pin sees its own version, whatever comes after', () => {
+  test('lists the pages of the pinned version after later commits', () => {
     run("CREATE TABLE a (v); INSERT INTO a VALUES ('before')")
     using pin = store.pin()
     const { checksum, pageCount } = store
@@ -90,7 +89,7 @@ describe('changedPages', () => {
 })
 
 describe('a pin', () => {
-  test('holds pages until it is released', () => {
+  test('keeps pages until it is released', () => {
     run('CREATE TABLE a (v); INSERT INTO a VALUES (zeroblob(40000))')
     const pin = store.pin()
     run('UPDATE a SET v = randomblob(40000)')
@@ -102,7 +101,7 @@ describe('a pin', () => {
     expect(thrownBy(() => pin.changedPages(0, 1, 1))).toMatchObject({ code: 'CLOSED' })
   })
 
-  test('survives an abort, as it is of the committed version', () => {
+  test('is not affected by an abort, because its version is committed', () => {
     run('CREATE TABLE a (v)')
     using pin = store.pin()
     database.writer.exec('INSERT INTO a VALUES (1)')
@@ -118,7 +117,7 @@ describe('a pin', () => {
     pin.release()
   })
 
-  test('a page number that cannot be is refused', () => {
+  test('refuses an invalid page number', () => {
     using pin = store.pin()
     for (const pgno of [0, 2, 2 ** 31]) {
       expect(thrownBy(() => pin.page(pgno))).toMatchObject({ code: 'OUT_OF_RANGE' })
@@ -127,7 +126,7 @@ describe('a pin', () => {
 })
 
 describe('verify and repair', () => {
-  /** A way to damage memory: the view that a pin gives is memory. */
+  /** Returns a page that the test can corrupt, because a pin returns views of the memory. */
   function damage(pgno: number): Uint8Array {
     using pin = store.pin()
     const page = pin.page(pgno)
@@ -139,11 +138,11 @@ describe('verify and repair', () => {
 
   beforeEach(() => run('CREATE TABLE a (v); INSERT INTO a VALUES (zeroblob(40000))'))
 
-  test('good pages are good', () => {
+  test('correct pages pass', () => {
     expect(store.verify()).toEqual([])
   })
 
-  test('damaged pages are named, and good again with good bytes', () => {
+  test('corrupt pages are listed and can be repaired', () => {
     const three = damage(3)
     const nine = damage(9)
     expect(store.verify()).toEqual([3, 9])
@@ -153,12 +152,12 @@ describe('verify and repair', () => {
     expect(store.verify()).toEqual([])
   })
 
-  test('the last page counts too', () => {
+  test('the last page is verified, too', () => {
     damage(store.pageCount)
     expect(store.verify()).toEqual([store.pageCount])
   })
 
-  test('a commit upon a damaged page is not encoded', () => {
+  test('a commit that is based on a corrupt page is not encoded', () => {
     damage(2)
     database.writer.exec('INSERT INTO a VALUES (1)')
     expect(thrownBy(() => store.takeCommit())).toMatchObject({ code: 'PAGE_DAMAGED' })

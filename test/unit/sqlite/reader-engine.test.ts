@@ -71,7 +71,7 @@ describe('a reader of an engine in another thread', () => {
     expect(count(connection)).toBe(2)
   })
 
-  test('keeps its snapshot for as long as its transaction lasts', () => {
+  test('keeps its snapshot until its transaction ends', () => {
     connection.begin('deferred')
     expect(count(connection)).toBe(1)
     commit("INSERT INTO t (v) VALUES ('two')")
@@ -84,7 +84,7 @@ describe('a reader of an engine in another thread', () => {
     expect(connection.cached('SELECT v FROM t').all()).toEqual([['two']])
   })
 
-  test('gets texts, blobs and integers as the engine itself gives them', () => {
+  test('returns the same values as the engine itself', () => {
     const value = { blob: new Uint8Array([0, 255, 7]), text: 'žluťoučký kůň 🐎'.repeat(500) }
     writer.cached('INSERT INTO t (v) VALUES (?), (?), (?)').run([value.blob, value.text, 2 ** 40])
     store.publish(1)
@@ -93,7 +93,7 @@ describe('a reader of an engine in another thread', () => {
     expect(connection.cached(sql).all()).toEqual(local.cached(sql).all())
   })
 
-  test('reads more than its cache holds, from memory that has grown on both sides', () => {
+  test('reads more pages than fit in its cache, after both memories have grown', () => {
     commit(
       `INSERT INTO t (v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 12000)
        SELECT randomblob(4000) FROM n`,
@@ -105,7 +105,7 @@ describe('a reader of an engine in another thread', () => {
     expect(reader.memoryUsage().memoryBytes).toBeLessThan(engine.memoryUsage().memoryBytes)
   })
 
-  test('follows changes of the schema, and an import', () => {
+  test('sees changes of the schema and an import', () => {
     commit('ALTER TABLE t ADD COLUMN extra DEFAULT 5')
     expect(connection.cached('SELECT * FROM t').all()).toEqual([[1, 'one', 5]])
     const bytes = engine.blankPage1()
@@ -116,7 +116,7 @@ describe('a reader of an engine in another thread', () => {
     expect(() => count(connection)).toThrow('no such table: t')
   })
 
-  test('cannot write, nor leave anything behind', () => {
+  test('cannot write or create temporary objects', () => {
     expect(() => connection.exec('INSERT INTO t (v) VALUES (1)')).toThrow(
       expect.objectContaining({ name: 'SQLITE_READONLY' }),
     )
@@ -124,7 +124,7 @@ describe('a reader of an engine in another thread', () => {
     expect(store.speculativeCount).toBe(0)
   })
 
-  test('loses a snapshot that is taken away, and reads on with a new one', () => {
+  test('fails when its snapshot is evicted, and continues with a new one', () => {
     commit(`UPDATE t SET v = hex(randomblob(20000))`)
     connection.begin('deferred')
     connection.cached('SELECT id FROM t').get()
@@ -139,7 +139,7 @@ describe('a reader of an engine in another thread', () => {
     expect(full?.get()).toEqual(['two'])
   })
 
-  test('hears that the store is gone, also when another takes its place in memory', () => {
+  test('detects a dropped store, also if another one reuses its memory', () => {
     const stale = store.address
     store[Symbol.dispose]()
     expect(() => count(connection)).toThrow(
@@ -154,7 +154,7 @@ describe('a reader of an engine in another thread', () => {
     reader.open(next.address)
   })
 
-  test('that died is detached: what it pinned is free again', () => {
+  test('can be detached after its thread has exited, which releases its pins', () => {
     connection.begin('deferred')
     count(connection)
     commit('DELETE FROM t')
@@ -164,7 +164,7 @@ describe('a reader of an engine in another thread', () => {
     expect(engine.attachReader()).toBe(0)
   })
 
-  test('has a time limit of its own', () => {
+  test('has a separate time limit', () => {
     reader.setTimeLimit(1)
     expect(() =>
       connection.exec(
@@ -175,7 +175,7 @@ describe('a reader of an engine in another thread', () => {
 })
 
 describe('an engine', () => {
-  test('takes 32 readers, and only over shared memory', async () => {
+  test('accepts at most 32 readers, and only with shared memory', async () => {
     for (let number = 1; number < 32; number++) expect(engine.attachReader()).toBe(number)
     expect(() => engine.attachReader()).toThrow(PageStoreError)
     engine.detachReader(17)

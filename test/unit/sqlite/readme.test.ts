@@ -1,26 +1,31 @@
-// The example of the package's README does what its comments say.
+// The examples of the package's README print what their comments say.
 import { readFileSync } from 'node:fs'
 import { inspect } from 'node:util'
 import * as sqlite from '@quorumlite/sqlite'
 import { expect, test } from 'vitest'
+import * as waSqlite from 'wa-sqlite'
 
-type AsyncBody = (sqlite: unknown, console: unknown) => Promise<void>
+type AsyncBody = (modules: unknown, console: unknown) => Promise<void>
 const AsyncFunction = (async () => {}).constructor as new (...source: string[]) => AsyncBody
 
-test('the example of the README', async () => {
-  const path = new URL('../../../packages/sqlite/README.md', import.meta.url)
-  const source = /```js\n(.*?)```/s.exec(readFileSync(path, 'utf8'))?.[1] ?? ''
-  const [importLine = '', ...body] = source.split('\n')
-  const names = /^import (\{.*\}) from '@quorumlite\/sqlite'$/.exec(importLine)?.[1] ?? ''
+const MODULES = { '@quorumlite/sqlite': sqlite, 'wa-sqlite': waSqlite }
+const path = new URL('../../../packages/sqlite/README.md', import.meta.url)
+const examples = [...readFileSync(path, 'utf8').matchAll(/```js\n(.*?)```/gs)].map(
+  ([, code]) => code!,
+)
+
+test('the README has examples', () => expect(examples).toHaveLength(2))
+
+test.each(examples)('example %# of the README', async (source) => {
+  const body = source.replaceAll(/^import (?:\* as )?(.*) from ('.*')$/gm, 'const $1 = modules[$2]')
   const logged: string[] = []
   const log = (...values: unknown[]): void => {
     logged.push(values.map((value) => inspect(value)).join(' '))
   }
-  await new AsyncFunction('sqlite', 'console', `const ${names} = sqlite\n${body.join('\n')}`)(
-    sqlite,
-    { log },
+  await new AsyncFunction('modules', 'console', body)(MODULES, { log })
+  const promised = [...source.matchAll(/^ *console\.log\(.*\) \/\/ (.*)$/gm)].map(
+    (match) => match[1],
   )
-  const promised = [...source.matchAll(/^console\.log\(.*\) \/\/ (.*)$/gm)].map((match) => match[1])
-  expect(promised.length).toBeGreaterThan(3)
+  expect(promised.length).toBeGreaterThan(0)
   expect(logged).toEqual(promised)
 })

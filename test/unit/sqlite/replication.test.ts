@@ -1,9 +1,15 @@
-// A commit's bytes make of another store what they made of the first.
-import { createEngine, PageStoreError } from '@quorumlite/sqlite'
-import type { Connection, Engine, PageStore } from '@quorumlite/sqlite'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Database, Random } from './support.ts'
+// Encoded commits produce the same content in other stores.
 import {
+  createEngine,
+  PageStoreError,
+  type Connection,
+  type Engine,
+  type PageStore,
+} from '@quorumlite/sqlite'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import {
+  type Database,
+  type Random,
   createDatabase,
   openDatabase,
   openReader,
@@ -30,12 +36,12 @@ afterEach(() => {
   followerEngine[Symbol.dispose]()
 })
 
-/** The import flag changes no content: it only closes connections. */
+/** The import flag does not change content. It only closes connections. */
 const IMPORT_FLAG_BIT = 8
-/** A larger page count only adds holes, which have no part in the checksum. */
+/** A larger page count only adds holes, which are not part of the checksum. */
 const PAGE_COUNT_BITS: ReadonlySet<number> = new Set(Array.from({ length: 32 }, (_, i) => 32 + i))
 
-/** Page 1 comes from the leader, as in the entry that creates a database. */
+/** Copies page 1 from the leader, as the entry that creates a database does. */
 function createFollower(engine: Engine): PageStore {
   const store = engine.createStore('main')
   const restore = store.restore()
@@ -45,7 +51,7 @@ function createFollower(engine: Engine): PageStore {
 }
 
 describe('apply', () => {
-  test('brings the same content, page for page', () => {
+  test('produces the same pages', () => {
     using reader = openReader(follower)
     leader.writer.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, v); CREATE INDEX t_v ON t (v)')
     leader.writer.exec(
@@ -58,7 +64,7 @@ describe('apply', () => {
     expect(value(reader, 'PRAGMA integrity_check')).toBe('ok')
   })
 
-  test('a commit says what it is', () => {
+  test('a commit has a header that describes it', () => {
     const { checksum } = leader.store
     leader.writer.exec('CREATE TABLE t (a)')
     const { committedVersion, speculativeVersion } = leader.store
@@ -75,7 +81,7 @@ describe('apply', () => {
     expect(leader.store.checksum).toBe(commit?.checksumAfter)
   })
 
-  test('commits are taken oldest first, before or after they are published in part', () => {
+  test('commits are encoded oldest first, also after some are published', () => {
     for (const name of ['a', 'b', 'c']) leader.writer.exec(`CREATE TABLE ${name} (x)`)
     const first = leader.store.takeCommit()
     const second = leader.store.takeCommit()
@@ -87,7 +93,7 @@ describe('apply', () => {
     expect(follower.checksum).toBe(leader.store.checksum)
   })
 
-  test('a commit that was taken stays as it was, however many are taken after it', () => {
+  test('the bytes of an encoded commit do not change when further commits are encoded', () => {
     leader.writer.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
     replicate(leader.store, follower)
     const taken: Uint8Array[] = []
@@ -100,7 +106,7 @@ describe('apply', () => {
     expect(follower.checksum).toBe(leader.store.checksum)
   })
 
-  test('a small change makes a small commit', () => {
+  test('a small change is encoded in few bytes', () => {
     leader.writer.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
     leader.writer.exec("INSERT INTO t SELECT value, 0 FROM json_each('[1,2,3,4,5,6,7,8,9]')")
     replicate(leader.store, follower)
@@ -126,7 +132,7 @@ describe('apply', () => {
     expect(rows(pinned, sum)).toEqual(rows(leader.writer, sum))
   })
 
-  test('a commit upon another content is refused, and nothing changes', () => {
+  test('a commit for different content is refused without an effect', () => {
     leader.writer.exec('CREATE TABLE t (a)')
     leader.writer.exec('CREATE TABLE u (a)')
     leader.store.takeCommit()
@@ -139,7 +145,7 @@ describe('apply', () => {
     expect(follower.info()).toEqual(before)
   })
 
-  test('a bit that was flipped on the way is noticed, wherever it is, and nothing changes', () => {
+  test('a commit with any flipped bit is refused without an effect', () => {
     leader.writer.exec("CREATE TABLE t (a); INSERT INTO t VALUES ('some text')")
     replicate(leader.store, follower)
     leader.writer.exec("INSERT INTO t VALUES ('other text')")
@@ -160,7 +166,7 @@ describe('apply', () => {
     expect(follower.checksum).toBe(leader.store.checksum)
   })
 
-  test('bytes that stop early are no commit', () => {
+  test('a truncated commit is refused', () => {
     leader.writer.exec('CREATE TABLE t (a)')
     const bytes = leader.store.takeCommit()?.bytes ?? new Uint8Array()
     for (let length = 0; length < bytes.length; length += 7) {
@@ -170,7 +176,7 @@ describe('apply', () => {
     }
   })
 
-  test('without verification it overwrites, however often: replay after a crash', () => {
+  test('without verification, commits can be applied repeatedly, as in a replay after a crash', () => {
     leader.writer.exec('CREATE TABLE t (a)')
     const first = replicate(leader.store, follower)
     leader.writer.exec("INSERT INTO t VALUES ('x')")
@@ -180,7 +186,7 @@ describe('apply', () => {
     expect(follower.verify()).toEqual([])
   })
 
-  test('while speculative versions or a writer are there it is refused', () => {
+  test('a commit is refused while there are speculative versions or a write transaction', () => {
     leader.writer.exec('CREATE TABLE t (a)')
     const bytes = leader.store.takeCommit()?.bytes ?? new Uint8Array()
     using writer = openWriter(follower)
@@ -197,7 +203,7 @@ describe('apply', () => {
 })
 
 describe('a follower becomes leader', () => {
-  test('and the other way round', () => {
+  test('and the leader becomes follower', () => {
     leader.writer.exec("CREATE TABLE t (a); INSERT INTO t VALUES ('one')")
     replicate(leader.store, follower)
     leader.writer.exec("INSERT INTO t VALUES ('lost')")
@@ -211,8 +217,8 @@ describe('a follower becomes leader', () => {
   })
 })
 
-describe('whatever is done', () => {
-  test('leader and follower stay the same, and sound', () => {
+describe('after random statements', () => {
+  test('leader and follower have the same valid content', () => {
     withSeed(20261121, (random) => stress(random, 1500))
   })
 
@@ -256,7 +262,7 @@ describe('whatever is done', () => {
 
   function openStressWriter(store: PageStore): Connection {
     const writer = openWriter(store)
-    // Small, so that large transactions spill into the WAL before they commit.
+    // Small, so that large transactions spill to the WAL before they commit.
     writer.exec('PRAGMA cache_size = 20')
     return writer
   }
@@ -326,7 +332,7 @@ describe('whatever is done', () => {
   }
 })
 
-test('a database that is created on the leader is created with the same bytes on the follower', () => {
+test('a new database has the same bytes on leader and follower', () => {
   const created = createDatabase(leader.engine, 'second')
   expect(follower.checksum).toBe(created.checksum)
 })

@@ -1,5 +1,5 @@
-// SQL that two ways into the same module have to answer alike: every type, every feature that the module is built with, and
-// errors. Each script runs in a database of its own, statement by statement.
+// SQL for comparing two APIs of the module: all types, all built-in features, and errors. Each
+// script uses a separate database and runs one statement at a time.
 
 export interface CorpusScript {
   readonly name: string
@@ -220,7 +220,7 @@ export const SQL_CORPUS: readonly CorpusScript[] = [
   },
 ]
 
-/** Values that go in as parameters, with what they have to come back as. */
+/** Parameters, and the values that are read back. */
 export const PARAMETER_CORPUS: readonly (null | number | bigint | string | Uint8Array)[] = [
   null,
   0,

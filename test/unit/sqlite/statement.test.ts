@@ -1,8 +1,13 @@
-import { ParameterError, SqliteError } from '@quorumlite/sqlite'
-import type { Connection, SqlParameter, SqlValue, Statement } from '@quorumlite/sqlite'
+import {
+  ParameterError,
+  SqliteError,
+  type Connection,
+  type SqlParameter,
+  type SqlValue,
+  type Statement,
+} from '@quorumlite/sqlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Database } from './support.ts'
-import { openDatabase, thrownBy, value } from './support.ts'
+import { type Database, openDatabase, thrownBy, value } from './support.ts'
 
 let database: Database
 let connection: Connection
@@ -20,7 +25,7 @@ function prepare(sql: string): Statement {
   return statement
 }
 
-/** Sends a value through SQLite and back, with the type that SQLite gave it. */
+/** Stores a value, and returns it with the type that SQLite reports. */
 function roundTrip(parameter: SqlParameter): [SqlValue | undefined, SqlValue | undefined] {
   using statement = prepare('SELECT ?1, typeof(?1)')
   const row = statement.get([parameter], { integers: 'mixed' })
@@ -65,18 +70,18 @@ describe('values', () => {
     [new Uint8Array(0), new Uint8Array(0), 'blob'],
     [Uint8Array.of(0, 255, 1), Uint8Array.of(0, 255, 1), 'blob'],
     [new Uint8Array(70_001).fill(7), new Uint8Array(70_001).fill(7), 'blob'],
-  ])('%o comes back as it went in', (given, expected, type) => {
+  ])('%o is returned as it was stored', (given, expected, type) => {
     expect(roundTrip(given)).toEqual([expected, type])
   })
 
-  test('the first byte that differs decides which of two blobs is greater, wherever it is', () => {
+  test('two blobs are compared by the first byte that differs', () => {
     using statement = prepare('SELECT (?1 > ?2) - (?1 < ?2)')
     for (let length = 1; length <= 40; length++) {
       const blob = Uint8Array.from({ length }, (_, index) => index * 37)
       expect(statement.get([blob, blob])).toEqual([0])
       for (let place = 0; place < length; place++) {
         const greater = blob.slice()
-        // Above it by more than a signed byte can say; what follows would say the opposite.
+        // The difference exceeds a signed byte, and later bytes have the opposite order.
         greater[place] = 200
         const less = blob.map((byte, index) => (index > place ? 255 : byte))
         less[place] = 7
@@ -86,7 +91,7 @@ describe('values', () => {
     }
   })
 
-  test('every length of a text and a blob around the padding survives', () => {
+  test('texts and blobs of all lengths are returned unchanged', () => {
     for (let length = 0; length < 60; length++) {
       const text = 'abcdefghij'.repeat(6).slice(0, length)
       const blob = Uint8Array.from({ length }, (_, index) => index)
@@ -109,7 +114,7 @@ describe('values', () => {
     ])
   })
 
-  test('a text that is no UTF-8 comes out with replacement characters', () => {
+  test('a text that is not UTF-8 is returned with replacement characters', () => {
     expect(value(connection, "SELECT CAST(x'41ff42' AS TEXT)")).toBe('A\uFFFDB')
   })
 })
@@ -117,7 +122,7 @@ describe('values', () => {
 describe('integers', () => {
   const sql = 'SELECT 1, 9007199254740991, 9007199254740992, -9223372036854775808'
 
-  test('as number: one beyond 2^53-1 is refused, and the column named', () => {
+  test('as number: an integer above 2^53-1 fails with the name of its column', () => {
     using statement = prepare('SELECT 1 AS small, 9007199254740992 AS large')
     const error = thrownBy(() => statement.all())
     expect(error).toBeInstanceOf(ParameterError)
@@ -151,7 +156,7 @@ describe('integers', () => {
     ])
   })
 
-  test('the connection sets what is used unless a call says otherwise', () => {
+  test('the connection has the default for its statements', () => {
     using big = database.store.connect({ view: 'committed', profile: 'reader', integers: 'bigint' })
     expect(big.cached('SELECT 7').get()).toEqual([7n])
     expect(big.cached('SELECT 7').get(undefined, { integers: 'number' })).toEqual([7])
@@ -163,7 +168,7 @@ describe('parameters', () => {
     ['SELECT ?, ?', [1], 'the statement has 2 parameters, not 1'],
     ['SELECT ?', [1, 2], 'the statement has 1 parameter, not 2'],
     ['SELECT 1', [1], 'the statement has 0 parameters, not 1'],
-  ])('%s with %o: the count is wrong', (sql, parameters, message) => {
+  ])('%s with %o fails because of the count', (sql, parameters, message) => {
     using statement = prepare(sql)
     for (const use of [
       () => statement.run(parameters),
@@ -179,7 +184,7 @@ describe('parameters', () => {
     }
   })
 
-  test('a run without parameters that has some, and none bound, is refused', () => {
+  test('a statement with parameters cannot run before they are bound', () => {
     using statement = prepare('SELECT ?')
     expect(thrownBy(() => statement.run())).toMatchObject({ code: 'PARAMETER_COUNT' })
     expect(thrownBy(() => statement.all())).toMatchObject({ code: 'PARAMETER_COUNT' })
@@ -194,14 +199,14 @@ describe('parameters', () => {
     ['Object', {}],
     ['symbol', Symbol('s')],
     ['ArrayBuffer', new ArrayBuffer(1)],
-  ])('a %s is no SQL value: its position and type are named', (type, given) => {
+  ])('a %s fails with its position and type', (type, given) => {
     using statement = prepare('SELECT ?, ?')
     const error = thrownBy(() => statement.run([1, given as SqlParameter]))
     expect(error).toMatchObject({ code: 'PARAMETER_TYPE' })
     expect(String(error)).toContain(`parameter 2 is of type ${type}`)
   })
 
-  test('bytes that were transferred elsewhere are no empty blob', () => {
+  test('a transferred buffer is refused, not bound as an empty blob', () => {
     const bytes = new Uint8Array(5)
     structuredClone(bytes.buffer, { transfer: [bytes.buffer] })
     using statement = prepare('SELECT ?')
@@ -214,7 +219,7 @@ describe('parameters', () => {
     expect(thrownBy(() => statement.run([given]))).toMatchObject({ code: 'INTEGER_OUT_OF_RANGE' })
   })
 
-  test('names are taken with and without their prefix', () => {
+  test('names can have a prefix or not', () => {
     using statement = prepare('SELECT :a, @b, $c, :a')
     expect(statement.parameterNames).toEqual([':a', '@b', '$c'])
     expect(statement.parameterCount).toBe(3)
@@ -224,26 +229,26 @@ describe('parameters', () => {
   test.each<[Record<string, SqlParameter>, string]>([
     [{ a: 1 }, 'parameter :b is missing'],
     [{ a: 1, b: 2, c: 3 }, 'the statement has no parameter c'],
-  ])('%o: a name too few or too many is named', (given, message) => {
+  ])('%o fails with the missing or unknown name', (given, message) => {
     using statement = prepare('SELECT :a, :b')
     expect(thrownBy(() => statement.run(given))).toMatchObject({ code: 'PARAMETER_COUNT', message })
   })
 
-  test('a name is of no use for a plain question mark', () => {
+  test('a positional parameter cannot be bound by name', () => {
     using statement = prepare('SELECT ?, :a')
     expect(thrownBy(() => statement.run({ a: 1 }))).toMatchObject({ code: 'PARAMETER_COUNT' })
   })
 })
 
 describe('cells', () => {
-  /** u32 count, then int32 cells: the wire's encoding. */
+  /** u32 count, then int32 cells: the encoding of parameters. */
   function int32Cells(...integers: number[]): Uint8Array {
     return new Uint8Array(
       Uint32Array.from([integers.length, ...integers.flatMap((integer) => [1, integer])]).buffer,
     )
   }
 
-  test('what goes in as cells comes out as cells', () => {
+  test('bound cells are returned as the same cells', () => {
     using statement = prepare("SELECT ?2, ?1, 'x'")
     statement.bindCells(int32Cells(10, 20))
     const batch = statement.stepCells(10, 1000)
@@ -256,13 +261,13 @@ describe('cells', () => {
     expect(batch.cells.length).toBe(24)
   })
 
-  test('named cells are put into the order of the statement', () => {
+  test('named cells are bound in the order of the statement', () => {
     using statement = prepare('SELECT :first, :second')
     statement.bindCells(int32Cells(2, 1), ['second', 'first'])
     expect(statement.all()).toEqual([[1, 2]])
   })
 
-  test('the count has to be right, with names and without', () => {
+  test('the count must match, with names and without', () => {
     using statement = prepare('SELECT :a')
     const wrongCount = { code: 'PARAMETER_COUNT' }
     expect(thrownBy(() => statement.bindCells(int32Cells(1, 2)))).toMatchObject({
@@ -294,7 +299,7 @@ describe('running', () => {
   const counting =
     'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?) SELECT i, hex(zeroblob(i)) FROM n'
 
-  test('rows come in batches of at most so many', () => {
+  test('rows are returned in batches with a maximum number', () => {
     using statement = prepare(counting)
     statement.bind([10])
     const first = statement.step(4)
@@ -305,7 +310,7 @@ describe('running', () => {
     expect(second.done).toBe(true)
   })
 
-  test('cells come in batches of about so many bytes, and one row at least', () => {
+  test('cells are returned in batches with an approximate size, and at least one row', () => {
     using statement = prepare(counting)
     statement.bind([200])
     let rowCount = 0
@@ -322,7 +327,7 @@ describe('running', () => {
     expect(statement.stepCells(1000, 1)).toMatchObject({ rowCount: 1 })
   })
 
-  test('all rows come, however many', () => {
+  test('all() returns any number of rows', () => {
     using statement = prepare(
       'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100000) SELECT i FROM n',
     )
@@ -331,7 +336,7 @@ describe('running', () => {
     expect(all.at(-1)).toEqual([100_000])
   })
 
-  test('get gives the first row and ends the run', () => {
+  test('get() returns the first row and ends the run', () => {
     using statement = prepare(counting)
     expect(statement.get([5])?.[0]).toBe(1)
     expect(statement.get([5])?.[0]).toBe(1)
@@ -339,7 +344,7 @@ describe('running', () => {
     expect(none.get()).toBeUndefined()
   })
 
-  test('reset starts again with the same bindings', () => {
+  test('reset() starts again with the same bindings', () => {
     using statement = prepare(counting)
     statement.bind([3])
     statement.step(2)
@@ -347,7 +352,7 @@ describe('running', () => {
     expect(statement.step(100).rows.length).toBe(3)
   })
 
-  test('an error in the middle of the rows is thrown, and the statement runs again', () => {
+  test('an error after some rows is thrown, and the statement can run again', () => {
     using statement = prepare('SELECT abs(?1 + column1) FROM (VALUES (0), (1))')
     expect(thrownBy(() => statement.all([-(2n ** 63n)]))).toBeInstanceOf(SqliteError)
     expect(statement.all([5])).toEqual([[5], [6]])
@@ -375,7 +380,7 @@ describe('running', () => {
     expect(statement.columns).toEqual(['a', 'b'])
   })
 
-  test('RETURNING gives the rows of a write', () => {
+  test('a write with RETURNING has rows', () => {
     connection.exec('CREATE TABLE returned (id INTEGER PRIMARY KEY, v)')
     using insert = prepare('INSERT INTO returned (v) VALUES (?), (?) RETURNING id, v')
     expect(insert.all(['a', 'b'])).toEqual([

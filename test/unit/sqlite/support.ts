@@ -1,8 +1,15 @@
-// What the tests of this folder share: an engine with a database, a replica that follows it, a seeded random source.
-import type { Connection, Engine, EngineOptions, PageStore, SqlValue } from '@quorumlite/sqlite'
-import { createEngine } from '@quorumlite/sqlite'
+// Helpers for the tests of this folder: an engine with a database, a replica, a seeded random
+// source.
+import {
+  type Connection,
+  type Engine,
+  type EngineOptions,
+  type PageStore,
+  type SqlValue,
+  createEngine,
+} from '@quorumlite/sqlite'
 
-/** A database as a new cluster creates it: page 1 and nothing else. */
+/** A database with only page 1, as in a new cluster. */
 export function createDatabase(engine: Engine, name: string = 'main'): PageStore {
   const store = engine.createStore(name)
   const restore = store.restore()
@@ -43,7 +50,7 @@ export function value(connection: Connection, sql: string): SqlValue | undefined
   return connection.cached(sql).get()?.[0]
 }
 
-/** Ships every commit that is on its way to the replica, and publishes it on both. */
+/** Applies all speculative commits to the replica, and publishes them on both. */
 export function replicate(leader: PageStore, replica: PageStore): Uint8Array[] {
   const shipped: Uint8Array[] = []
   for (let commit = leader.takeCommit(); commit !== undefined; commit = leader.takeCommit()) {
@@ -85,7 +92,7 @@ export function createRandom(seed: number): Random {
   }
 }
 
-/** Runs a test body that depends on a seed; a failure says how to see it again. */
+/** Runs a test that depends on a seed. On failure, prints how to repeat it. */
 export function withSeed(defaultSeed: number, body: (random: Random) => void): void {
   const seed = Number(process.env['QUORUMLITE_SEED'] ?? defaultSeed)
   try {

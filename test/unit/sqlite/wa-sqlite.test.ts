@@ -1,23 +1,31 @@
-// npm wa-sqlite and the thin binding have to give the same answers to the same SQL.
-import { createEngine, createMemory, createWaSqliteModule, SqliteError } from '@quorumlite/sqlite'
-import type { Connection, Engine, PageStore, SqlValue } from '@quorumlite/sqlite'
+// wa-sqlite and this package's API give the same results for the same SQL.
+import {
+  createEngine,
+  createWaSqliteModule,
+  SqliteError,
+  type Connection,
+  type Engine,
+  type PageStore,
+  type SqlValue,
+} from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import * as SQLite from 'wa-sqlite'
 import { PARAMETER_CORPUS, SQL_CORPUS } from './sql-corpus.ts'
-import { createDatabase, openReader, openWriter, rows } from './support.ts'
+import { createDatabase, openReader, openWriter } from './support.ts'
 
-/** What a statement did, whichever way it went in. */
+/** The result of a statement with either API. */
 type Answer =
   | { readonly columns: readonly string[]; readonly rows: readonly (readonly SqlValue[])[] }
   | { readonly error: string; readonly code: number }
 
 let engine: Engine
-let sqlite3: SQLiteAPI
 
 beforeEach(async () => {
   engine = await createEngine({ now: () => Date.UTC(2026, 10, 21), random: (into) => into.fill(7) })
-  sqlite3 = SQLite.Factory(createWaSqliteModule(engine, { writable: true }))
 })
+
+const drive = (connection: Connection): SQLiteAPI =>
+  SQLite.Factory(createWaSqliteModule(() => connection))
 
 afterEach(() => engine[Symbol.dispose]())
 
@@ -34,7 +42,7 @@ function askThin(connection: Connection, sql: string): Answer {
   }
 }
 
-async function askWaSqlite(db: number, sql: string): Promise<Answer> {
+async function askWaSqlite(sqlite3: SQLiteAPI, db: number, sql: string): Promise<Answer> {
   const text = sqlite3.str_new(db, sql)
   try {
     const prepared = await sqlite3.prepare_v2(db, sqlite3.str_value(text))
@@ -49,7 +57,7 @@ async function askWaSqlite(db: number, sql: string): Promise<Answer> {
       await sqlite3.finalize(prepared.stmt)
     }
   } catch (error) {
-    if (!(error instanceof SQLite.SQLiteError)) throw error
+    if (!(error instanceof SqliteError)) throw error
     return { error: error.message, code: error.code }
   } finally {
     sqlite3.str_finish(text)
@@ -57,7 +65,7 @@ async function askWaSqlite(db: number, sql: string): Promise<Answer> {
 }
 
 function asSqlValue(value: SQLiteCompatibleType): SqlValue {
-  if (Array.isArray(value)) throw new Error('wa-sqlite gives blobs as Uint8Array')
+  if (Array.isArray(value)) throw new Error('wa-sqlite returns blobs as Uint8Array')
   return value
 }
 
@@ -70,10 +78,11 @@ describe('the same SQL has the same answers', () => {
     const thin = createDatabase(engine, 'thin')
     const wide = createDatabase(engine, 'wide')
     using connection = openWriter(thin)
+    const sqlite3 = drive(openWriter(wide))
     const db = await sqlite3.open_v2('wide')
     for (const sql of statements) {
       const answer = askThin(connection, sql)
-      expect(await askWaSqlite(db, sql), sql).toEqual(answer)
+      expect(await askWaSqlite(sqlite3, db, sql), sql).toEqual(answer)
       expect(sqlite3.get_autocommit(db) !== 0, sql).toBe(connection.autocommit)
       publishAll(thin)
       publishAll(wide)
@@ -106,6 +115,7 @@ describe('the same parameters have the same answers', () => {
       connection.exec('CREATE TABLE t (v, type, length)')
       const direct = connection.cached(sql).all([parameter], { integers: 'mixed' })
 
+      const sqlite3 = drive(openWriter(wide))
       const db = await sqlite3.open_v2('wide')
       await sqlite3.exec(db, 'CREATE TABLE t (v, type, length)')
       const text = sqlite3.str_new(db, sql)
@@ -125,70 +135,181 @@ describe('the same parameters have the same answers', () => {
   )
 })
 
-describe('inside a node', () => {
-  test('wa-sqlite connections read what is committed, and cannot write', async () => {
+describe('a connection that only reads', () => {
+  test('sees committed data and cannot write', async () => {
     const store = createDatabase(engine)
     using writer = openWriter(store)
     writer.exec("CREATE TABLE t (a); INSERT INTO t VALUES ('committed')")
     publishAll(store)
-    writer.exec("INSERT INTO t VALUES ('on its way')")
-    const readOnly = SQLite.Factory(createWaSqliteModule(engine))
-    const db = await readOnly.open_v2('main')
+    writer.exec("INSERT INTO t VALUES ('speculative')")
+    const sqlite3 = drive(openReader(store))
+    const db = await sqlite3.open_v2('main')
     const read = async (): Promise<unknown> =>
-      (await readOnly.execWithParams(db, 'SELECT a FROM t', [])).rows
+      (await sqlite3.execWithParams(db, 'SELECT a FROM t', [])).rows
     expect(await read()).toEqual([['committed']])
-    await expect(readOnly.exec(db, "INSERT INTO t VALUES ('x')")).rejects.toMatchObject({
+    await expect(sqlite3.exec(db, "INSERT INTO t VALUES ('x')")).rejects.toMatchObject({
       code: SQLite.SQLITE_READONLY,
     })
     publishAll(store)
-    expect(await read()).toEqual([['committed'], ['on its way']])
-    await readOnly.close(db)
-  })
-
-  test('a database that there is not cannot be opened', async () => {
-    await expect(sqlite3.open_v2('nowhere')).rejects.toMatchObject({ code: SQLite.SQLITE_CANTOPEN })
-  })
-
-  test('its commits are versions like any other', async () => {
-    const store = createDatabase(engine)
-    const db = await sqlite3.open_v2('main')
-    await sqlite3.exec(db, "CREATE TABLE t (a); INSERT INTO t VALUES ('wide')")
-    expect(store.speculativeCount).toBe(2)
-    using reader = openReader(store)
-    publishAll(store)
-    expect(rows(reader, 'SELECT a FROM t')).toEqual([['wide']])
+    expect(await read()).toEqual([['committed'], ['speculative']])
     await sqlite3.close(db)
   })
+})
 
-  test('a store that is disposed under an open connection leaves errors, not a crash', async () => {
-    const store = createDatabase(engine)
-    const db = await sqlite3.open_v2('main')
-    await sqlite3.exec(db, 'CREATE TABLE t (a)')
-    store[Symbol.dispose]()
-    await expect(sqlite3.exec(db, 'SELECT * FROM t')).rejects.toBeInstanceOf(SQLite.SQLiteError)
-    await sqlite3.close(db)
-    createDatabase(engine)
+describe('functions in JavaScript', () => {
+  let sqlite3: SQLiteAPI
+  let db: number
+
+  beforeEach(async () => {
+    sqlite3 = drive(openWriter(createDatabase(engine)))
+    db = await sqlite3.open_v2('main')
   })
 
-  test('what would call JavaScript from SQLite is refused by name', async () => {
-    createDatabase(engine)
-    const db = await sqlite3.open_v2('main')
-    const noFunction = (): number =>
+  const first = async (sql: string): Promise<unknown> =>
+    (await sqlite3.execWithParams(db, sql, [])).rows[0]?.[0]
+
+  const define = (name: string, call: (...values: SQLiteCompatibleType[]) => unknown): number =>
+    sqlite3.create_function(db, name, -1, SQLite.SQLITE_UTF8, 0, (context, values) => {
+      const given = Array.from(values, (value) => sqlite3.value(value))
+      sqlite3.result(context, call(...given) as SQLiteCompatibleType)
+    })
+
+  test.each(PARAMETER_CORPUS.map((parameter, index) => ({ index, parameter })))(
+    'accept and return every value: parameter $index',
+    async ({ parameter }) => {
+      define('same', (value) => (value instanceof Uint8Array ? value.slice() : value))
+      const sql = 'SELECT ?1, same(?1)'
+      const { rows } = await sqlite3.execWithParams(db, sql, [parameter] as SQLiteCompatibleType[])
+      expect(rows[0]![1]).toEqual(rows[0]![0])
+    },
+  )
+
+  test('are called for each row, with any number of arguments', async () => {
+    define('count_of', (...values) => values.length)
+    expect(await first('SELECT count_of() || count_of(1) || count_of(1, 2, NULL)')).toBe('013')
+  })
+
+  test('may be replaced, and read their user data', async () => {
+    define('version', () => 1)
+    expect(await first('SELECT version()')).toBe(1)
+    sqlite3.create_function(db, 'VERSION', -1, SQLite.SQLITE_UTF8, 42, (context) =>
+      sqlite3.result(context, sqlite3.user_data(context) as number),
+    )
+    expect(await first('SELECT version()')).toBe(42)
+  })
+
+  test('fail their statement when they throw, and the next one runs', async () => {
+    const thrown = new RangeError('no score below 0')
+    define('fails', () => {
+      throw thrown
+    })
+    await expect(first('SELECT fails()')).rejects.toMatchObject({
+      message: 'no score below 0',
+      code: SQLite.SQLITE_ERROR,
+      cause: thrown,
+    })
+    await expect(first('SELECT nosuchcolumn')).rejects.not.toMatchObject({ cause: thrown })
+    expect(await first('SELECT 1')).toBe(1)
+  })
+
+  test.each([async () => {}, () => 5])('must not return anything: %s', async (call) => {
+    sqlite3.create_function(db, 'returns', 0, SQLite.SQLITE_UTF8, 0, call)
+    await expect(first('SELECT returns()')).rejects.toThrow('result(context, value)')
+  })
+
+  test('can run other statements, but cannot use the one that calls them', async () => {
+    let running = 0
+    define('inner', () => sqlite3.data_count(running))
+    for await (const statement of sqlite3.statements(db, 'SELECT inner()')) {
+      running = statement
+      await expect(sqlite3.step(statement)).rejects.toThrow('cannot use the statement')
+    }
+  })
+
+  test('can close their connection: the statement fails, and the engine stays usable', async () => {
+    const store = createDatabase(engine, 'other')
+    const connection = openReader(store)
+    const other = drive(connection)
+    const handle = await other.open_v2('other')
+    const call = (): void => connection[Symbol.dispose]()
+    other.create_function(handle, 'ends', 0, SQLite.SQLITE_UTF8, 0, call)
+    await expect(other.exec(handle, 'SELECT ends()')).rejects.toMatchObject({ code: 'CLOSED' })
+    expect(await first('SELECT 1')).toBe(1)
+    expect(engine.memoryUsage().connections).toBe(1)
+  })
+
+  test('that are aggregates are refused with an alternative', () => {
+    const none = (): void => undefined
+    const aggregate = (): number =>
+      sqlite3.create_function(db, 'f', 1, SQLite.SQLITE_UTF8, 0, undefined, none, none)
+    expect(aggregate).toThrow('json_group_array')
+    expect(() => sqlite3.update_hook(db, none)).toThrow('update_hook is not supported')
+  })
+})
+
+describe('the end of a connection', () => {
+  test('closes its statements and frees its memory', async () => {
+    const store = createDatabase(engine)
+    const openAndClose = async (): Promise<void> => {
+      const sqlite3 = drive(openReader(store))
+      const db = await sqlite3.open_v2('main')
       sqlite3.create_function(db, 'f', 0, SQLite.SQLITE_UTF8, 0, () => undefined)
-    expect(noFunction).toThrow('create_function is not offered')
-    expect(() => sqlite3.update_hook(db, () => undefined)).toThrow('update_hook is not offered')
+      const text = sqlite3.str_new(db, 'SELECT f() FROM sqlite_schema')
+      const prepared = await sqlite3.prepare_v2(db, sqlite3.str_value(text))
+      sqlite3.str_finish(text)
+      await sqlite3.close(db)
+      await expect(sqlite3.step(prepared!.stmt)).rejects.toMatchObject({ code: 'CLOSED' })
+      expect(await sqlite3.finalize(prepared!.stmt)).toBe(SQLite.SQLITE_OK)
+    }
+    await openAndClose()
+    const before = engine.memoryUsage()
+    for (let i = 0; i < 100; i++) await openAndClose()
+    expect(engine.memoryUsage()).toEqual(before)
+  })
+
+  test('open statements fail with an error when their store is disposed', async () => {
+    const store = createDatabase(engine)
+    const sqlite3 = drive(openWriter(store))
+    const db = await sqlite3.open_v2('main')
+    await sqlite3.exec(db, 'CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)')
+    const reading = sqlite3.exec(db, 'SELECT * FROM t', () => store[Symbol.dispose]())
+    await expect(reading).rejects.toMatchObject({ code: 'CLOSED' })
+    await expect(sqlite3.exec(db, 'SELECT * FROM t')).rejects.toMatchObject({ code: 'CLOSED' })
     await sqlite3.close(db)
-  })
-
-  test('an engine in shared memory is refused', async () => {
-    using shared = await createEngine({ memory: createMemory({ shared: true }) })
-    expect(() => createWaSqliteModule(shared)).toThrow('TextDecoder')
-  })
-
-  test('an engine that is disposed says so', async () => {
     createDatabase(engine)
+  })
+
+  test('calls after the engine was disposed fail with an error', async () => {
+    const sqlite3 = drive(openReader(createDatabase(engine)))
     const db = await sqlite3.open_v2('main')
     engine[Symbol.dispose]()
     await expect(sqlite3.exec(db, 'SELECT 1')).rejects.toMatchObject({ code: 'CLOSED' })
+    await sqlite3.close(db)
   })
+})
+
+test('thousands of statements, with functions and errors, do not leak memory', async () => {
+  const sqlite3 = drive(openWriter(createDatabase(engine)))
+  const db = await sqlite3.open_v2('main')
+  sqlite3.create_function(db, 'same', 1, SQLite.SQLITE_UTF8, 0, (context, [value]) =>
+    sqlite3.result(context, sqlite3.value(value!)),
+  )
+  const run = async (count: number): Promise<number> => {
+    for (let i = 0; i < count; i++) {
+      const blob = new Uint8Array(1_000)
+      await sqlite3.execWithParams(db, 'SELECT same(?), same(?)', ['x'.repeat(1_000), blob])
+      await expect(sqlite3.exec(db, 'SELECT same(1, 2)')).rejects.toThrow('wrong number')
+    }
+    return engine.memoryUsage().allocatedBytes
+  }
+  const before = await run(100)
+  expect(await run(3_000)).toBe(before)
+})
+
+test('a script continues after an empty statement', async () => {
+  const sqlite3 = drive(openWriter(createDatabase(engine)))
+  const db = await sqlite3.open_v2('main')
+  const seen: unknown[] = []
+  await sqlite3.exec(db, "SELECT 'é';; -- none\n; SELECT 2;", (row) => seen.push(row[0]))
+  expect(seen).toEqual(['é', 2])
 })

@@ -1,10 +1,7 @@
-// One connection runs everybody's writes: nothing may leak from one request to the next (ARCHITECTURE.md, "The shared
-// writer connection").
-import { SqliteError } from '@quorumlite/sqlite'
-import type { Connection } from '@quorumlite/sqlite'
+// One connection runs the writes of all clients, so a request must not affect later ones.
+import { SqliteError, type Connection } from '@quorumlite/sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Database } from './support.ts'
-import { openDatabase, openReader, rows, thrownBy, value } from './support.ts'
+import { type Database, openDatabase, openReader, rows, thrownBy, value } from './support.ts'
 
 let database: Database
 let writer: Connection
@@ -93,7 +90,7 @@ describe('the reader profile', () => {
 })
 
 describe('the writer profile', () => {
-  test('VACUUM passes, though it attaches a nameless database', () => {
+  test('VACUUM is allowed, although it attaches a database', () => {
     writer.exec('INSERT INTO t (v) VALUES (randomblob(20000)); DELETE FROM t')
     const before = value(writer, 'PRAGMA page_count')
     writer.exec('VACUUM')
@@ -101,7 +98,7 @@ describe('the writer profile', () => {
     expect(value(writer, 'PRAGMA integrity_check')).toBe('ok')
   })
 
-  test('VACUUM INTO, which would write elsewhere, does not pass', () => {
+  test('VACUUM INTO is refused, because it writes to another file', () => {
     expect(thrownBy(() => writer.exec("VACUUM INTO 'elsewhere'"))).toBeInstanceOf(SqliteError)
   })
 
@@ -110,7 +107,7 @@ describe('the writer profile', () => {
     expect(value(writer, 'PRAGMA user_version')).toBe(7)
   })
 
-  test('a refused statement leaves the next one untouched', () => {
+  test('a refused statement does not affect the next one', () => {
     expectRefused(writer, 'CREATE TEMP TABLE t (a)')
     const error = thrownBy(() => writer.exec('SELECT * FROM nosuchtable'))
     expect(error).toMatchObject({ name: 'SQLITE_ERROR', deniedReason: undefined })
@@ -118,7 +115,7 @@ describe('the writer profile', () => {
 })
 
 describe('after a request', () => {
-  test('foreign keys are on again', () => {
+  test('foreign keys are enforced again', () => {
     writer.exec('CREATE TABLE child (t_id REFERENCES t (id))')
     writer.setForeignKeys(false)
     writer.exec('INSERT INTO child VALUES (99)')
@@ -133,14 +130,14 @@ describe('after a request', () => {
     ['foreign_keys', 0, 1],
     ['defer_foreign_keys', 1, 0],
     ['recursive_triggers', 1, 0],
-  ])('PRAGMA %s = %d, which is let through, is undone', (pragma, set, expected) => {
+  ])('PRAGMA %s = %d, which is allowed, is reset', (pragma, set, expected) => {
     writer.exec(`PRAGMA ${pragma} = ${set}`)
     expect(value(writer, `PRAGMA ${pragma}`)).toBe(set)
     writer.resetRequestState()
     expect(value(writer, `PRAGMA ${pragma}`)).toBe(expected)
   })
 
-  test("an auto_vacuum mode is not what somebody else's VACUUM sets", () => {
+  test('a VACUUM does not apply the auto_vacuum mode of an earlier request', () => {
     writer.exec('PRAGMA auto_vacuum = FULL')
     writer.resetRequestState()
     writer.exec('VACUUM')
@@ -155,7 +152,7 @@ describe('after a request', () => {
     expect([writer.lastInsertRowid(), writer.changes]).toEqual([0, 0])
   })
 
-  test('a transaction that was left open is rolled back', () => {
+  test('an open transaction is rolled back', () => {
     writer.begin()
     writer.exec("INSERT INTO t (v) VALUES ('x')")
     writer.resetRequestState()
@@ -164,7 +161,7 @@ describe('after a request', () => {
     expect(database.store.info().writing).toBe(false)
   })
 
-  test('a statement that was left running is closed', () => {
+  test('a running statement is closed', () => {
     writer.exec("INSERT INTO t (v) VALUES ('a'), ('b')")
     const running = writer.cached('SELECT v FROM t')
     running.step(1)
@@ -173,7 +170,7 @@ describe('after a request', () => {
     expect(writer.cached('SELECT v FROM t').all()).toEqual([['a'], ['b']])
   })
 
-  test('transaction text that was allowed is refused again, cached or not', () => {
+  test('transaction statements that were allowed are refused again, also if they are cached', () => {
     writer.setAllowTransactions(true)
     writer.cached('BEGIN').run()
     writer.cached('SAVEPOINT s').run()
@@ -188,14 +185,14 @@ describe('after a request', () => {
     }
   })
 
-  test("the host's own BEGIN is not lent to SQL text", () => {
+  test('BEGIN in SQL text is refused, although the host can begin transactions', () => {
     writer.begin()
     writer.commit()
     expect(thrownBy(() => writer.cached('BEGIN IMMEDIATE'))).toMatchObject({ name: 'SQLITE_AUTH' })
     expect(thrownBy(() => writer.cached('COMMIT'))).toMatchObject({ name: 'SQLITE_AUTH' })
   })
 
-  test("the host's BEGIN works after the schema changed", () => {
+  test('the host can begin a transaction after a change of the schema', () => {
     writer.begin()
     writer.exec('CREATE TABLE u (a)')
     writer.commit()
@@ -207,7 +204,7 @@ describe('after a request', () => {
 })
 
 describe('inside a transaction', () => {
-  test('OR ROLLBACK ends it, and autocommit tells', () => {
+  test('OR ROLLBACK ends it and sets autocommit', () => {
     writer.begin()
     writer.exec("INSERT INTO t (v) VALUES ('a')")
     expect(thrownBy(() => writer.exec("INSERT OR ROLLBACK INTO t (v) VALUES ('a')"))).toMatchObject(
@@ -219,7 +216,7 @@ describe('inside a transaction', () => {
     expect(value(writer, 'SELECT count(*) FROM t')).toBe(0)
   })
 
-  test('RAISE(ROLLBACK) in a trigger ends it, and autocommit tells', () => {
+  test('RAISE(ROLLBACK) in a trigger ends it and sets autocommit', () => {
     writer.exec("CREATE TRIGGER no BEFORE DELETE ON t BEGIN SELECT RAISE(ROLLBACK, 'kept'); END")
     writer.exec("INSERT INTO t (v) VALUES ('a')")
     writer.begin()
@@ -229,7 +226,7 @@ describe('inside a transaction', () => {
     expect(rows(writer, 'SELECT v FROM t')).toEqual([['a']])
   })
 
-  test('a plain constraint error leaves it open', () => {
+  test('a constraint error does not end it', () => {
     writer.begin()
     writer.exec("INSERT INTO t (v) VALUES ('a')")
     expect(() => writer.exec("INSERT INTO t (v) VALUES ('a')")).toThrow(SqliteError)

@@ -1,12 +1,12 @@
-import { storageContract } from '@quorumlite/storage/contract'
+import { storageContract } from '@quorumlite/testing'
 import { describe, it } from 'vitest'
 
-import { levelFixture, memoryFixture, volatileFixture } from './fixtures.ts'
+import { levelFixture, memoryFixture, simulatedFixture } from './fixtures.ts'
 
 describe.each([
   { implementation: 'LevelDB', create: levelFixture },
-  { implementation: 'the volatile disk', create: volatileFixture },
-  { implementation: 'memory-level, as a user may bring it', create: memoryFixture },
+  { implementation: 'the simulated disk', create: simulatedFixture },
+  { implementation: 'memory-level, as an example of a custom database', create: memoryFixture },
 ])('storage on $implementation', ({ create }) => {
   for (const { name, run } of storageContract) {
     it(name, () => run(create))

@@ -1,9 +1,10 @@
-// Several groups that append, check-point and cut their logs at once, over segments of a few records, with crashes and failing
-// disks. Replay one: SEED=17 npx vitest run test/unit/storage/crash-concurrent.test.ts
+// Several groups append, write checkpoints and compact their logs concurrently, with small
+// segments, crashes and disk errors. Replay one: SEED=17 npx vitest run
+// test/unit/storage/crash-concurrent.test.ts
 
 import type { Entry, HardState } from '@quorumlite/raft'
-import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { type GroupStorage, type NodeStorage, openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
 import { expect, it } from 'vitest'
 
 import { seededRandom } from './fixtures.ts'
@@ -16,7 +17,7 @@ const SEEDS =
 
 type Random = ReturnType<typeof seededRandom>
 
-/** What Raft knows of a group's log. The entries that were cut stay here. */
+/** The expected log of a group, including compacted entries. */
 interface Log {
   readonly hardState: HardState
   readonly entries: readonly Entry[]
@@ -26,9 +27,9 @@ const EMPTY: Log = { hardState: { term: 0, vote: 0, commit: 0 }, entries: [] }
 
 class GroupLife {
   readonly #random: Random
-  /** What was acknowledged. */
+  /** The acknowledged log. */
   #log: Log = EMPTY
-  /** What a crash may leave of the append that is under way. */
+  /** The logs that a crash during the running append may leave. */
   #possible: readonly Log[] = []
   #target = 0
 
@@ -36,10 +37,10 @@ class GroupLife {
     this.#random = random
   }
 
-  /** Whatever of the last life is there has to be all that was acknowledged. */
+  /** Verifies that everything acknowledged before the crash exists. */
   recover(group: GroupStorage): void {
-    const found = [this.#log, ...this.#possible].find((log) => isWhatIsThere(group, log))
-    expect(found, 'what was acknowledged, or what was being appended').toBeDefined()
+    const found = [this.#log, ...this.#possible].find((log) => hasLog(group, log))
+    expect(found, 'the acknowledged log, with or without the interrupted append').toBeDefined()
     this.#log = { ...found!, hardState: group.initialState().hardState }
     this.#possible = []
     this.#target = Math.max(group.checkpointTarget ?? 0, group.checkpoint?.index ?? 0)
@@ -56,11 +57,11 @@ class GroupLife {
       await group.append(isVote ? { hardState } : { hardState, entries })
       this.#log = steps.at(-1)!
       this.#possible = []
-      expect(isWhatIsThere(group, this.#log)).toBe(true)
+      expect(hasLog(group, this.#log)).toBe(true)
     }
   }
 
-  /** The log after the append, preceded by what its first entries alone would make. */
+  /** The log after the append, preceded by the logs after each of its first entries. */
   #nextAppend(): readonly Log[] {
     const { hardState: known, entries } = this.#log
     if (this.#random.integer(8) === 0) {
@@ -102,7 +103,7 @@ class GroupLife {
   }
 }
 
-function isWhatIsThere(group: GroupStorage, { hardState, entries }: Log): boolean {
+function hasLog(group: GroupStorage, { hardState, entries }: Log): boolean {
   const { term, vote, commit } = group.initialState().hardState
   if (term !== hardState.term || vote !== hardState.vote || commit > hardState.commit) return false
   if (group.lastIndex() !== entries.length) return false
@@ -114,7 +115,7 @@ function isWhatIsThere(group: GroupStorage, { hardState, entries }: Log): boolea
   })
 }
 
-/** Runs what waits for the disk in any order. */
+/** Resumes waiting operations in random order. */
 function shuffled(random: Random): (resume: () => void) => void {
   const waiting: (() => void)[] = []
   const runOne = (): void => {
@@ -128,7 +129,7 @@ function shuffled(random: Random): (resume: () => void) => void {
 
 async function live(seed: number): Promise<void> {
   const random = seededRandom(seed)
-  const disk = createVolatileDisk({ random, schedule: shuffled(random) })
+  const disk = createSimulatedDisk({ random, schedule: shuffled(random) })
   const groups = Array.from({ length: 1 + random.integer(3) }, () => new GroupLife(random))
   for (let life = 0; life < LIVES; life++) {
     const { crashes, steps } = disk.counters
@@ -168,7 +169,7 @@ async function live(seed: number): Promise<void> {
   }
 }
 
-it.each(SEEDS)('groups at work at once, seed %i', async (seed) => {
+it.each(SEEDS)('concurrent groups keep their logs, seed %i', async (seed) => {
   await live(seed).catch((error: unknown) => {
     const replay = `SEED=${seed} npx vitest run test/unit/storage/crash-concurrent.test.ts`
     throw new Error(`seed ${seed} failed; replay: ${replay}`, { cause: error })

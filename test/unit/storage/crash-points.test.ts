@@ -1,12 +1,20 @@
-// Every step of every write of a scripted life, crashed at: before it reaches the disk, between write and sync, and
-// between sync and acknowledgement.
+// Crashes at every step of every write of a scripted sequence: before the write, before its sync,
+// and before its acknowledgement.
 
-import type { CrashLoss, VolatileDisk } from '@quorumlite/storage'
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { type CrashLoss, type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
+import { openStorage } from '@quorumlite/storage'
 import { describe, expect, it } from 'vitest'
 
-import type { Model, Operation } from './model.ts'
-import { EMPTY_MODEL, GROUP, lastIndexOf, lastTermOf, pageKey, verifyGroup } from './model.ts'
+import {
+  type Model,
+  type Operation,
+  EMPTY_MODEL,
+  GROUP,
+  lastIndexOf,
+  lastTermOf,
+  pageKey,
+  verifyGroup,
+} from './model.ts'
 import {
   abandonInstall,
   append,
@@ -23,7 +31,7 @@ import {
 
 type Step = (model: Model) => Operation
 
-/** A few records. */
+/** A segment has space for a few records. */
 const SEGMENT_BYTES = 512
 
 function changes(
@@ -37,7 +45,7 @@ const SCRIPT: readonly Step[] = [
   (m) => append(m, 1, 4, 1),
   (m) => append(m, 5, 3, 2),
   (m) => append(m, 8, 3, 3),
-  // A cut inside the second record that deletes the third, then one at a bound, then one of everything uncommitted.
+  // Conflicts inside the second record, between two records, and at the first uncommitted entry.
   (m) => append(m, 6, 2, 4),
   (m) => append(m, 8, 2, 5),
   (m) => append(m, 8, 4, 6),
@@ -73,19 +81,24 @@ const SCRIPT: readonly Step[] = [
   (m) => installChanges(m, 70, lastTermOf(m), changes([1, 1, 51], [1, 2, undefined], [2, 1, 52])),
   (m) => append(m, 71, 4, 13),
   (m) => commit(m, 71),
-  // As a node that repairs its pages: what it acknowledged stays.
+  // As in a repair of pages: acknowledged entries stay.
   (m) => installChanges(m, 72, lastTermOf(m), changes([1, 2, 61], [2, 1, undefined])),
   (m) => append(m, 75, 1, 14),
   (m) => install(m, 80, lastTermOf(m), 43),
   (m) => append(m, 81, 1, 15),
 ]
 
-function createDisk(): VolatileDisk {
-  return createVolatileDisk({ random: { next: () => 0 } })
+function createDisk(): SimulatedDisk {
+  return createSimulatedDisk({ random: { next: () => 0 } })
 }
 
-/** Runs the script until it is done or the disk crashes; returns what was acknowledged, and what was under way. */
-async function live(disk: VolatileDisk): Promise<{ acknowledged: Model; interrupted?: Operation }> {
+/**
+ * Runs the script to its end or to the crash. Returns the acknowledged state and the interrupted
+ * operation.
+ */
+async function live(
+  disk: SimulatedDisk,
+): Promise<{ acknowledged: Model; interrupted?: Operation }> {
   let model = EMPTY_MODEL
   let operation: Operation | undefined
   try {
@@ -117,7 +130,7 @@ async function crashAt(number: number, loss: CrashLoss): Promise<void> {
   disk.onStep = undefined
   const recovered = await openStorage({ ...disk.open(), segmentBytes: SEGMENT_BYTES })
   const model = await verifyGroup(recovered.group(GROUP), acknowledged, interrupted)
-  // What is left goes on as if nothing had happened, and nothing that was replaced stays behind.
+  // The storage can be used after the crash, and obsolete rows are deleted.
   const next = append(model, lastIndexOf(model) + 1, 2, 99)
   await next.run(recovered)
   await recovered.settled()
@@ -125,14 +138,14 @@ async function crashAt(number: number, loss: CrashLoss): Promise<void> {
   const again = await openStorage({ ...disk.open(), segmentBytes: SEGMENT_BYTES })
   await verifyGroup(again.group(GROUP), next.after)
   await again.close()
-  // A snapshot that was being received is kept, to be gone on with.
+  // A snapshot that was being received can be resumed.
   const staged = (await countRows(disk, 0x10, 4)) > 0
   if (!staged) expect(await countRows(disk, 0x10, 3)).toBe(next.after.pages.size)
   expect(disk.counters.unsyncedMax).toBe(1)
 }
 
-/** Rows of one kind of all groups and generations, as docs/formats.md lays them out. */
-async function countRows(disk: VolatileDisk, prefix: number, kind: number): Promise<number> {
+/** Counts the rows of one kind in all groups and generations. See docs/formats.md. */
+async function countRows(disk: SimulatedDisk, prefix: number, kind: number): Promise<number> {
   const level = disk.openLevel()
   await level.open()
   const keys = await level.keys().all()
@@ -140,8 +153,8 @@ async function countRows(disk: VolatileDisk, prefix: number, kind: number): Prom
   return keys.filter((key) => key[0] === prefix && key[5] === kind).length
 }
 
-describe('a crash at any step of any write', () => {
-  it('runs the script to its end without one', async () => {
+describe('crashes at each step of each write', () => {
+  it('do not happen without an injected fault', async () => {
     const disk = createDisk()
     const { acknowledged, interrupted } = await live(disk)
     expect(interrupted).toBeUndefined()
@@ -152,7 +165,7 @@ describe('a crash at any step of any write', () => {
   })
 
   it.each(['all', 'none'] as const)(
-    'leaves everything acknowledged and nothing torn (loss of unsynced writes: %s)',
+    'keep all acknowledged writes and no partial ones (loss of unsynced writes: %s)',
     async (loss) => {
       const golden = createDisk()
       await live(golden)

@@ -1,11 +1,21 @@
-// Random lives with random crashes. Replay one: SEED=17 npx vitest run test/unit/storage/crash-random.test.ts
+// Random operations with random crashes. Replay one: SEED=17 npx vitest run
+// test/unit/storage/crash-random.test.ts
 
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
+import { openStorage } from '@quorumlite/storage'
 import { expect, it } from 'vitest'
 
 import { seededRandom } from './fixtures.ts'
-import type { Model, Operation } from './model.ts'
-import { EMPTY_MODEL, GROUP, lastIndexOf, lastTermOf, pageKey, verifyGroup } from './model.ts'
+import {
+  type Model,
+  type Operation,
+  EMPTY_MODEL,
+  GROUP,
+  lastIndexOf,
+  lastTermOf,
+  pageKey,
+  verifyGroup,
+} from './model.ts'
 import {
   abandonInstall,
   append,
@@ -31,7 +41,7 @@ function between(random: Random, low: number, high: number): number {
   return low + random.integer(high - low + 1)
 }
 
-/** Something that a node could do now. */
+/** An operation that a node could run in this state. */
 function nextOperation(model: Model, random: Random): Operation {
   const salt = random.integer(256)
   const last = lastIndexOf(model)
@@ -78,7 +88,7 @@ function randomPages(model: Model, random: Random): Operation {
 
 async function live(seed: number): Promise<void> {
   const random = seededRandom(seed)
-  const disk = createVolatileDisk({ random })
+  const disk = createSimulatedDisk({ random })
   let model = EMPTY_MODEL
   let interrupted: Operation | undefined
   for (let life = 0; life <= CRASHES_PER_SEED; life++) {
@@ -112,7 +122,7 @@ async function live(seed: number): Promise<void> {
   expect(disk.counters.unsyncedMax).toBe(1)
 }
 
-it.each(SEEDS)('random operations and crashes, seed %i', async (seed) => {
+it.each(SEEDS)('acknowledged writes survive random crashes, seed %i', async (seed) => {
   await live(seed).catch((error: unknown) => {
     const replay = `SEED=${seed} npx vitest run test/unit/storage/crash-random.test.ts`
     throw new Error(`seed ${seed} failed; replay: ${replay}`, { cause: error })

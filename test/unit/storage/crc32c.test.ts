@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { crc32c } from '../../../packages/storage/src/crc32c.ts'
+import { crc32c } from '../../../packages/storage/src/leveldb/crc32c.ts'
 
-/** Bit by bit, as RFC 3720 (B.4) defines it. */
+/** The bitwise algorithm of RFC 3720 (B.4). */
 function reference(bytes: Uint8Array): number {
   let crc = -1
   for (const byte of bytes) {
@@ -11,12 +11,12 @@ function reference(bytes: Uint8Array): number {
   return ~crc >>> 0
 }
 
-test('a checksum is that of the standard', () => {
+test('checksums match the standard', () => {
   expect(crc32c(new TextEncoder().encode('123456789'))).toBe(0xe3069283)
   expect(crc32c(new Uint8Array(32))).toBe(0x8a9136aa)
 })
 
-test('wherever the bytes begin, and however many they are', () => {
+test('checksums are correct for any offset and length', () => {
   const bytes = Uint8Array.from({ length: 64 }, (_, i) => (i * 151 + 7) & 0xff)
   for (let start = 0; start < 9; start++) {
     for (let length = 0; length < 40; length++) {

@@ -1,4 +1,5 @@
-// Real LevelDB files with bits flipped, cut short or gone. LevelDB itself opens most of them and says nothing.
+// LevelDB files with flipped bits, truncated files and missing files. LevelDB opens most of them
+// without an error.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -12,16 +13,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { seededRandom, temporaryDirectory } from './fixtures.ts'
 import { logFragments } from './leveldb-log.ts'
 import { filesOf, flipBit, IDENTITY, liveForImages, verdictOn, verifyLife } from './life.ts'
-import type { Model } from './model.ts'
-import { GROUP } from './model.ts'
+import { type Model, GROUP } from './model.ts'
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
 let model: Model
-/** Closed cleanly: everything is in the log file. */
+/** After an orderly close: all rows are in the log file. */
 let closedImage: string
-/** As a power loss leaves it right after the last append. */
+/** After a power failure immediately after the last append. */
 let crashImage: string
-/** Everything is in tables. */
+/** All rows are in tables. */
 let tablesImage: string
 
 beforeAll(async () => {
@@ -59,12 +59,12 @@ function judge(
 }
 
 describe('untouched images', () => {
-  it.each(['closed', 'crash', 'tables'])('the %s image holds everything', async (name) => {
+  it.each(['closed', 'crash', 'tables'])('the %s image has all data', async (name) => {
     const { verdict } = await judge(join(directory.location, name), async () => {})
     expect(verdict).toBe('intact')
   })
 
-  it('has all its writes in one log file, a record each', async () => {
+  it('has all writes in one log file, with one record for each', async () => {
     const [log, ...others] = await logOf(closedImage)
     expect(others).toEqual([])
     const fragments = logFragments(await readFile(log as string))
@@ -73,7 +73,7 @@ describe('untouched images', () => {
 })
 
 describe('a flipped bit in the log file', () => {
-  it('refuses to start, wherever it is but in the closing record', async () => {
+  it('prevents the start unless it is in the last record', async () => {
     const random = seededRandom(1)
     const file = (await logOf(closedImage))[0] as string
     const bytes = await readFile(file)
@@ -93,17 +93,19 @@ describe('a flipped bit in the log file', () => {
     }
   })
 
-  it('is noticed in the last record of a crashed node, too, if the journal went on after it', async () => {
+  it('is detected in the last record of a crashed node if the journal has later records', async () => {
     const file = (await logOf(crashImage))[0] as string
     const last = fragmentOffsets(await readFile(file)).at(-1) as number
     const { verdict, message } = await judge(crashImage, (copy) =>
       flipBit(join(copy, basename(file)), last + 20, 3),
     )
     expect(verdict).toBe('refused')
-    expect(message).toMatch(/^write \d+ is damaged: it is missing, though the journal went on/)
+    expect(message).toMatch(
+      /^write \d+ is corrupt: it is missing, but the journal has records after it/,
+    )
   })
 
-  it('looks like a torn write in the last record of all, and costs that write alone', async () => {
+  it('in the last record is treated as a torn write, and only that write is lost', async () => {
     const location = join(directory.location, 'last')
     const scratch = join(directory.location, 'scratch')
     const storage = await openStorage({ location })
@@ -123,7 +125,7 @@ describe('a flipped bit in the log file', () => {
 
 describe('damage in tables and metadata', () => {
   it.each([/\.(ldb|sst)$/, /^MANIFEST/, /^CURRENT$/])(
-    'a flipped bit in %s is never silent',
+    'a flipped bit in %s is detected',
     async (pattern) => {
       const random = seededRandom(2)
       const [file] = await filesOf(tablesImage, pattern)
@@ -142,7 +144,7 @@ describe('damage in tables and metadata', () => {
     },
   )
 
-  it('a missing file refuses to start', async () => {
+  it('a missing file prevents the start', async () => {
     for (const [image, pattern] of [
       [closedImage, /\.log$/],
       [tablesImage, /\.(ldb|sst)$/],
@@ -157,7 +159,7 @@ describe('damage in tables and metadata', () => {
     }
   })
 
-  it('an older log file may not be torn when a newer one was written to', async () => {
+  it('a torn log file prevents the start if a newer one has records', async () => {
     const { verdict, message } = await judge(closedImage, async (copy) => {
       const file = (await logOf(copy))[0] as string
       const bytes = await readFile(file)
@@ -165,15 +167,16 @@ describe('damage in tables and metadata', () => {
       const cut = offsets[offsets.length - 3] as number
       const number = Number(basename(file, '.log'))
       const newer = `${String(number + 10).padStart(6, '0')}.log`
-      // The last record but one goes on in a newer file, as if LevelDB had changed files there, and is cut.
+      // The last record but one continues in a newer file, as if LevelDB had changed its log file,
+      // and is truncated.
       await writeFile(join(copy, newer), bytes.subarray(offsets[offsets.length - 2]))
       await truncate(file, cut + 30)
     })
     expect(verdict).toBe('refused')
-    expect(message).toMatch(/the record at offset \d+ of .*\.log is damaged/)
+    expect(message).toMatch(/the record at offset \d+ of .*\.log is corrupt/)
   })
 
-  it('a damaged page that was written anew does not keep a later start from opening its table', async () => {
+  it('a corrupt page that was written again does not prevent a later start', async () => {
     const location = join(directory.location, 'rewritten')
     const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [] }
     const checkpoint = { index: 1, term: 1, confState: { ...confState, autoLeave: false } }
@@ -196,11 +199,11 @@ describe('damage in tables and metadata', () => {
       const at = (await readFile(file)).indexOf(pages[1]!.data)
       if (at > 0) await flipBit(file, at + 100, 3)
     }
-    const { damaged } = await group.inspectPages(undefined, 10)
-    expect(damaged).toEqual([{ database: 1, pgno: 2 }])
+    const { corrupt } = await group.inspectPages(undefined, 10)
+    expect(corrupt).toEqual([{ database: 1, pgno: 2 }])
     await write(group, [pages[1]!])
-    group.leaveBehind(damaged)
-    group.giveBackSpace(Infinity)
+    group.reclaimReplacedPages(corrupt)
+    group.reclaimSpace(Infinity)
     await second.settled()
     await second.close()
 
@@ -208,7 +211,7 @@ describe('damage in tables and metadata', () => {
     expect((await third.group(GROUP).inspectPages(undefined, 10)).pages).toHaveLength(3)
   })
 
-  it('after a refusal the directory still opens once the bit is put back', async () => {
+  it('the directory can be opened after the bit is restored', async () => {
     const scratch = join(directory.location, 'scratch')
     await cp(closedImage, scratch, { recursive: true })
     const file = (await logOf(scratch))[0] as string

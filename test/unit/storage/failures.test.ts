@@ -1,11 +1,11 @@
-// Disks that fail, are full, locked or not ours.
+// Disk errors, full disks, locks and missing permissions.
 
 import { spawnSync } from 'node:child_process'
 import { mkdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import type { NodeStorage } from '@quorumlite/storage'
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { type NodeStorage, openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, it } from 'vitest'
 
@@ -31,13 +31,13 @@ describe('a failed sync', () => {
   ] as const)(
     'of $of with $fault is never retried: everything after it fails with $code',
     async ({ fault, code, of }) => {
-      const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+      const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
       const storage = await openStorage({ ...disk.open() })
       await withCheckpointBegun(storage)
       const group = storage.group(GROUP)
       const { syncs, writes } = disk.counters
       disk.failNextSync(fault)
-      // Some of these were waiting when it failed, the others come later.
+      // Some of these wait when the write fails, the others begin later.
       const outcomes = await Promise.allSettled(
         of === 'LevelDB'
           ? [group.writePages([pageWrite(pageKey(1, 1), 1)]), storage.writeIdentity(IDENTITY)]
@@ -71,7 +71,7 @@ describe('a failed sync', () => {
       ])
       for (const outcome of later) expect(outcome).toEqual({ status: 'rejected', reason: failed })
       expect(storage.failed).toBe(failed)
-      // What was durable can still be read; nothing was written or synced again.
+      // Durable data can still be read. Nothing more was written or synced.
       expect(group.lastIndex()).toBe(2)
       await storage.close()
       expect(disk.counters.syncs).toBe(syncs)
@@ -85,7 +85,7 @@ describe('a failed sync', () => {
   )
 
   it('in the background fails the storage too', async () => {
-    const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+    const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
     const storage = await openStorage({ ...disk.open() })
     await withCheckpointBegun(storage)
     const group = storage.group(GROUP)
@@ -101,14 +101,14 @@ describe('a failed sync', () => {
 })
 
 describe('a directory', () => {
-  it('is made for this user alone', async () => {
+  it('is accessible only to its owner', async () => {
     await using directory = await temporaryDirectory()
     const location = join(directory.location, 'a', 'b')
     await (await openStorage({ location })).close()
     expect((await stat(location)).mode & 0o777).toBe(0o700)
   })
 
-  it('that is in use is refused with STORAGE_LOCKED, and can be opened afterwards', async () => {
+  it('that is in use fails with STORAGE_LOCKED, and can be opened afterwards', async () => {
     await using directory = await temporaryDirectory()
     const { location } = directory
     const storage = await openStorage({ location })
@@ -124,7 +124,7 @@ describe('a directory', () => {
     await again.close()
   })
 
-  it('that cannot be a directory is an INVALID_ARGUMENT', async () => {
+  it('with an invalid path fails with INVALID_ARGUMENT', async () => {
     await using directory = await temporaryDirectory()
     const file = join(directory.location, 'file')
     await writeFile(file, '')
@@ -134,9 +134,9 @@ describe('a directory', () => {
   })
 })
 
-it('a given database that does not keep bytes is an INVALID_ARGUMENT', async () => {
+it('a custom database with encodings other than bytes fails with INVALID_ARGUMENT', async () => {
   const level = new MemoryLevel<Uint8Array, Uint8Array>({ keyEncoding: 'utf8' })
-  const { files } = createVolatileDisk({ random: { next: () => 0.5 } }).open()
+  const { files } = createSimulatedDisk({ random: { next: () => 0.5 } }).open()
   await expect(openStorage({ level, files })).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     hint: expect.stringContaining("keyEncoding: 'view'") as unknown,
@@ -150,7 +150,7 @@ function mountTmpfs(location: string, size: string): boolean {
 const isRoot = process.getuid?.() === 0
 
 it.skipIf(!isRoot)(
-  'a full disk is DISK_FULL, and what was acknowledged is there once it has room (needs root to mount a tmpfs)',
+  'a full disk fails with DISK_FULL, and acknowledged data is available once there is free space (needs root to mount a tmpfs)',
   async (context) => {
     await using directory = await temporaryDirectory()
     const mounted = join(directory.location, 'disk')

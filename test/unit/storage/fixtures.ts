@@ -2,11 +2,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
-import type { StorageFixture } from '@quorumlite/storage/contract'
+import { createSimulatedDisk, type StorageFixture } from '@quorumlite/testing'
+import { openStorage } from '@quorumlite/storage'
 import { MemoryLevel } from 'memory-level'
 
-/** A directory that is gone after the test. */
+/** A directory that is deleted after the test. */
 export async function temporaryDirectory(): Promise<{ location: string } & AsyncDisposable> {
   const location = await mkdtemp(join(tmpdir(), 'quorumlite-storage-'))
   return {
@@ -23,8 +23,8 @@ export async function levelFixture(): Promise<StorageFixture> {
   }
 }
 
-export async function volatileFixture(): Promise<StorageFixture> {
-  const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+export async function simulatedFixture(): Promise<StorageFixture> {
+  const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   return {
     open: (options = {}) => openStorage({ ...disk.open(), ...options }),
     [Symbol.asyncDispose]: async () => {},
@@ -32,20 +32,20 @@ export async function volatileFixture(): Promise<StorageFixture> {
 }
 
 export async function memoryFixture(): Promise<StorageFixture> {
-  // Closed and opened again it still has its content.
+  // Keeps its content when it is closed and opened again.
   const level = new MemoryLevel<Uint8Array, Uint8Array>({
     storeEncoding: 'view',
     keyEncoding: 'view',
     valueEncoding: 'view',
   })
-  const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+  const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   return {
     open: (options = {}) => openStorage({ level, files: disk.open().files, ...options }),
     [Symbol.asyncDispose]: () => level.close(),
   }
 }
 
-/** A small generator of its own, so that a printed seed replays a test whatever else changes. */
+/** A separate generator, so that a printed seed always replays the same test. */
 export function seededRandom(seed: number): { next(): number; integer(max: number): number } {
   let state = seed >>> 0
   const next = (): number => {

@@ -1,9 +1,10 @@
-// What is on the disks of others may not change under them: the bytes of a small life, as this format writes them. Whoever
-// changes one of these raises the format in sealed-row.ts, reads the one before or refuses it, and says so in docs/formats.md.
+// The bytes of this format must not change. To change them, increase the format in
+// checksummed-row.ts, support or refuse the previous one, and update docs/formats.md.
 
 import { createHash } from 'node:crypto'
 
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
+import { openStorage } from '@quorumlite/storage'
 import { expect, it } from 'vitest'
 
 import { liveThrough } from './life.ts'
@@ -19,7 +20,7 @@ const KINDS: Record<string, readonly number[]> = {
 }
 
 it('every kind of row has the bytes of format 3', async () => {
-  const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+  const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const random = { bytes: (count: number): Uint8Array => new Uint8Array(count).fill(7) }
   const storage = await openStorage({ ...disk.open(), random })
   await liveThrough(storage)

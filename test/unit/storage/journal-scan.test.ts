@@ -1,4 +1,5 @@
-// Behind the last record is what the file held before: data of clients, for all of which a start must have an end.
+// After the last record, a segment contains old data, which clients may have chosen. The search for
+// newer records must be fast nevertheless.
 
 import { expect, it, vi } from 'vitest'
 
@@ -15,10 +16,10 @@ vi.mock('node:zlib', async (importOriginal) => {
   return { ...zlib, crc32 }
 })
 
-it('data that looks like headers of long records is not summed up for each of them', () => {
+it('data that looks like headers of long records does not slow down the search', () => {
   const numbers = new Int32Array(1 << 16)
   for (let i = 0; i < numbers.length; i += 2) {
-    // A length that ends where the file does, and a format.
+    // A length up to the end of the file, and a format byte.
     numbers[i] = (numbers.length - i) * 4
     numbers[i + 1] = 1
   }

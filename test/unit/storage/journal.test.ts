@@ -1,10 +1,10 @@
-// The journal's files: what a crash or damage leaves of them, and how they are used again.
+// Crashes and corruption of journal files, and their reuse.
 
 import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
-import type { GroupStorage, NodeStorage, VolatileDisk } from '@quorumlite/storage'
+import { createSimulatedDisk, type SimulatedDisk } from '@quorumlite/testing'
+import { openStorage, type GroupStorage, type NodeStorage } from '@quorumlite/storage'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 
 import { recordOffsets } from '../../support/node-journal.ts'
@@ -16,9 +16,9 @@ const SEGMENT = join('journal', '00000001.journal')
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
 let model: Model
-/** Closed cleanly. */
+/** After an orderly close. */
 let closedImage: string
-/** As a power loss leaves it right after the last append. */
+/** After a power failure immediately after the last append. */
 let crashImage: string
 let offsets: number[]
 let end: number
@@ -43,7 +43,7 @@ function judge(
   return verdictOn(image, join(directory.location, 'scratch'), model, change)
 }
 
-/** The last index of the crashed node's log after this change. */
+/** Returns the last index after a change of the crashed node's journal. */
 async function lastIndexAfter(change: (segment: string) => Promise<void>): Promise<number> {
   const scratch = join(directory.location, 'scratch')
   await cp(crashImage, scratch, { recursive: true })
@@ -57,7 +57,7 @@ async function lastIndexAfter(change: (segment: string) => Promise<void>): Promi
 }
 
 describe('a flipped bit', () => {
-  it('is refused in any record, the last one included, after an orderly close', async () => {
+  it('prevents the start after an orderly close, in any record', async () => {
     for (const [i, offset] of offsets.entries()) {
       const next = offsets[i + 1] ?? end
       for (const at of [offset, offset + 5, offset + 9, offset + 17, offset + 50, next - 1]) {
@@ -70,19 +70,19 @@ describe('a flipped bit', () => {
     }
   })
 
-  it('in the last record of a crashed node looks like a torn write, and costs that write alone', async () => {
+  it('in the last record of a crashed node is treated as a torn write, and only that write is lost', async () => {
     const left = await lastIndexAfter((segment) => flipBit(segment, offsets.at(-1)! + 20, 3))
     expect(left).toBe(lastIndexOf(model) - 3)
   })
 
-  it('behind the last record is none of its business', async () => {
+  it('after the last record has no effect', async () => {
     const { verdict } = await judge(closedImage, (copy) => flipBit(join(copy, SEGMENT), end + 9, 1))
     expect(verdict).toBe('intact')
   })
 })
 
 describe('a torn tail', () => {
-  it('is dropped, at whatever byte the last write ends', async () => {
+  it('is dropped, whatever the length of the last write', async () => {
     for (let size = offsets.at(-1)!; size < end; size += 7) {
       expect(await lastIndexAfter((segment) => truncate(segment, size))).toBe(
         lastIndexOf(model) - 3,
@@ -90,7 +90,7 @@ describe('a torn tail', () => {
     }
   })
 
-  it('may be a record whose later parts survived, and is written over', async () => {
+  it('can be a record whose end was written, and is overwritten', async () => {
     const location = join(directory.location, 'large')
     const image = join(directory.location, 'large-crash')
     const storage = await openStorage({ location })
@@ -120,16 +120,16 @@ describe('a torn tail', () => {
     }
     expect(await tear(second + 50_000, bytes.length)).toEqual([1, 2])
     expect(await tear(second + 50_000, second + 60_000)).toEqual([1, 2])
-    // The same in the first write, which the second one proves to have been acknowledged.
+    // The same in the first write. The second one proves that it was acknowledged.
     await expect(tear(50_000, 60_000)).rejects.toMatchObject({ code: 'STORAGE_DAMAGED' })
   })
 })
 
-/** So that a segment has some ten records. */
+/** A segment contains about ten records. */
 const SMALL = { segmentBytes: 1024 }
 
-function createDisk(): VolatileDisk {
-  return createVolatileDisk({ random: { next: () => 0.5 } })
+function createDisk(): SimulatedDisk {
+  return createSimulatedDisk({ random: { next: () => 0.5 } })
 }
 
 async function appendUpTo(group: GroupStorage, index: number): Promise<void> {
@@ -151,7 +151,7 @@ async function compactThrough(group: GroupStorage, index: number): Promise<void>
 }
 
 describe('segments', () => {
-  it('a failure to make the next one is final, unless the disk was full', async () => {
+  it('a failure to create the next one is final, unless the disk was full', async () => {
     for (const [code, isFinal] of [
       ['EIO', true],
       ['ENOSPC', false],
@@ -172,7 +172,7 @@ describe('segments', () => {
     }
   })
 
-  it('none is removed once the storage is closed', async () => {
+  it('none is removed after the storage is closed', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
     await appendUpTo(storage.group(GROUP), 100)
@@ -189,7 +189,7 @@ describe('segments', () => {
   })
 
   it.each([1, 2, 3, 4, 5, 6])(
-    'nothing is acknowledged in one that is not known to be there (sync %i fails)',
+    'no write is acknowledged in a segment whose directory entry is not durable (sync %i fails)',
     async (fails) => {
       const disk = createDisk()
       const storage = await openStorage({ ...disk.open(), ...SMALL })
@@ -197,7 +197,7 @@ describe('segments', () => {
       const append = (index: number): Promise<void> =>
         group.append({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(500) }] })
       await append(1)
-      // The next segment is made, and the directory row that names it is written, while the next entry waits for it.
+      // The next entry waits until the next segment and its directory row are written.
       let syncs = 0
       disk.onStep = ({ kind }) => {
         if (kind === 'sync' && ++syncs === fails) disk.failNextSync('EIO')
@@ -213,7 +213,7 @@ describe('segments', () => {
     },
   )
 
-  it('the first one has a record: a vote that cannot be read there is missed', async () => {
+  it('a corrupt vote in the first one prevents the start', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), segmentBytes: 4096 })
     const group = storage.group(GROUP)
@@ -223,7 +223,7 @@ describe('segments', () => {
         entries: [{ index, term: 1, type: 0, data: new Uint8Array(3950) }],
       })
     await append(1)
-    // Alone in the second segment, which becomes the first.
+    // The only record of the second segment, which becomes the first one.
     await storage.group(2).append({ hardState: { term: 7, vote: 3, commit: 0 } })
     await compactThrough(group, 1)
     await append(2)
@@ -236,7 +236,7 @@ describe('segments', () => {
     })
   })
 
-  it('are used again once nothing in them is needed', async () => {
+  it('are reused when their records are not needed any more', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
     const group = storage.group(GROUP)
@@ -247,30 +247,27 @@ describe('segments', () => {
       counts.push(disk.journal.size)
     }
     await storage.close()
-    // A hundred records take ten segments.
+    // A hundred records need ten segments.
     expect(Math.max(...counts)).toBeLessThan(8)
     await using again = await openStorage({ ...disk.open(), ...SMALL })
     expect(again.group(GROUP).firstIndex()).toBe(991)
     expect(again.group(GROUP).entries(991, 1001, 1e6)).toHaveLength(10)
   })
 
-  it.each([1, 2, 3, 4, 5])(
-    'one that is gone is missed, be it the last (%i of 5)',
-    async (number) => {
-      const disk = createDisk()
-      const storage = await openStorage({ ...disk.open(), ...SMALL })
-      await appendUpTo(storage.group(GROUP), 40)
-      await storage.close()
-      expect([...disk.journal.keys()]).toEqual([1, 2, 3, 4, 5])
-      disk.journal.delete(number)
-      await expect(openStorage({ ...disk.open(), ...SMALL })).rejects.toMatchObject({
-        code: 'STORAGE_DAMAGED',
-        message: expect.stringMatching(`^segment ${number} of the journal is damaged`) as unknown,
-      })
-    },
-  )
+  it.each([1, 2, 3, 4, 5])('a missing one prevents the start (%i of 5)', async (number) => {
+    const disk = createDisk()
+    const storage = await openStorage({ ...disk.open(), ...SMALL })
+    await appendUpTo(storage.group(GROUP), 40)
+    await storage.close()
+    expect([...disk.journal.keys()]).toEqual([1, 2, 3, 4, 5])
+    disk.journal.delete(number)
+    await expect(openStorage({ ...disk.open(), ...SMALL })).rejects.toMatchObject({
+      code: 'STORAGE_DAMAGED',
+      message: expect.stringMatching(`^segment ${number} of the journal is corrupt`) as unknown,
+    })
+  })
 
-  it('a group that is hardly ever written to does not hold them, and keeps its vote', async () => {
+  it('a group with few writes does not prevent their reuse, and keeps its vote', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
     const quiet = storage.group(2)
@@ -283,7 +280,7 @@ describe('segments', () => {
     expect(again.group(2).initialState().hardState).toEqual({ term: 7, vote: 2, commit: 0 })
   })
 
-  it('a vote is kept that came while the head of its group was written', async () => {
+  it('a vote that is written concurrently with the superblock is kept', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), ...SMALL })
     const quiet = storage.group(2)
@@ -311,7 +308,7 @@ describe('segments', () => {
     expect(again.group(2).initialState().hardState).toEqual({ term: 7, vote: 2, commit: 1 })
   })
 
-  it('an append that goes on from one to the next keeps both, whatever is compacted meanwhile', async () => {
+  it('both segments of an append are kept, also during a compaction', async () => {
     const disk = createDisk()
     const storage = await openStorage({ ...disk.open(), segmentBytes: 1 << 20 })
     const group = storage.group(GROUP)
@@ -319,7 +316,7 @@ describe('segments', () => {
     const data = new Uint8Array(700_000)
     const entries = [11, 12, 13, 14].map((index) => ({ index, term: 1, type: 0 as const, data }))
     await checkpointAt(group, 10)
-    // Each time when so many of its records are there.
+    // At these numbers of records.
     const compacted: Promise<void>[] = []
     const appended = group.append({ entries })
     disk.onStep = () => {
@@ -333,7 +330,7 @@ describe('segments', () => {
     expect(again.group(GROUP).entries(11, 15, 1e9)).toHaveLength(4)
   })
 
-  it('a record that is larger than a segment has one for itself', async () => {
+  it('a record that is larger than a segment gets its own', async () => {
     const disk = createDisk()
     const data = new Uint8Array(5000).fill(7)
     const fill = async (storage: NodeStorage): Promise<void> => {
@@ -349,7 +346,7 @@ describe('segments', () => {
   })
 })
 
-it('a database that is gone is missed by its journal', async () => {
+it('a missing database is detected by its journal', async () => {
   const disk = createDisk()
   const storage = await openStorage({ ...disk.open() })
   await appendUpTo(storage.group(GROUP), 3)
@@ -357,9 +354,7 @@ it('a database that is gone is missed by its journal', async () => {
   const { files } = disk.open()
   await expect(openStorage({ level: createDisk().openLevel(), files })).rejects.toMatchObject({
     code: 'STORAGE_DAMAGED',
-    message: expect.stringContaining(
-      'it is empty, though segment 1 of the journal is there',
-    ) as unknown,
+    message: expect.stringContaining('it is empty, but segment 1 of the journal exists') as unknown,
   })
 })
 

@@ -1,10 +1,11 @@
-// Where the fragments of an undamaged LevelDB log file are: a reader of its own, so that the product's is not its own judge.
+// Locates the fragments of a valid LevelDB log file. Independent of the product's reader, which it
+// is used to test.
 
 const BLOCK_BYTES = 32_768
 const HEADER_BYTES = 7
 
 export interface LogFragment {
-  /** Of its header. */
+  /** Offset of its header. */
   readonly offset: number
   readonly isRecordsFirst: boolean
 }

@@ -1,14 +1,13 @@
-// A small life of a storage with every kind of row in it, and the check that nothing of it changed unnoticed.
+// A short sequence of operations that creates every kind of row, and a check for undetected
+// changes.
 
 import assert from 'node:assert/strict'
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import type { NodeStorage } from '@quorumlite/storage'
-import { openStorage } from '@quorumlite/storage'
+import { type NodeStorage, openStorage } from '@quorumlite/storage'
 
-import type { Model } from './model.ts'
-import { EMPTY_MODEL, GROUP, pageKey, pagesOf, verifyGroup } from './model.ts'
+import { type Model, EMPTY_MODEL, GROUP, pageKey, pagesOf, verifyGroup } from './model.ts'
 import {
   append,
   beginCheckpoint,
@@ -26,7 +25,7 @@ export const IDENTITY = {
   members: [],
 } as const
 
-/** Leaves the storage open. Its last write is an append. */
+/** Leaves the storage open. The last write is an append. */
 export async function liveThrough(storage: NodeStorage): Promise<Model> {
   let model = EMPTY_MODEL
   const run = async (operation: ReturnType<typeof append>): Promise<void> => {
@@ -41,9 +40,9 @@ export async function liveThrough(storage: NodeStorage): Promise<Model> {
   await run(beginCheckpoint(model, 12))
   await run(writePages(model, newPages(3)))
   await run(finishCheckpoint(model, 1))
-  // Changes to a new log file, in the background: what follows is all in that one.
+  // LevelDB changes to a new log file in the background, which contains the following writes.
   await run(compact(model, 10))
-  storage.group(GROUP).giveBackSpace(Infinity)
+  storage.group(GROUP).reclaimSpace(Infinity)
   await storage.settled()
   await run(append(model, 22, 5, 77))
   await run(append(model, 27, 3, 5))
@@ -60,15 +59,15 @@ export async function liveThrough(storage: NodeStorage): Promise<Model> {
 
 export interface LifeImages {
   readonly model: Model
-  /** Where it was lived, closed cleanly. */
+  /** The directory, after an orderly close. */
   readonly location: string
-  /** A copy of that. */
+  /** A copy of it. */
   readonly closed: string
-  /** As a power loss leaves it right after the last append. */
+  /** A copy after a power failure immediately after the last append. */
   readonly crashed: string
 }
 
-/** Copies of a directory that was lived in, below `root`. */
+/** Copies of a used directory, below `root`. */
 export async function liveForImages(root: string): Promise<LifeImages> {
   const [location, closed, crashed] = ['life', 'closed', 'crash'].map((name) =>
     join(root, name),
@@ -81,7 +80,7 @@ export async function liveForImages(root: string): Promise<LifeImages> {
   return { model, location, closed, crashed }
 }
 
-/** Opens the directory and holds everything in it against the model; a page may be missing, but never be wrong. */
+/** Compares the content of the directory with the model. Pages may be missing, but not differ. */
 export async function verifyLife(location: string, model: Model): Promise<void> {
   const storage = await openStorage({ location })
   try {
@@ -89,7 +88,7 @@ export async function verifyLife(location: string, model: Model): Promise<void> 
     const group = storage.group(GROUP)
     const pages = await pagesOf(group)
     for (const [key, fill] of pages) assert.equal(fill, model.pages.get(key), `page ${key}`)
-    // That no page is missing is the node's to see: the checksum of the database is in its state.
+    // The node detects missing pages with the checksum of the database.
     await verifyGroup(group, { ...model, pages })
   } finally {
     await storage.close()
@@ -98,7 +97,10 @@ export async function verifyLife(location: string, model: Model): Promise<void> 
 
 export type Verdict = 'intact' | 'refused' | 'other error'
 
-/** What becomes of a copy of the directory in which `change` was made. Throws if anything is silently different. */
+/**
+ * Applies `change` to a copy of the directory, and returns the result of opening it. Throws if
+ * altered data is not detected.
+ */
 export async function verdictOn(
   image: string,
   scratch: string,
@@ -129,7 +131,7 @@ export async function flipBit(file: string, offset: number, bit: number): Promis
   await writeFile(file, bytes)
 }
 
-/** The files of a LevelDB directory whose name matches, in order. */
+/** The files of a LevelDB directory whose names match, sorted. */
 export async function filesOf(location: string, pattern: RegExp): Promise<string[]> {
   const names = (await readdir(location)).filter((name) => pattern.test(name)).sort()
   return names.map((name) => join(location, name))

@@ -1,18 +1,18 @@
-// What is kept in memory, and what is given back on disk while the storage stays open.
+// Memory of the log cache, and disk space that is reclaimed while the storage is open.
 
-import type { GroupStorage, NodeStorage, VolatileDisk } from '@quorumlite/storage'
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { type GroupStorage, type NodeStorage, openStorage } from '@quorumlite/storage'
+import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { expect, it } from 'vitest'
 
 import { EMPTY_MODEL, entry, GROUP, pageKey, pagesOf, pageWrite } from './model.ts'
 import { append, install } from './operations.ts'
 
-function createDisk(): VolatileDisk {
-  return createVolatileDisk({ random: { next: () => 0.5 } })
+function createDisk(): SimulatedDisk {
+  return createSimulatedDisk({ random: { next: () => 0.5 } })
 }
 
-/** The keys of all rows of one kind of the group, as docs/formats.md lays them out. */
-function keysOnDisk(disk: VolatileDisk, kind: number): Uint8Array[] {
+/** The keys of all rows of one kind in the group. See docs/formats.md. */
+function keysOnDisk(disk: SimulatedDisk, kind: number): Uint8Array[] {
   const keys: Uint8Array[] = []
   disk.corrupt((key) => {
     if (key[0] === 0x10 && key[5] === kind) keys.push(key)
@@ -21,11 +21,11 @@ function keysOnDisk(disk: VolatileDisk, kind: number): Uint8Array[] {
   return keys
 }
 
-function wipeJournal(disk: VolatileDisk): void {
+function wipeJournal(disk: SimulatedDisk): void {
   for (const { bytes } of disk.journal.values()) bytes.fill(0)
 }
 
-/** Appends entries one by one, and returns those that are read without the disk. */
+/** Appends single entries, and returns those that can be read without the disk. */
 async function keptInMemory(
   count: number,
   entryBytes: number,
@@ -38,7 +38,7 @@ async function keptInMemory(
   for (let index = 1; index <= count; index++) {
     await group.append({ entries: [{ ...entry(index, 1, 0), data: new Uint8Array(entryBytes) }] })
   }
-  // Whatever is read from the disk now is found damaged.
+  // All reads from disk fail from now on.
   wipeJournal(disk)
   const readable = (index: number): boolean => {
     try {
@@ -55,8 +55,8 @@ async function keptInMemory(
   return inMemory
 }
 
-it('recent entries come from memory, and only as many as the cache may hold', async () => {
-  // Records of a thousand bytes each.
+it('recent entries are read from memory, up to the size of the cache', async () => {
+  // Records of a thousand bytes.
   expect(await keptInMemory(20, 904, 5000)).toEqual([16, 17, 18, 19, 20])
 })
 
@@ -65,7 +65,7 @@ it('of small entries 256 KiB are kept in memory, of larger ones the latest 8', a
   expect(await keptInMemory(20, 100 * 1024)).toEqual([13, 14, 15, 16, 17, 18, 19, 20])
 })
 
-it('the last record is kept in memory whatever its size', async () => {
+it('the last record stays in memory, even if it is large', async () => {
   const disk = createDisk()
   const storage = await openStorage({ ...disk.open(), logCacheBytes: 0 })
   const group = storage.group(GROUP)
@@ -73,11 +73,11 @@ it('the last record is kept in memory whatever its size', async () => {
   await group.append({ entries: [{ ...entry(2, 1, 0), data: new Uint8Array(100_000) }] })
   wipeJournal(disk)
   expect(group.entries(2, 3, 1).length).toBe(1)
-  expect(() => group.entries(1, 2, 1)).toThrow('is damaged')
+  expect(() => group.entries(1, 2, 1)).toThrow('is corrupt')
   await storage.close()
 })
 
-it('what a snapshot replaced is cleared while the storage is open', async () => {
+it('data that a snapshot has replaced is deleted while the storage is open', async () => {
   const disk = createDisk()
   const storage = await openStorage({ ...disk.open() })
   const group = storage.group(GROUP)
@@ -101,7 +101,9 @@ it('what a snapshot replaced is cleared while the storage is open', async () => 
   await storage.close()
 })
 
-/** Storage whose LevelDB ends the merging of a range when the test says so: on a disk it takes a while. */
+/**
+ * A storage whose compactions end when the test allows it, because they take time on a real disk.
+ */
 async function mergingStorage(): Promise<{
   storage: NodeStorage
   group: GroupStorage
@@ -128,52 +130,52 @@ async function mergingStorage(): Promise<{
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-it('the space of deleted pages is given back when asked for, one range at a time', async () => {
+it('the space of deleted pages is reclaimed on request, one range at a time', async () => {
   const { storage, group, merged, end } = await mergingStorage()
   await group.dropDatabasePages(5)
   expect(merged).toEqual([])
-  group.giveBackSpace(Infinity)
+  group.reclaimSpace(Infinity)
   await turn()
   expect(merged.splice(0)).toEqual(['5 to 6'])
-  // Nobody waits for it, and what is deleted meanwhile waits for the next time.
+  // The compaction runs in the background. Rows that are deleted meanwhile wait for the next call.
   await group.dropDatabasePages(6)
   await group.dropDatabasePages(7)
-  group.giveBackSpace(Infinity)
+  group.reclaimSpace(Infinity)
   await turn()
   expect(merged).toEqual([])
   end()
   await storage.settled()
-  group.giveBackSpace(Infinity)
+  group.reclaimSpace(Infinity)
   await turn()
   end()
   while (merged.length < 2) await turn()
   expect(merged).toEqual(['6 to 7', '7 to 8'])
   end()
   await storage.settled()
-  group.giveBackSpace(Infinity)
+  group.reclaimSpace(Infinity)
   await storage.settled()
   expect(merged).toHaveLength(2)
   await storage.close()
 })
 
-it('no space is given back while much is written, be it to the journal', async () => {
+it('no space is reclaimed during many writes, also if they go to the journal', async () => {
   const { storage, group, merged, end } = await mergingStorage()
   const append = (index: number, bytes: number): Promise<void> =>
     group.append({ entries: [{ ...entry(index, 1, 0), data: new Uint8Array(bytes) }] })
   await group.dropDatabasePages(5)
   await append(2, 100_000)
-  group.giveBackSpace(100_000)
+  group.reclaimSpace(100_000)
   await turn()
   expect(merged).toEqual([])
   await append(3, 10_000)
-  group.giveBackSpace(100_000)
+  group.reclaimSpace(100_000)
   await turn()
   expect(merged).toEqual(['5 to 6'])
   end()
   await storage.close()
 })
 
-it('a close in the middle of clearing ends soon, and the next start goes on', async () => {
+it('closing interrupts a deletion, and the next start continues it', async () => {
   const disk = createDisk()
   const storage = await openStorage({ ...disk.open() })
   const staging = await storage.group(GROUP).beginInstall()

@@ -1,4 +1,4 @@
-// What a group must hold, kept beside it in memory, and how to tell after a crash whether it does.
+// A model of a group's expected state, and its verification after a crash.
 
 import assert from 'node:assert/strict'
 
@@ -7,17 +7,17 @@ import type { GroupStorage, NodeStorage, PageWrite } from '@quorumlite/storage'
 
 export interface Model {
   readonly hardState: HardState
-  /** What the last synced write knew of it. */
+  /** The commit index at the last synced write. */
   readonly durableCommit: number
   readonly compactedIndex: number
   readonly compactedTerm: number
-  /** After compactedIndex. */
+  /** The entries after compactedIndex. */
   readonly entries: readonly Entry[]
   readonly checkpoint:
     | { readonly index: number; readonly term: number; readonly state: string }
     | undefined
   readonly target: number | undefined
-  /** "database/page number" to the byte that fills the page. */
+  /** Maps "database/page number" to the byte that fills the page. */
   readonly pages: ReadonlyMap<string, number>
 }
 
@@ -32,12 +32,12 @@ export const EMPTY_MODEL: Model = {
   pages: new Map(),
 }
 
-/** One call, or a few that belong together, and what they change. */
+/** One or several calls, and their expected result. */
 export interface Operation {
   readonly name: string
   run(storage: NodeStorage): Promise<void>
   readonly after: Model
-  /** A crash within may leave some pages old and some new. */
+  /** After a crash during the operation, some pages may be old and some new. */
   readonly pagesMayMix: boolean
 }
 
@@ -89,8 +89,8 @@ export async function pagesOf(group: GroupStorage): Promise<Map<string, number>>
 }
 
 /**
- * Throws unless the group holds what was acknowledged (`before`) or, all at once, what the call that a crash
- * interrupted would have made of it. Returns what it holds.
+ * Throws unless the group has the state before the interrupted operation or after it. Returns the
+ * state.
  */
 export async function verifyGroup(
   group: GroupStorage,
@@ -164,7 +164,7 @@ function verifyPages(found: ReadonlyMap<string, number>, allowed: readonly Model
   }
 }
 
-/** A commit index alone may be lost, but never what a synced write knew, nor may it run ahead. */
+/** A commit index that was not synced may be lost. It must not be newer than the expected one. */
 function verifyCommit(commit: number, before: Model, after: Model): void {
   const floor = Math.max(before.durableCommit, before.checkpoint?.index ?? 0)
   const ceiling = Math.max(

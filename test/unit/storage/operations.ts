@@ -1,11 +1,20 @@
-// Operations for crash tests: what a node does to its storage, each with what it must have changed.
+// Operations for crash tests, each with its expected result.
 
 import type { Entry } from '@quorumlite/raft'
 
-import type { Model, Operation } from './model.ts'
-import { entry, GROUP, lastIndexOf, lastTermOf, pageKey, pageWrite, termAt } from './model.ts'
+import {
+  type Model,
+  type Operation,
+  entry,
+  GROUP,
+  lastIndexOf,
+  lastTermOf,
+  pageKey,
+  pageWrite,
+  termAt,
+} from './model.ts'
 
-/** Appends after `from - 1`, in place of what is there. */
+/** Appends after `from - 1`, and replaces later entries. */
 export function append(model: Model, from: number, count: number, salt: number): Operation {
   const conflicts = from <= lastIndexOf(model)
   const term = conflicts ? lastTermOf(model) + 1 : Math.max(1, lastTermOf(model))
@@ -144,7 +153,9 @@ export function install(model: Model, index: number, term: number, salt: number)
   }
 }
 
-/** A snapshot of what changed, in two steps of which the second could come from another node. */
+/**
+ * Installs a snapshot of changed pages in two steps, as if the second one came from another node.
+ */
 export function installChanges(
   model: Model,
   index: number,

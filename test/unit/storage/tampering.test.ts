@@ -1,26 +1,25 @@
-// Rows that are gone, altered, moved or older than they should be: what LevelDB leaves when it drops a record or a
-// version of a key. Each has to be named, and refused.
+// Missing, altered, moved and outdated rows, as after a lost record in LevelDB. Errors must name
+// the row.
 
-import type { NodeStorage, StorageLevel, VolatileDisk } from '@quorumlite/storage'
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { type NodeStorage, type StorageLevel, openStorage } from '@quorumlite/storage'
+import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { describe, expect, it } from 'vitest'
 
 import { IDENTITY, liveThrough } from './life.ts'
-import type { Model } from './model.ts'
-import { GROUP, pagesOf } from './model.ts'
+import { type Model, GROUP, pagesOf } from './model.ts'
 import { beginCheckpoint } from './operations.ts'
 
-/** Kinds of rows by how their keys begin, as docs/formats.md lays them out. */
+/** The beginning of the keys of each kind. See docs/formats.md. */
 const ROWS = {
   directory: [0x01],
-  head: [0x10, 0, 0, 0, GROUP, 0],
+  superblock: [0x10, 0, 0, 0, GROUP, 0],
   checkpoint: [0x10, 0, 0, 0, GROUP, 1],
   page: [0x10, 0, 0, 0, GROUP, 3],
   write: [0x02],
 }
 
-async function lived(): Promise<{ disk: VolatileDisk; model: Model }> {
-  const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+async function lived(): Promise<{ disk: SimulatedDisk; model: Model }> {
+  const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const storage = await openStorage({ ...disk.open() })
   const model = await liveThrough(storage)
   await storage.settled()
@@ -29,7 +28,7 @@ async function lived(): Promise<{ disk: VolatileDisk; model: Model }> {
 }
 
 async function tamper(
-  disk: VolatileDisk,
+  disk: SimulatedDisk,
   change: (level: StorageLevel) => Promise<void>,
 ): Promise<void> {
   const level = disk.openLevel()
@@ -44,8 +43,8 @@ async function keysOf(level: StorageLevel, prefix: readonly number[]): Promise<U
   return await level.keys({ gte, lt }).all()
 }
 
-/** Opens and reads everything there is. */
-async function readAll(disk: VolatileDisk): Promise<void> {
+/** Opens the storage, and reads all its content. */
+async function readAll(disk: SimulatedDisk): Promise<void> {
   const storage = await openStorage({ ...disk.open(), logCacheBytes: 0 })
   try {
     const group = storage.group(GROUP)
@@ -65,13 +64,13 @@ function refusal(message: RegExp): object {
   }
 }
 
-describe('every value carries a checksum over its key', () => {
+describe('the checksum of a value includes its key and detects', () => {
   const names: Record<keyof typeof ROWS, RegExp> = {
-    directory: /^the directory row is damaged/,
-    head: /^the head of group 1 is damaged/,
-    checkpoint: /^the checkpoint of group 1, generation 0 is damaged/,
-    page: /^page \d+ of database \d+, group 1, generation 0 is damaged/,
-    write: /^write number row \d+ is damaged/,
+    directory: /^the directory row is corrupt/,
+    superblock: /^the superblock of group 1 is corrupt/,
+    checkpoint: /^the checkpoint of group 1, generation 0 is corrupt/,
+    page: /^page \d+ of database \d+, group 1, generation 0 is corrupt/,
+    write: /^write number row \d+ is corrupt/,
   }
 
   it.each(Object.keys(ROWS) as (keyof typeof ROWS)[])(
@@ -113,15 +112,15 @@ describe('every value carries a checksum over its key', () => {
     await expect(readAll(disk)).rejects.toMatchObject(refusal(/^page 1 of database 1/))
   })
 
-  it('a value that was cut short', async () => {
+  it('a value that is truncated', async () => {
     const { disk } = await lived()
     disk.corrupt((key, value) => (key[5] === 3 ? value.subarray(0, 20) : undefined))
-    await expect(readAll(disk)).rejects.toMatchObject(refusal(/cut short/))
+    await expect(readAll(disk)).rejects.toMatchObject(refusal(/truncated/))
   })
 })
 
-describe('a row that is gone', () => {
-  it.each(['directory', 'head', 'checkpoint'] as const)('the %s row', async (kind) => {
+describe('a missing row', () => {
+  it.each(['directory', 'superblock', 'checkpoint'] as const)('the %s row', async (kind) => {
     const { disk } = await lived()
     await tamper(disk, async (level) => {
       for (const key of await keysOf(level, ROWS[kind])) await level.del(key)
@@ -129,7 +128,7 @@ describe('a row that is gone', () => {
     await expect(readAll(disk)).rejects.toMatchObject(refusal(/is missing/))
   })
 
-  it('any write number: a hole refuses to start and is named', async () => {
+  it('any write number: the start fails with the missing number', async () => {
     const { disk } = await lived()
     let count = 0
     await tamper(disk, async (level) => {
@@ -144,19 +143,19 @@ describe('a row that is gone', () => {
         await level.del(key)
       })
       await expect(readAll(disk)).rejects.toMatchObject(
-        refusal(new RegExp(`^write ${number} is damaged`)),
+        refusal(new RegExp(`^write ${number} is corrupt`)),
       )
       await tamper(disk, (level) => level.put(...(removed as [Uint8Array, Uint8Array])))
     }
   })
 
-  it('the newest write number, though its row was changed by it', async () => {
+  it('the newest write number', async () => {
     const { disk } = await lived()
     await tamper(disk, async (level) => {
       await level.del((await keysOf(level, ROWS.write)).at(-1) as Uint8Array)
     })
     await expect(readAll(disk)).rejects.toMatchObject(
-      refusal(/^write \d+ is damaged: its number is missing/),
+      refusal(/^write \d+ is corrupt: its number is missing/),
     )
   })
 })
@@ -165,7 +164,7 @@ describe('an older version of a row', () => {
   async function replaced(
     kind: readonly number[],
     change: (storage: NodeStorage, model: Model) => Promise<void>,
-  ): Promise<VolatileDisk> {
+  ): Promise<SimulatedDisk> {
     const { disk, model } = await lived()
     const old = new Map<Uint8Array, Uint8Array>()
     await tamper(disk, async (level) => {
@@ -185,14 +184,16 @@ describe('an older version of a row', () => {
 
   it('the directory', async () => {
     const disk = await replaced(ROWS.directory, (storage) => storage.writeIdentity(IDENTITY))
-    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the directory row .* of write/))
+    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the directory row .* from write/))
   })
 
-  it('the head', async () => {
-    const disk = await replaced(ROWS.head, (storage, model) =>
+  it('the superblock', async () => {
+    const disk = await replaced(ROWS.superblock, (storage, model) =>
       beginCheckpoint(model, model.hardState.commit).run(storage),
     )
-    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the head of group 1 .* of write/))
+    await expect(readAll(disk)).rejects.toMatchObject(
+      refusal(/^the superblock of group 1 .* from write/),
+    )
   })
 
   it('the checkpoint', async () => {
@@ -202,6 +203,6 @@ describe('an older version of a row', () => {
       await group.beginCheckpoint(index)
       await group.finishCheckpoint({ index, term, confState, state: Uint8Array.of(1) })
     })
-    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the checkpoint .* of write/))
+    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the checkpoint .* from write/))
   })
 })

@@ -1,4 +1,4 @@
-// How the storage writes to a real LevelDB: one synced batch at a time, and nothing besides.
+// The storage writes to LevelDB only in synced batches, one at a time.
 
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
@@ -13,7 +13,7 @@ import { logFragments } from './leveldb-log.ts'
 import { filesOf, IDENTITY, liveThrough, verifyLife } from './life.ts'
 import { entry, GROUP, pageKey, pageWrite } from './model.ts'
 
-/** Notes every write that is asked of LevelDB, by whatever way. */
+/** Records all writes to LevelDB. */
 class RecordingLevel extends ClassicLevel<Uint8Array, Uint8Array> {
   readonly written: { options: unknown; overlapping: boolean }[] = []
   readonly otherWrites: string[] = []
@@ -58,7 +58,7 @@ it('every write to LevelDB is one synced batch, and none overlaps another', asyn
   const group = storage.group(GROUP)
   await group.beginCheckpoint(16)
   const pages = Array.from({ length: 200 }, (_, i) => pageWrite(pageKey(3, i + 1), 1))
-  // A checkpoint, an identity and an append at once.
+  // A checkpoint, an identity and an append run concurrently.
   await Promise.all([
     group.writePages(pages),
     storage.writeIdentity(storage.identity as NonNullable<typeof storage.identity>),
@@ -73,7 +73,7 @@ it('every write to LevelDB is one synced batch, and none overlaps another', asyn
   expect(level.written.map(({ options }) => options)).toEqual(
     Array.from({ length: level.written.length }, () => ({ sync: true })),
   )
-  // The closing write comes on top.
+  // Closing adds one write.
   expect(level.written.length).toBe(syncedWrites - appends + 1)
 })
 
@@ -100,7 +100,7 @@ it('a database with many and compressed tables passes the check before opening',
   for (let batch = 0; batch < 6; batch++) {
     const pages = Array.from({ length: 1000 }, (_, i) => {
       const data = new Uint8Array(4096)
-      // Half of each page is noise, half can be compressed.
+      // Half of each page is random, the other half can be compressed.
       let noise = i * 6 + batch + 1
       for (let at = 0; at < 2048; at++) {
         noise = (Math.imul(noise, 1_103_515_245) + 12_345) >>> 0
@@ -111,13 +111,15 @@ it('a database with many and compressed tables passes the check before opening',
     await group.writePages(pages)
   }
   await group.dropDatabasePages(1)
-  group.giveBackSpace(Infinity)
+  group.reclaimSpace(Infinity)
   await storage.settled()
   await storage.close()
   const tables = await filesOf(location, /\.ldb$/)
   expect(tables.length).toBeGreaterThan(1)
   const bytes = tables.map((file) => statSync(file).size).reduce((sum, size) => sum + size)
-  expect(bytes, 'so many are checked in a thread of their own').toBeGreaterThan(8 * 1024 * 1024)
+  expect(bytes, 'files of this size are checked in a separate thread').toBeGreaterThan(
+    8 * 1024 * 1024,
+  )
   const again = await openStorage({ location })
   let count = 0
   for await (const batch of again.group(GROUP).readPages(4)) count += batch.length
@@ -134,7 +136,7 @@ it('a database with many and compressed tables passes the check before opening',
   })
 })
 
-it('the life that damage is tested on is read back as it was', async () => {
+it('the test data for corruption is read back unchanged', async () => {
   await using directory = await temporaryDirectory()
   const storage = await openStorage({ location: directory.location })
   const model = await liveThrough(storage)

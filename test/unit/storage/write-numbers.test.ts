@@ -1,16 +1,17 @@
-// The ring of write numbers, once it has come round.
+// The ring of write numbers after more writes than it has slots.
 
-import { createVolatileDisk, openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
+import { openStorage } from '@quorumlite/storage'
 import { expect, it } from 'vitest'
 
 import { IDENTITY } from './life.ts'
 import { entry, GROUP } from './model.ts'
 
-/** As docs/formats.md has it. */
+/** See docs/formats.md. */
 const WRITE_RING = 32_768
 
-it('the ring comes round, stays bounded, and still shows a hole', async () => {
-  const disk = createVolatileDisk({ random: { next: () => 0.5 } })
+it('the ring wraps around, has a bounded size, and still detects a missing write', async () => {
+  const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const storage = await openStorage({ ...disk.open() })
   const quiet = storage.group(GROUP)
   await quiet.append({ entries: [entry(1, 1, 0)] })
@@ -19,7 +20,7 @@ it('the ring comes round, stays bounded, and still shows a hole', async () => {
   for (let number = 0; number < writes; number++) await storage.writeIdentity(IDENTITY)
   await storage.close()
 
-  // A group whose last write left the ring long ago is still accepted.
+  // A group whose last write number was overwritten in the ring is accepted.
   const again = await openStorage({ ...disk.open() })
   expect(again.group(GROUP).checkpointTarget).toBe(1)
   await again.close()
@@ -28,7 +29,7 @@ it('the ring comes round, stays bounded, and still shows a hole', async () => {
   await level.open()
   const keys = await level.keys({ gte: Uint8Array.of(2), lt: Uint8Array.of(3) }).all()
   expect(keys.length).toBe(WRITE_RING)
-  // 50 is the slot of a number of the second round, 5000 that of one of the first.
+  // Slot 50 has a number of the second round, slot 5000 one of the first.
   for (const slot of [50, 5000]) {
     const key = keys[slot] as Uint8Array
     const value = (await level.get(key)) as Uint8Array
@@ -37,7 +38,7 @@ it('the ring comes round, stays bounded, and still shows a hole', async () => {
     const missing = slot === 50 ? WRITE_RING + slot : slot
     await expect(openStorage({ ...disk.open() })).rejects.toMatchObject({
       code: 'STORAGE_DAMAGED',
-      message: expect.stringMatching(new RegExp(`^write ${missing} is damaged`)) as unknown,
+      message: expect.stringMatching(new RegExp(`^write ${missing} is corrupt`)) as unknown,
     })
     await level.open()
     await level.put(key, value)

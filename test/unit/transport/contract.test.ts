@@ -1,4 +1,4 @@
-import { transportContract } from '@quorumlite/transport/contract'
+import { transportContract } from '@quorumlite/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createLibp2pHarness, createMemoryHarness } from './harnesses.ts'
 

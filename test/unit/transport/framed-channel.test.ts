@@ -1,13 +1,13 @@
-import { createVirtualClock } from '@quorumlite/transport'
+import { createVirtualClock } from '@quorumlite/testing'
 import { FrameReader } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import type { ByteStream } from '../../../packages/transport/src/byte-stream.ts'
 import { createFramedChannel } from '../../../packages/transport/src/framed-channel.ts'
 
-test('the frames of one tick leave in one write, but for those that are to go ahead', async () => {
+test('the frames of one tick are sent in one write, except urgent ones', async () => {
   const clock = createVirtualClock()
   const reader = new FrameReader()
-  /** The frames of each write, by their first bytes. */
+  /** The first bytes of the frames in each write. */
   const writes: number[][] = []
   const stream: ByteStream = {
     needsDrain: false,

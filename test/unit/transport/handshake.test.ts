@@ -3,7 +3,6 @@ import {
   type AcceptOptions,
   type Channel,
   type Credential,
-  createSeededRandom,
   HANDSHAKE_FRAME_BYTES_MAX,
   HANDSHAKE_TIMEOUT_MS,
   type HandshakeResult,
@@ -11,6 +10,7 @@ import {
   type InitiateOptions,
   type Transport,
 } from '@quorumlite/transport'
+import { createSeededRandom } from '@quorumlite/runtime'
 import {
   decodeHandshakeFrame,
   encodeHandshakeFrame,
@@ -65,7 +65,7 @@ function accept(channel: Channel, changes: Partial<AcceptOptions> = {}): Promise
   })
 }
 
-/** Opens a channel, on whose other end `serve` runs at once, and what both sides come to. */
+/** Opens a channel with `start` on one end and `serve` on the other. Returns the results of both. */
 async function run<A, B>(
   start: (channel: Channel) => Promise<A>,
   serve: (channel: Channel) => Promise<B>,
@@ -100,8 +100,8 @@ function value<T>(result: PromiseSettledResult<T>): T {
   return result.value
 }
 
-/** A side that does as it likes: sends frames, and collects what comes. */
-function rogue(channel: Channel): {
+/** One end without a protocol: the test sends and receives single frames. */
+function rawSide(channel: Channel): {
   send(frame: HandshakeFrame): void
   next(): Promise<HandshakeFrame>
 } {
@@ -126,7 +126,7 @@ function hello(changes: object = {}): HandshakeFrame {
 }
 
 describe('a handshake', () => {
-  it('tells each side who the other is, and with which credential', async () => {
+  it('returns to each side the identity and the credential of the other', async () => {
     const { started, served } = await run((channel) => initiate(channel), accept)
     expect(value(started)).toEqual({
       remote: {
@@ -143,7 +143,7 @@ describe('a handshake', () => {
     expect(value(served).role).toBe('member')
   })
 
-  it('accepts any of several credentials and says which it was', async () => {
+  it('accepts any of several credentials and returns the one that was used', async () => {
     const client = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
     const { served } = await run(
       (channel) => initiate(channel, { credential: READER, side: client }),
@@ -152,13 +152,13 @@ describe('a handshake', () => {
     expect(value(served).role).toBe('read')
   })
 
-  it('loses no frame that follows it', async () => {
+  it('does not lose frames that follow it immediately', async () => {
     const received: string[] = []
     await run(
       async (channel) => {
         await initiate(channel)
         channel.send(new TextEncoder().encode('from initiator'))
-        // The responder's frames are here before anybody listens.
+        // The frames of the responder arrive before a listener is set.
         await new Promise<void>((resolve) => void harness.clock.setTimer(50, resolve))
         channel.onFrame((frame) => received.push(Buffer.from(frame).toString()))
       },
@@ -175,7 +175,7 @@ describe('a handshake', () => {
     expect(received).toHaveLength(3)
   })
 
-  it('lets the responder take large frames afterwards', async () => {
+  it('allows the responder to receive large frames afterwards', async () => {
     const lengths: number[] = []
     await run(
       async (channel) => {
@@ -202,11 +202,11 @@ describe('a handshake is refused', () => {
     expect(failure(served).code).toBe('AUTHENTICATION_FAILED')
   })
 
-  it('to a responder that accepts the secret without knowing it', async () => {
+  it('to a responder that does not know the secret', async () => {
     const { started } = await run(
       (channel) => initiate(channel),
       async (channel) => {
-        const side = rogue(channel)
+        const side = rawSide(channel)
         await side.next()
         side.send(hello({ nodeId: 2 }))
         await side.next()
@@ -220,7 +220,7 @@ describe('a handshake is refused', () => {
     const { started } = await run(
       (channel) => initiate(channel),
       async (channel) => {
-        const side = rogue(channel)
+        const side = rawSide(channel)
         await side.next()
         side.send(hello({ nodeId: 2 }))
         side.send(await side.next())
@@ -229,7 +229,7 @@ describe('a handshake is refused', () => {
     expect(failure(started).code).toBe('AUTHENTICATION_FAILED')
   })
 
-  it('to a proof that was good before', async () => {
+  it('to a replayed proof of an earlier handshake', async () => {
     const sent: Uint8Array[] = []
     await run((channel) => {
       const send = channel.send.bind(channel)
@@ -241,7 +241,7 @@ describe('a handshake is refused', () => {
     }, accept)
     expect(sent).toHaveLength(2)
     const { started, served } = await run(async (channel) => {
-      const side = rogue(channel)
+      const side = rawSide(channel)
       channel.send(sent[0]!)
       await side.next()
       channel.send(sent[1]!)
@@ -254,7 +254,7 @@ describe('a handshake is refused', () => {
     })
   })
 
-  it('to somebody in the middle who passes every frame on', async () => {
+  it('to a man in the middle who forwards all frames', async () => {
     const middle = await harness.createTransport()
     await middle.handle(PROTOCOL, (near) => {
       void middle.open(responder.addresses[0]!, PROTOCOL).then((far) => {
@@ -282,7 +282,7 @@ describe('a handshake is refused', () => {
 
   it('without a common version, with a hint', async () => {
     const { started, served } = await run(async (channel) => {
-      const side = rogue(channel)
+      const side = rawSide(channel)
       side.send(hello({ version: 99, versionMin: 99 }))
       return side.next()
     }, accept)
@@ -292,7 +292,7 @@ describe('a handshake is refused', () => {
     expect(answer.kind === 'refusal' && answer.value.hint).toMatch(/Upgrade/)
   })
 
-  it('when a hello was changed on its way, to talk the versions down for example', async () => {
+  it('if a hello was changed in transit, for example to force an older version', async () => {
     const { started, served } = await run((channel) => {
       const send = channel.send.bind(channel)
       channel.send = (bytes) => {
@@ -306,13 +306,13 @@ describe('a handshake is refused', () => {
     expect(failure(served).code).toBe('AUTHENTICATION_FAILED')
   })
 
-  it('by the initiator, before it gives its proof', async () => {
+  it('by the initiator before it sends its proof', async () => {
     const seen: string[] = []
     const { started } = await run(
       (channel) =>
         initiate(channel, { admit: () => new QuorumliteError('STORAGE_ID_MISMATCH', 'no') }),
       async (channel) => {
-        const side = rogue(channel)
+        const side = rawSide(channel)
         seen.push((await side.next()).kind)
         side.send(hello({ nodeId: 2 }))
         seen.push((await side.next()).kind)
@@ -322,11 +322,11 @@ describe('a handshake is refused', () => {
     expect(seen).toEqual(['hello', 'refusal'])
   })
 
-  it('by the policy, with its code and hint, after the proof only', async () => {
-    const refusal = new QuorumliteError('REMOVED', 'node 1 was removed', { hint: 'start anew' })
-    let asked = 0
+  it('by the admission check, with its code and hint, but only after a valid proof', async () => {
+    const refusal = new QuorumliteError('REMOVED', 'node 1 was removed', { hint: 'join again' })
+    let checks = 0
     const admit = (): QuorumliteError => {
-      asked += 1
+      checks += 1
       return refusal
     }
     const stranger = await run(
@@ -334,21 +334,21 @@ describe('a handshake is refused', () => {
       (channel) => accept(channel, { admit }),
     )
     expect(failure(stranger.started).code).toBe('AUTHENTICATION_FAILED')
-    expect(asked).toBe(0)
+    expect(checks).toBe(0)
     const { started, served } = await run(
       (channel) => initiate(channel),
       (channel) => accept(channel, { admit }),
     )
-    expect(asked).toBe(1)
+    expect(checks).toBe(1)
     expect(failure(served)).toBe(refusal)
     expect(failure(started)).toMatchObject({
       code: 'REMOVED',
       message: 'node 1 was removed',
-      hint: 'start anew',
+      hint: 'join again',
     })
   })
 
-  it('to a peer that stays silent, after a while', async () => {
+  it('to a peer that sends nothing, after a timeout', async () => {
     const startMs = harness.clock.nowMs()
     const { started, served } = await run((channel) => channel.closed, accept)
     expect(failure(served).code).toBe('TIMEOUT')
@@ -356,7 +356,7 @@ describe('a handshake is refused', () => {
     expect(harness.clock.nowMs() - startMs).toBeGreaterThanOrEqual(HANDSHAKE_TIMEOUT_MS)
   })
 
-  it('by an initiator whose peer stays silent', async () => {
+  it('by an initiator whose peer sends nothing', async () => {
     const { started } = await run(
       (channel) => initiate(channel),
       (channel) => channel.closed,
@@ -365,13 +365,13 @@ describe('a handshake is refused', () => {
   })
 
   it.each([
-    ['noise', new Uint8Array(100).fill(0xff)],
+    ['random bytes', new Uint8Array(100).fill(0xff)],
     ['an empty frame', new Uint8Array(0)],
-    ['a proof first', encodeHandshakeFrame({ kind: 'proof', value: { mac: NONCE } })],
+    ['a proof without a hello', encodeHandshakeFrame({ kind: 'proof', value: { mac: NONCE } })],
     ['a short nonce', encodeHandshakeFrame(hello({ nonce: new Uint8Array(4) }))],
   ])('to %s', async (_, frame) => {
     const { started, served } = await run(async (channel) => {
-      const side = rogue(channel)
+      const side = rawSide(channel)
       channel.send(frame)
       return side.next()
     }, accept)
@@ -379,7 +379,7 @@ describe('a handshake is refused', () => {
     expect(value(started)).toMatchObject({ kind: 'refusal', value: { code: 'MALFORMED' } })
   })
 
-  it('to a frame larger than any of a handshake', async () => {
+  it('to a frame that is too large for a handshake', async () => {
     const { served } = await run(async (channel) => {
       channel.send(new Uint8Array(HANDSHAKE_FRAME_BYTES_MAX + 1))
       await channel.closed
@@ -387,9 +387,9 @@ describe('a handshake is refused', () => {
     expect(failure(served).code).toBe('FRAME_TOO_LARGE')
   })
 
-  it('to an initiator that does not wait for its answer', async () => {
+  it('to an initiator that does not wait for the response', async () => {
     const { served } = await run(async (channel) => {
-      const side = rogue(channel)
+      const side = rawSide(channel)
       side.send(hello())
       await side.next()
       side.send({ kind: 'proof', value: { mac: new Uint8Array(32) } })

@@ -1,55 +1,53 @@
-// Networks of both kinds for the tests of this folder.
+// The simulated network and libp2p, for tests that run on both.
 
 import assert from 'node:assert'
 import net from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import {
-  createMemoryNetwork,
-  createSeededRandom,
+  createSimulatedNetwork,
   createVirtualClock,
-  createIdentity,
-  type MemoryNetwork,
-  openLibp2pTransport,
-  type Transport,
+  type SimulatedNetwork,
   type VirtualClock,
-} from '@quorumlite/transport'
-import type { TransportHarness } from '@quorumlite/transport/contract'
+  type TransportHarness,
+} from '@quorumlite/testing'
+import { createSeededRandom } from '@quorumlite/runtime'
+import { createIdentity, openLibp2pTransport, type Transport } from '@quorumlite/transport'
 
-const PATIENCE_MS = 20_000
+const TIMEOUT_MS = 20_000
 
 export interface MemoryHarness extends TransportHarness {
   readonly clock: VirtualClock
-  readonly network: MemoryNetwork
+  readonly network: SimulatedNetwork
 }
 
 export function createMemoryHarness(seed: number | string): MemoryHarness {
   const clock = createVirtualClock()
-  const network = createMemoryNetwork({ clock, random: createSeededRandom(seed) })
+  const network = createSimulatedNetwork({ clock, random: createSeededRandom(seed) })
   let created = 0
   return {
     clock,
     network,
     createTransport: () => Promise.resolve(network.createTransport(`peer${++created}`)),
-    refusingAddress: '/memory/nobody/p2p/nobody',
-    withOtherPeerId: (address) => address.replace(/\/p2p\/.*/, '/p2p/somebody'),
+    refusingAddress: '/memory/missing/p2p/missing',
+    withOtherPeerId: (address) => address.replace(/\/p2p\/.*/, '/p2p/other-peer'),
     withoutPeerId: (address) => address.replace(/\/p2p\/.*/, ''),
     settle: (promise) => settleOn(clock, promise),
     async until(condition) {
-      assert(await clock.runUntil(condition, PATIENCE_MS), 'the condition never held')
+      assert(await clock.runUntil(condition, TIMEOUT_MS), 'the condition was not met')
     },
     quiesce: () => clock.advance(100),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   }
 }
 
-/** Moves the clock until `promise` settles. */
+/** Advances the clock until `promise` settles. */
 export async function settleOn<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   let settled = false
   const done = (): void => {
     settled = true
   }
   promise.then(done, done)
-  assert(await clock.runUntil(() => settled, PATIENCE_MS), 'the promise never settled')
+  assert(await clock.runUntil(() => settled, TIMEOUT_MS), 'the promise never settled')
   return promise
 }
 
@@ -69,7 +67,7 @@ export async function createLibp2pHarness(): Promise<TransportHarness> {
     settle: (promise) => promise,
     until: untilTrue,
     async quiesce() {
-      // Loopback delivers within a turn of the kernel's; a round trip over another socket is as good a fence as any.
+      // Earlier loopback packets have arrived after some round trips over another socket.
       for (let i = 0; i < 20; i++) await roundTrip()
     },
     async [Symbol.asyncDispose]() {
@@ -82,12 +80,12 @@ export async function createLibp2pHarness(): Promise<TransportHarness> {
 export async function untilTrue(condition: () => boolean): Promise<void> {
   const startMs = performance.now()
   while (!condition()) {
-    assert(performance.now() - startMs < PATIENCE_MS, 'the condition never held')
+    assert(performance.now() - startMs < TIMEOUT_MS, 'the condition was not met')
     await turn()
   }
 }
 
-/** A port that was free a moment ago. */
+/** Returns a port that no server listens on. */
 export async function unusedPort(): Promise<number> {
   const server = net.createServer().listen(0, '127.0.0.1')
   await new Promise((resolve) => server.once('listening', resolve))

@@ -2,7 +2,7 @@ import net from 'node:net'
 import {
   type Channel,
   createIdentity,
-  OpenError,
+  DialError,
   openLibp2pTransport,
   type Transport,
 } from '@quorumlite/transport'
@@ -40,7 +40,7 @@ async function errorOf(promise: Promise<unknown>): Promise<unknown> {
 }
 
 describe('a libp2p channel', () => {
-  it('makes one write of all frames of a tick, but for those that go ahead', async () => {
+  it('sends all frames of a tick in one write, except urgent ones', async () => {
     const target = await start({ listen: [LOOPBACK] })
     const dialer = await start()
     const received: string[] = []
@@ -48,7 +48,7 @@ describe('a libp2p channel', () => {
       channel.onFrame((frame) => received.push(Buffer.from(frame).toString()))
     })
     const channel = await dialer.open(target.addresses[0]!, PROTOCOL)
-    // Every stream of libp2p shares this method, which takes the caller's bytes.
+    // All libp2p streams share this method.
     const { AbstractMessageStream } = await import('@libp2p/utils')
     const send = vi.spyOn(AbstractMessageStream.prototype, 'send')
     const writes = (): number =>
@@ -83,19 +83,19 @@ describe('a libp2p channel', () => {
 })
 
 describe('a libp2p transport', () => {
-  it('listens nowhere unless told to', async () => {
+  it('does not listen by default', async () => {
     const transport = await start()
     expect(transport.addresses).toEqual([])
   })
 
-  it('announces other addresses than it listens on', async () => {
+  it('can announce other addresses than it listens on', async () => {
     const identity = await createIdentity()
     const announce = ['/dns4/node1.example/tcp/4001']
     const transport = await start({ identity, listen: [LOOPBACK], announce })
     expect(transport.addresses).toEqual([`/dns4/node1.example/tcp/4001/p2p/${identity.peerId}`])
   })
 
-  it('says when it cannot listen', async () => {
+  it('fails if it cannot listen', async () => {
     const port = await unusedPort()
     await start({ listen: [`/ip4/127.0.0.1/tcp/${port}`] })
     const taken = await errorOf(openLibp2pTransport({ listen: [`/ip4/127.0.0.1/tcp/${port}`] }))
@@ -106,14 +106,14 @@ describe('a libp2p transport', () => {
     expect(nonsense).toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 
-  it('takes a host name that does not resolve for unreachable, and not for refused', async () => {
+  it('reports a host name that does not resolve as unreachable, not as refused', async () => {
     const { peerId } = await createIdentity()
     const dialer = await start()
     const error = await errorOf(
       dialer.open(`/dns4/nowhere.invalid/tcp/4001/p2p/${peerId}`, PROTOCOL),
     )
-    expect(error).toBeInstanceOf(OpenError)
-    expect((error as OpenError).failure).not.toBe('REFUSED')
+    expect(error).toBeInstanceOf(DialError)
+    expect((error as DialError).failure).not.toBe('REFUSED')
   })
 
   it.each([
@@ -138,13 +138,13 @@ describe('a libp2p transport', () => {
     const dialer = await start()
     const address = `/ip4/127.0.0.1/tcp/${port}/p2p/${peerId}`
     const error = await errorOf(dialer.open(address, PROTOCOL, { timeoutMs: 300 }))
-    expect(error).toBeInstanceOf(OpenError)
-    expect((error as OpenError).failure).toBe(failure)
+    expect(error).toBeInstanceOf(DialError)
+    expect((error as DialError).failure).toBe(failure)
     for (const socket of sockets) socket.destroy()
     server.close()
   })
 
-  it('is not harmed by connections that speak nonsense, or nothing', async () => {
+  it('is not affected by connections that send invalid data or nothing', async () => {
     const target = await start({ listen: [LOOPBACK] })
     await target.handle(PROTOCOL, (channel) => {
       channel.onFrame((frame) => channel.send(frame.slice()))
@@ -169,7 +169,7 @@ describe('a libp2p transport', () => {
     for (const socket of sockets) socket.destroy()
   })
 
-  it('takes many short-lived clients from one host, and hears of the end of each', async () => {
+  it('accepts many short-lived clients from one host, and reports the end of each', async () => {
     const target = await start({ listen: [LOOPBACK] })
     await target.handle(PROTOCOL, (channel) => {
       channel.onFrame((frame) => channel.send(frame.slice()))
@@ -197,7 +197,7 @@ describe('a libp2p transport', () => {
     expect((error as QuorumliteError).code).toBe('INVALID_ARGUMENT')
   })
 
-  it('ends a dial that is under way when it closes', async () => {
+  it('aborts a running dial when it closes', async () => {
     const { peerId } = await createIdentity()
     const server = net.createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.1')
     await new Promise((resolve) => server.once('listening', resolve))

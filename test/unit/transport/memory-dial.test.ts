@@ -1,16 +1,13 @@
-import {
-  createMemoryNetwork,
-  createSeededRandom,
-  createVirtualClock,
-  type Channel,
-} from '@quorumlite/transport'
+import { createSimulatedNetwork, createVirtualClock } from '@quorumlite/testing'
+import { createSeededRandom } from '@quorumlite/runtime'
+import type { Channel } from '@quorumlite/transport'
 import { expect, test } from 'vitest'
 
-test('a peer that dies at any moment of a dial can be dialled when it is back', async () => {
+test('a peer that exits during a dial can be dialled after it has restarted', async () => {
   for (let seed = 0; seed < 200; seed++) {
     const clock = createVirtualClock()
     const random = createSeededRandom(seed)
-    const network = createMemoryNetwork({ clock, random, delay: { minMs: 0.1, maxMs: 5 } })
+    const network = createSimulatedNetwork({ clock, random, delay: { minMs: 0.1, maxMs: 5 } })
     const accept = (channel: Channel): void => channel.onFrame(() => undefined)
     const dialer = network.createTransport('dialer')
     await network.createTransport('peer').handle('/test/1', accept)

@@ -1,9 +1,9 @@
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { expect, it } from 'vitest'
-import { noiseCrypto } from '../../../packages/transport/src/noise-crypto.ts'
+import { noiseCrypto } from '../../../packages/transport/src/libp2p/noise-crypto.ts'
 
-it('agrees on the keys that the default of Noise finds', () => {
+it('computes the same shared keys as the default implementation of Noise', () => {
   const ours = noiseCrypto.generateX25519KeyPair()
   const theirs = defaultCrypto.generateX25519KeyPair()
   const expected = defaultCrypto.generateX25519SharedKey(theirs.privateKey, ours.publicKey)
@@ -12,11 +12,11 @@ it('agrees on the keys that the default of Noise finds', () => {
   expect(agree(ours.privateKey, theirs.publicKey)).toEqual(expected)
   const list = new Uint8ArrayList(theirs.publicKey) as unknown as Uint8Array
   expect(agree(ours.privateKey, list)).toEqual(expected)
-  // A key that came from elsewhere.
+  // A key that this module has not created.
   expect(agree(theirs.privateKey, ours.publicKey)).toEqual(expected)
 })
 
-it('refuses a peer whose key would make the secret known to everybody', () => {
+it('refuses a public key that leads to a predictable secret', () => {
   const { privateKey } = noiseCrypto.generateX25519KeyPair()
   expect(() => noiseCrypto.generateX25519SharedKey(privateKey, new Uint8Array(32))).toThrow()
 })

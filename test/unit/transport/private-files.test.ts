@@ -20,7 +20,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }))
 
 describe('an identity', () => {
-  it('is created once, for its owner alone, and found again', async () => {
+  it('is created once, readable only by its owner, and loaded afterwards', async () => {
     const created = await loadOrCreateIdentity(file)
     expect(created.peerId).toMatch(/^12D3KooW/)
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -30,13 +30,13 @@ describe('an identity', () => {
     expect(await readdir(directory)).toEqual(['file'])
   })
 
-  it('is one, even if several processes create it at once', async () => {
+  it('is the same for several processes that create it concurrently', async () => {
     const all = await Promise.all(Array.from({ length: 8 }, () => loadOrCreateIdentity(file)))
     expect(new Set(all.map(({ peerId }) => peerId)).size).toBe(1)
     expect(await readdir(directory)).toEqual(['file'])
   })
 
-  it('differs from every other', async () => {
+  it('is unique', async () => {
     expect((await createIdentity()).peerId).not.toBe((await createIdentity()).peerId)
   })
 
@@ -51,14 +51,14 @@ describe('an identity', () => {
 
   it.each([
     ['empty', ''],
-    ['noise', 'this is no key'],
-  ])('is refused from a file that is %s, which stays as it is', async (_, content) => {
+    ['invalid', 'this is no key'],
+  ])('is refused if its file is %s, and the file is not changed', async (_, content) => {
     await writeFile(file, content, { mode: 0o600 })
     await expect(loadOrCreateIdentity(file)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(await readFile(file, 'utf8')).toBe(content)
   })
 
-  it('needs its directory', async () => {
+  it('fails if its directory does not exist', async () => {
     await expect(loadOrCreateIdentity(path.join(directory, 'none', 'key'))).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       cause: expect.objectContaining({ code: 'ENOENT' }),
@@ -67,7 +67,7 @@ describe('an identity', () => {
 })
 
 describe('a secret', () => {
-  it('is created once, for its owner alone, and is the same as text and as file', async () => {
+  it('is created once, readable only by its owner, and is the same as text and as file', async () => {
     const secret = await createSecretFile(file)
     expect(secret).toHaveLength(43)
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -92,7 +92,7 @@ describe('a secret', () => {
     })
   })
 
-  it('never shows up in an error', async () => {
+  it('is never part of an error', async () => {
     const error: unknown = await loadSecret('hunter2').catch((reason: unknown) => reason)
     expect(String(error)).not.toContain('hunter2')
   })

@@ -1,4 +1,4 @@
-// Peers in processes of their own, over TCP: what only the kernel can show. The child runs the built package.
+// Peers in separate processes over TCP, because the result depends on the kernel. The child runs the built package.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -7,20 +7,19 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import {
   createIdentity,
-  createPeerLinks,
+  createPeerConnections,
   type Identity,
   loadOrCreateIdentity,
-  OpenError,
+  DialError,
   openLibp2pTransport,
-  type PeerLinks,
-  systemClock,
-  systemRandom,
+  type PeerConnections,
   type Transport,
 } from '@quorumlite/transport'
+import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { untilTrue, unusedPort } from './harnesses.ts'
 
-const FIXTURE = fileURLToPath(new URL('fixtures/link-peer.mjs', import.meta.url))
+const FIXTURE = fileURLToPath(new URL('fixtures/connected-peer.mjs', import.meta.url))
 
 let directory: string
 let child: ChildProcess
@@ -28,7 +27,7 @@ let childOutput: string[]
 let childIdentity: Identity
 let port: number
 let transport: Transport
-let links: PeerLinks
+let connections: PeerConnections
 let events: string[]
 
 beforeEach(async () => {
@@ -38,7 +37,7 @@ beforeEach(async () => {
   const identity = await createIdentity()
   transport = await openLibp2pTransport({ identity, listen: ['/ip4/127.0.0.1/tcp/0'] })
   events = []
-  links = await createPeerLinks({
+  connections = await createPeerConnections({
     transport,
     clock: systemClock,
     random: systemRandom,
@@ -46,13 +45,13 @@ beforeEach(async () => {
     key: new Uint8Array(32).fill(1),
     events: {
       onFrame: (id, frame) => events.push(`frame ${id} ${Buffer.from(frame).toString()}`),
-      onUp: (id) => events.push(`up ${id}`),
-      onDown: (id) => events.push(`down ${id}`),
-      onGone: (id) => events.push(`gone ${id}`),
+      onConnected: (id) => events.push(`up ${id}`),
+      onDisconnected: (id) => events.push(`down ${id}`),
+      onProcessGone: (id) => events.push(`gone ${id}`),
     },
   })
   await startChild()
-  links.setPeers([
+  connections.setPeers([
     {
       nodeId: 2,
       peerId: childIdentity.peerId,
@@ -60,12 +59,12 @@ beforeEach(async () => {
       addresses: [`/ip4/127.0.0.1/tcp/${port}`],
     },
   ])
-  await untilTrue(() => links.isUp(2))
+  await untilTrue(() => connections.isConnected(2))
 })
 
 afterEach(async () => {
   child.kill('SIGKILL')
-  await links.close()
+  await connections.close()
   await transport.close()
   await rm(directory, { recursive: true })
 })
@@ -90,10 +89,10 @@ async function startChild(): Promise<void> {
   await untilTrue(() => childOutput.some((line) => line.startsWith('ready')))
 }
 
-/** Frames may be lost with a link that another one replaces, so this one is sent until it is answered. */
+/** Sends a frame until it is answered, because frames can be lost when a connection is replaced. */
 async function answered(text: string): Promise<void> {
   await untilTrue(() => {
-    if (!events.includes('frame 2 answer')) links.send(2, Buffer.from(text))
+    if (!events.includes('frame 2 answer')) connections.send(2, Buffer.from(text))
     return events.includes('frame 2 answer')
   })
 }
@@ -103,7 +102,7 @@ async function exited(): Promise<void> {
 }
 
 it('reports a killed process as gone, until it is back', async () => {
-  expect(links.send(2, Buffer.from('hello'))).toBe(true)
+  expect(connections.send(2, Buffer.from('hello'))).toBe(true)
   await answered('hello')
   child.kill('SIGKILL')
   await untilTrue(() => events.filter((event) => event === 'gone 2').length >= 3)
@@ -121,8 +120,8 @@ it('reports a killed process as gone, until it is back', async () => {
 it('does not report a stopped process, whose dials time out', async () => {
   events.length = 0
   child.kill('SIGSTOP')
-  links.send(2, Buffer.from('hello'))
-  // A fresh connection to the stopped process: the kernel takes it, and nobody answers.
+  connections.send(2, Buffer.from('hello'))
+  // The kernel accepts a new connection to the stopped process, but the process does not answer.
   const stranger = await openLibp2pTransport()
   const address = `/ip4/127.0.0.1/tcp/${port}/p2p/${childIdentity.peerId}`
   const failure = await stranger.open(address, '/quorumlite/raft/1', { timeoutMs: 300 }).then(
@@ -130,16 +129,16 @@ it('does not report a stopped process, whose dials time out', async () => {
     (error: unknown) => error,
   )
   await stranger.close()
-  expect(failure).toBeInstanceOf(OpenError)
-  expect((failure as OpenError).failure).toBe('TIMEOUT')
+  expect(failure).toBeInstanceOf(DialError)
+  expect((failure as DialError).failure).toBe('TIMEOUT')
   expect(events).toEqual([])
-  // Neither when the link is given up: the redial, over the connection that is there, times out as well.
-  links.reset(2)
+  // The peer is not reported when the connection is closed either: the next dial times out, too.
+  connections.reconnect(2)
   const reopening = await transport.open(address, '/quorumlite/raft/1').then(
     () => undefined,
     (error: unknown) => error,
   )
-  expect((reopening as OpenError).failure).toBe('TIMEOUT')
+  expect((reopening as DialError).failure).toBe('TIMEOUT')
   expect(events).toEqual(['down 2'])
   child.kill('SIGCONT')
   await untilTrue(() => events.includes('up 2'))

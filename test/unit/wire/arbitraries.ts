@@ -1,4 +1,4 @@
-// Arbitrary messages of every kind, for the properties that all codecs share.
+// Random messages of every kind, for properties of all codecs.
 
 import type { ConfState, Message, MessageType, Snapshot } from '@quorumlite/raft'
 import type {
@@ -13,11 +13,8 @@ import type {
   Failure,
   HandshakeFrame,
   Member,
-  Parameters,
-  Position,
   RaftFrame,
   QueryRequest,
-  Recorded,
   RecordedResult,
   Rows,
   ReplicatedState,
@@ -28,9 +25,10 @@ import type {
   WriteOperations,
   WriteRequest,
 } from '@quorumlite/wire'
+import { encodeWrite } from '@quorumlite/wire'
 import fc, { type Arbitrary } from 'fast-check'
 
-/** Small numbers and the edges of what varints and safe integers can hold. */
+/** Small numbers and the limits of varints and safe integers. */
 export const natural: Arbitrary<number> = fc.oneof(
   fc.nat(300),
   fc.maxSafeNat(),
@@ -69,7 +67,7 @@ const snapshot: Arbitrary<Snapshot> = fc.record({
 
 export const raftMessage: Arbitrary<Message> = fc
   .record({
-    type: fc.integer({ min: 1, max: 14 }) as Arbitrary<MessageType>,
+    type: fc.integer({ min: 1, max: 13 }) as Arbitrary<MessageType>,
     from: natural,
     to: natural,
     term: natural,
@@ -82,15 +80,13 @@ export const raftMessage: Arbitrary<Message> = fc
     reject: flag,
     rejectHint: natural,
     context: natural,
-    priority: natural,
     snapshot: fc.option(snapshot, { nil: undefined }),
   })
   .map((message) => ({
     ...message,
     entries: message.entries.map((entry, i) => ({
       ...entry,
-      // What is proposed (14) has no place in the log yet.
-      index: message.type === 14 ? 0 : message.index + 1 + i,
+      index: message.index + 1 + i,
     })),
   }))
 
@@ -101,15 +97,15 @@ export const raftFrame: Arbitrary<RaftFrame> = fc.record({
 
 export const request: Arbitrary<RequestKey> = fc.record({
   session: natural,
-  number: natural,
-  acknowledgedFloor: natural,
+  sequenceNumber: natural,
+  lowWatermark: natural,
 })
 
 const openSession = fc.record({ ttlMs: natural })
-const keepSessions = fc.record({ sessions: list(natural), acknowledgedFloors: list(natural) })
+const keepSessions = fc.record({ sessions: list(natural), lowWatermarks: list(natural) })
 const closeSession = fc.record({ session: natural })
 
-/** One alternative, each as likely as the others. The compiler asks for all of them. */
+/** One alternative, each with the same probability. The compiler checks that none is missing. */
 function oneOf<Values>(alternatives: { [Kind in keyof Values]: Arbitrary<Values[Kind]> }) {
   type Alternative = {
     [Kind in keyof Values]: { kind: Kind; value: Values[Kind] }
@@ -127,7 +123,7 @@ const commit = fc.record({
   term: natural,
   baseSequence: natural,
   pages: bytes,
-  parts: uint32,
+  fragments: uint32,
   commitId: natural,
 })
 
@@ -136,7 +132,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
   body: oneOf<EntryBodies>({
     commit,
     groupCommit: fc.record({ commit, others: fc.array(fc.record(answer)) }),
-    part: fc.record({
+    fragment: fc.record({
       database: natural,
       term: natural,
       commitId: natural,
@@ -160,13 +156,9 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
   }),
 })
 
-export const member: Arbitrary<Member> = fc.record({
-  nodeId: natural,
-  peerId: text,
-  storageId: text,
-  addresses: list(text),
-  name: text,
-})
+const joining = { storageId: text, addresses: list(text), name: text, staysLearner: flag }
+
+export const member: Arbitrary<Member> = fc.record({ nodeId: natural, peerId: text, ...joining })
 
 const databaseState: Arbitrary<DatabaseState> = fc.record({
   id: natural,
@@ -191,8 +183,8 @@ export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
       id: natural,
       ttlMs: natural,
       lastActiveMs: natural,
-      acknowledgedFloor: natural,
-      records: list(fc.record({ number: natural, index: natural, result: bytes })),
+      lowWatermark: natural,
+      records: list(fc.record({ sequenceNumber: natural, index: natural, result: bytes })),
     }),
   ),
   members: list(member),
@@ -200,14 +192,14 @@ export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
   nextNodeId: natural,
   removedNodes: list(natural),
   clusterId: bytes,
-  historyId: bytes,
+  timelineId: bytes,
   databasePagesMax: natural,
 })
 
-const place = { group: natural, historyId: bytes, index: natural }
-const position: Arbitrary<Position> = fc.record(place)
+const positionFields = { group: natural, timelineId: bytes, index: natural }
+const position = fc.record(positionFields)
 const maybePosition = fc.option(position, { nil: undefined })
-const parameters: Arbitrary<Parameters> = fc.record({ cells: bytes, names: list(text) })
+const parameters = fc.record({ cells: bytes, names: list(text) })
 const statement: Arbitrary<Statement> = fc.record({ sql: text, parameters })
 const consistency = fc.constantFrom('linearizable' as const, 'session' as const, 'stale' as const)
 const role = fc.constantFrom('voter' as const, 'learner' as const)
@@ -217,26 +209,25 @@ export const executeBatch: Arbitrary<ExecuteBatch> = fc.record({
   statements: list(statement),
   foreignKeysOff: flag,
 })
-
+const coalescedWrites = fc.record({ database: text, count: fc.constant(2), statements: bytes })
 const write: Arbitrary<WriteRequest> = fc.record({
   request,
   operation: oneOf<WriteOperations>({
-    execute: executeBatch,
+    execute: fc.oneof(executeBatch.map(encodeWrite), coalescedWrites),
     createDatabase: fc.record({ name: text, ifNotExists: flag }),
     dropDatabase: fc.record({ name: text, ifExists: flag }),
     copyDatabase: fc.record({ source: text, name: text, ifNotExists: flag }),
     import: fc.record({ database: text, upload: natural, create: flag }),
     executeUploaded: fc.record({ upload: natural }),
     setSizeLimit: fc.record({ database: text, pagesMax: natural }),
-    executeSeries: fc.record({ database: text, count: uint32, statements: bytes }),
   }),
 })
 
-export const recorded: Arbitrary<Recorded> = fc.record({ position, result: bytes, count: uint32 })
+export const writeResult = fc.record({ position, result: bytes, count: uint32 })
 
 export const queryRequest: Arbitrary<QueryRequest> = fc.record({
   database: text,
-  statement,
+  statement: bytes,
   consistency,
   minimum: maybePosition,
   stalenessMaxMs: natural,
@@ -273,7 +264,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     step: fc.record({
       transaction: natural,
       statement: fc.oneof(
-        statement,
+        bytes,
         natural
           .map((upload) => ({ upload: upload + 1 }))
           .filter(({ upload }) => Number.isSafeInteger(upload)),
@@ -284,10 +275,14 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     outcome: fc.record({ request }),
     cancel: fc.record({ requestId: natural }),
     listDatabases: fc.constant({}),
-    status: fc.record({ withoutDatabases: flag, leaderWithinMs: fc.nat(), leaderBesides: natural }),
-    join: fc.record({ storageId: text, addresses: list(text), name: text }),
-    changeRole: fc.record({ nodeId: natural, role }),
-    removeNode: fc.record({ nodeId: natural }),
+    status: fc.record({
+      withoutDatabases: flag,
+      waitForLeaderMs: fc.nat(),
+      unreachableLeaderId: natural,
+    }),
+    join: fc.record(joining),
+    changeRole: fc.record({ nodeId: natural, role, force: flag }),
+    removeNode: fc.record({ nodeId: natural, force: flag }),
     transferLeadership: fc.record({ nodeId: natural }),
     importChunk: fc.record({ upload: natural, offset: natural, data: bytes }),
     waitFor: fc.record({ position }),
@@ -298,7 +293,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       stalenessMaxMs: natural,
       window: uint32.filter((window) => window > 0),
     }),
-    takePieces: fc.record({ requestId: natural, pieces: uint32 }),
+    grantCredit: fc.record({ requestId: natural, chunks: uint32 }),
   }),
 })
 
@@ -349,10 +344,10 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     failure,
     sessionOpened: fc.record({ session: natural, ttlMs: natural, position }),
     done: fc.record({ position: maybePosition }),
-    recorded,
+    writeResult,
     rows,
     begun: fc.record({ transaction: natural, position: maybePosition, nodeId: natural }),
-    stepResult: statementResult,
+    stepResult: bytes,
     databases: fc.record({
       databases: list(databaseState),
       databasePagesMax: natural,
@@ -362,7 +357,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       nodeId: natural,
       peerId: text,
       clusterId: bytes,
-      historyId: bytes,
+      timelineId: bytes,
       role: text,
       leaderId: natural,
       term: natural,
@@ -426,7 +421,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       }),
     }),
     joined: fc.record({ nodeId: natural, clusterId: bytes, members: list(member) }),
-    exportPiece: fc.record({
+    exportChunk: fc.record({
       offset: natural,
       data: bytes,
       last: flag,
@@ -461,7 +456,7 @@ export const handshakeFrame: Arbitrary<HandshakeFrame> = fc.oneof(
 export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
   frameOf('offer', fc.record({ group: natural, term: natural, from: natural })),
   frameOf(
-    'want',
+    'request',
     fc.record({
       group: natural,
       from: natural,
@@ -469,7 +464,7 @@ export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
       restIndex: natural,
       newestIndex: natural,
       codecs: list(uint32),
-      damaged: list(fc.record({ database: natural, pageNumbers: list(uint32) })),
+      corrupt: list(fc.record({ database: natural, pageNumbers: list(uint32) })),
     }),
   ),
   frameOf(
@@ -495,5 +490,5 @@ export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
     }),
   ),
   frameOf('end', fc.record({ pagesSent: natural })),
-  frameOf('answer', fc.record({ accepted: flag, reason: text, newestIndex: natural })),
+  frameOf('response', fc.record({ accepted: flag, reason: text, newestIndex: natural })),
 )

@@ -1,4 +1,4 @@
-// Every codec with messages for it, so that a property can be stated once for all of them.
+// All codecs with random messages, for tests that apply to each codec.
 
 import * as wire from '@quorumlite/wire'
 import type { Arbitrary } from 'fast-check'

@@ -16,7 +16,7 @@ describe('error codes', () => {
     expect(hint).toMatch(/^[A-Z].*\.$/)
   })
 
-  test('are known by their own names only', () => {
+  test('are not found by names of inherited properties', () => {
     expect(isErrorCode('NOT_LEADER')).toBe(true)
     expect(isErrorCode('toString')).toBe(false)
     expect(isErrorCode('')).toBe(false)
@@ -24,8 +24,8 @@ describe('error codes', () => {
 })
 
 describe('QuorumliteError', () => {
-  test('takes what its code says unless it knows better', () => {
-    const plain = new QuorumliteError('NO_LEADER', 'nobody leads')
+  test('has the defaults of its code unless options override them', () => {
+    const plain = new QuorumliteError('NO_LEADER', 'there is no leader')
     expect(plain).toMatchObject({
       name: 'QuorumliteError',
       code: 'NO_LEADER',
@@ -49,7 +49,7 @@ describe('failures', () => {
     leaderAddresses: ['/ip4/127.0.0.1/tcp/4001/p2p/x'],
   }
 
-  /** Through the bytes that the log and the streams hold. */
+  /** Encodes and decodes an error like the log and the streams. */
   function afterTravel(error: unknown): QuorumliteError {
     const value = errorToFailure(error)
     const result = decodeRecordedResult(encodeRecordedResult({ kind: 'failure', value }))
@@ -57,18 +57,21 @@ describe('failures', () => {
     return failureToError(result.value)
   }
 
-  test.each(Object.keys(ERROR_CODES) as ErrorCode[])('of code %s stay what they were', (code) => {
-    const error = new QuorumliteError(code, 'message', { details })
-    const { message, retryable, hint } = error
-    expect(afterTravel(error)).toMatchObject({ code, message, retryable, hint, details })
-  })
+  test.each(Object.keys(ERROR_CODES) as ErrorCode[])(
+    'of code %s are decoded to what was encoded',
+    (code) => {
+      const error = new QuorumliteError(code, 'message', { details })
+      const { message, retryable, hint } = error
+      expect(afterTravel(error)).toMatchObject({ code, message, retryable, hint, details })
+    },
+  )
 
-  test('tell the first statement and the first byte from none', () => {
+  test('distinguish an index or offset of 0 from none', () => {
     expect(afterTravel(new QuorumliteError('SQL_ERROR', 'x', { details })).details).toEqual(details)
     expect(afterTravel(new QuorumliteError('SQL_ERROR', 'x')).details).toEqual({})
   })
 
-  test('keep the retryable of the error, not of the code', () => {
+  test('keep `retryable` of the error, not the default of the code', () => {
     expect(afterTravel(new QuorumliteError('TIMEOUT', 'x', { retryable: false })).retryable).toBe(
       false,
     )
@@ -87,7 +90,7 @@ describe('failures', () => {
     [new TypeError('a bug'), 'a bug'],
     ['text', 'text'],
     [undefined, 'undefined'],
-  ])('of something else are INTERNAL with its message', (thrown, message) => {
+  ])('of other thrown values are INTERNAL with their message', (thrown, message) => {
     expect(afterTravel(thrown)).toMatchObject({ code: 'INTERNAL', message, retryable: false })
   })
 })

@@ -27,7 +27,7 @@ function thrownBy(action: () => unknown): unknown {
 }
 
 describe('FrameReader', () => {
-  test('gives back the bodies however the stream is cut into chunks', () => {
+  test('returns the bodies for any division of the stream into chunks', () => {
     fc.assert(
       fc.property(bodies, fc.array(fc.nat(30)), (sent, cuts) => {
         const stream = encodeFrames(sent)
@@ -46,7 +46,7 @@ describe('FrameReader', () => {
     )
   })
 
-  test('gives back bodies that come byte by byte', () => {
+  test('returns bodies that arrive byte by byte', () => {
     const sent = [new Uint8Array([1, 2, 3]), new Uint8Array(0), new Uint8Array(300).fill(7)]
     const reader = new FrameReader()
     const received: Uint8Array[] = []
@@ -54,12 +54,12 @@ describe('FrameReader', () => {
     expect(received).toEqual(sent)
   })
 
-  test('copies no body that lies within a chunk', () => {
+  test('does not copy a body that is in one chunk', () => {
     const chunk = encodeFrames([new Uint8Array(10), new Uint8Array(20)])
     for (const body of new FrameReader().push(chunk)) expect(body.buffer).toBe(chunk.buffer)
   })
 
-  test('gives plain arrays for Buffers, and keeps a spanning body when its chunks are reused', () => {
+  test('returns plain arrays for Buffers, and copies a body that spans chunks', () => {
     const stream = Buffer.from(encodeFrame(new Uint8Array([1, 2, 3, 4])))
     const [whole] = new FrameReader().push(stream)
     expect(Buffer.isBuffer(whole)).toBe(false)
@@ -71,7 +71,7 @@ describe('FrameReader', () => {
     expect(reader.push(stream.subarray(6))).toEqual([new Uint8Array([1, 2, 3, 4])])
   })
 
-  test('knows whether a stream ended between frames', () => {
+  test('detects whether a stream ended between frames', () => {
     const reader = new FrameReader()
     expect(reader.atBoundary).toBe(true)
     reader.push(header(2))
@@ -92,13 +92,13 @@ describe('FrameReader', () => {
     },
   )
 
-  test('obeys a lower limit to the byte', () => {
+  test('applies a lower limit exactly', () => {
     expect(new FrameReader({ bytesMax: 5 }).push(encodeFrame(new Uint8Array(5)))).toHaveLength(1)
     const error = thrownBy(() => new FrameReader({ bytesMax: 5 }).push(header(6)))
     expect((error as QuorumliteError).code).toBe('FRAME_TOO_LARGE')
   })
 
-  test('takes memory for what came, not for what a peer claims', () => {
+  test('allocates memory for received bytes, not for the length in the header', () => {
     const before = process.memoryUsage().arrayBuffers
     const readers = Array.from({ length: 16 }, () => new FrameReader())
     for (const reader of readers) {
@@ -111,12 +111,12 @@ describe('FrameReader', () => {
 })
 
 describe('frames', () => {
-  test('are a little-endian length and the body', () => {
+  test('consist of a little-endian length and the body', () => {
     expect([...encodeFrame(new Uint8Array([7, 8]))]).toEqual([2, 0, 0, 0, 7, 8])
     expect([...encodeFrame(new Uint8Array(0x010203)).subarray(0, 4)]).toEqual([3, 2, 1, 0])
   })
 
-  test('in parts are the same bytes, and the bodies are not copied', () => {
+  test('encoded in parts have the same bytes, and the bodies are not copied', () => {
     fc.assert(
       fc.property(bodies, (sent) => {
         const parts = frameParts(sent)

@@ -15,7 +15,7 @@ import {
   isValidDatabaseName,
   LIMIT_RELATIONS,
   MESSAGE_BYTES_MAX,
-  PEER_OUTBOX_BYTES_MAX,
+  PEER_QUEUE_BYTES_MAX,
   QuorumliteError,
   RECORDED_RESULT_BYTES_MAX,
   INLINE_PARAMETERS_BYTES_MAX,
@@ -23,6 +23,7 @@ import {
   UPLOADED_BATCH_BYTES_MAX,
   decodeStatement,
   encodeStatement,
+  encodeWrite,
   SQL_TEXT_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from '@quorumlite/wire'
@@ -42,11 +43,11 @@ describe('limits', () => {
       value: {
         database: largest,
         term: largest,
-        request: { session: largest, number: largest, acknowledgedFloor: largest },
+        request: { session: largest, sequenceNumber: largest, lowWatermark: largest },
         result: new Uint8Array(RECORDED_RESULT_BYTES_MAX),
         baseSequence: largest,
         pages: new Uint8Array(ENTRY_PAGES_BYTES_MAX),
-        parts: 2 ** 32 - 1,
+        fragments: 2 ** 32 - 1,
         commitId: largest,
         count: 2 ** 32 - 1,
       },
@@ -63,36 +64,36 @@ describe('limits', () => {
     })),
   }
 
-  /** A message with lengths in place of megabytes, which would be compared byte by byte. */
+  /** Replaces byte arrays by their lengths, because comparing megabytes is slow. */
   function shape(message: Message): object {
     const entries = message.entries.map((entry) => ({ ...entry, data: entry.data.length }))
     return { ...message, entries }
   }
 
-  test('let the largest commit be an entry', () => {
+  test('allow the largest commit as an entry', () => {
     expect(commit.length).toBeLessThanOrEqual(ENTRY_BYTES_MAX)
     expect(decodeEntryPayload(commit).logClockMs).toBe(largest)
   })
 
-  test('let the largest message be a frame', () => {
+  test('allow the largest message as a frame', () => {
     const frame = encodeRaftFrame({ group: largest, messages: [largestMessage] })
     expect(frame.length).toBeLessThanOrEqual(FRAME_BYTES_MAX)
     expect(decodeRaftFrame(frame).messages.map(shape)).toEqual([shape(largestMessage)])
   })
 
-  test('let all messages of a tick be frames that can be sent, however many they are', () => {
+  test('allow any number of messages of a tick, in several frames', () => {
     const messages = Array.from({ length: 6 }, () => largestMessage)
     const small = createMessage(MessageType.heartbeat, 1, 2, 1)
     const sent = [small, ...messages, small, small]
     const frames = encodeRaftFrames({ group: 3, messages: sent })
     expect(frames).toHaveLength(messages.length + 1)
-    for (const frame of frames) expect(frame.length).toBeLessThanOrEqual(PEER_OUTBOX_BYTES_MAX)
+    for (const frame of frames) expect(frame.length).toBeLessThanOrEqual(PEER_QUEUE_BYTES_MAX)
     const received = frames.map((frame) => decodeRaftFrame(frame))
     expect(received.every(({ group }) => group === 3)).toBe(true)
     expect(received.flatMap((frame) => frame.messages.map(shape))).toEqual(sent.map(shape))
   })
 
-  test('let messages share a frame until it is full', () => {
+  test('allow messages to share a frame until it is full', () => {
     const small = createMessage(MessageType.heartbeat, 1, 2, 1)
     const messages = Array.from({ length: 100 }, () => small)
     expect(encodeRaftFrames({ group: 1, messages })).toEqual([
@@ -101,7 +102,7 @@ describe('limits', () => {
     expect(encodeRaftFrames({ group: 1, messages: [] })).toEqual([])
   })
 
-  test('let the longest statement with the largest value be an upload', () => {
+  test('allow the longest statement with the largest value as an upload', () => {
     const sql = ' '.repeat(SQL_TEXT_BYTES_MAX)
     const parameters = encodeParameters([new Uint8Array(VALUE_BYTES_MAX)])
     const uploaded = encodeStatement({ sql, parameters })
@@ -109,7 +110,7 @@ describe('limits', () => {
     expect(decodeStatement(uploaded).parameters.cells.length).toBe(parameters.cells.length)
   })
 
-  test('let the longest statement with the parameters it may have be a request', () => {
+  test('allow the longest statement with the maximum number of parameters as a request', () => {
     const sql = ' '.repeat(SQL_TEXT_BYTES_MAX)
     const parameters = encodeParameters([new Uint8Array(INLINE_PARAMETERS_BYTES_MAX - 8)])
     expect(parameters.cells.length).toBe(INLINE_PARAMETERS_BYTES_MAX)
@@ -117,20 +118,23 @@ describe('limits', () => {
       id: largest,
       group: largest,
       timeoutMs: largest,
-      body: { kind: 'step', value: { transaction: largest, statement: { sql, parameters } } },
+      body: {
+        kind: 'step',
+        value: { transaction: largest, statement: encodeStatement({ sql, parameters }) },
+      },
     })
     expect(request.length).toBeLessThanOrEqual(REQUEST_BYTES_MAX)
     expect(decodeClientRequest(request).id).toBe(largest)
   })
 
-  test('let a full batch be a request', () => {
+  test('allow the largest batch as a request', () => {
     const statement = { sql: 'select ?', parameters: encodeParameters({ a: 1, b: 2 }) }
     const statements = Array.from({ length: BATCH_STATEMENTS_MAX }, () => statement)
     const value = {
-      request: { session: 1, number: 1, acknowledgedFloor: 0 },
+      request: { session: 1, sequenceNumber: 1, lowWatermark: 0 },
       operation: {
         kind: 'execute',
-        value: { database: 'main', statements, foreignKeysOff: false },
+        value: encodeWrite({ database: 'main', statements, foreignKeysOff: false }),
       },
     } as const
     const request = { id: 1, group: 1, timeoutMs: 0, body: { kind: 'write', value } } as const

@@ -1,6 +1,7 @@
 import './with-long.ts'
 import {
   decodeClientRequest,
+  decodeStatement,
   decodeEntryPayload,
   decodeHandshakeFrame,
   decodeRaftFrame,
@@ -13,14 +14,14 @@ import { describe, expect, test } from 'vitest'
 import { quorumlite as generated } from '../../../packages/wire/generated/messages.js'
 import { CODECS } from './codecs.ts'
 
-/** Decodes, or says MALFORMED; anything else fails the test. Returns whether the bytes were accepted. */
+/** Returns whether the bytes were accepted. Errors other than MALFORMED fail the test. */
 function decodesOrRefuses(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): boolean {
   try {
     decode(bytes)
     return true
   } catch (error) {
     expect(error).toBeInstanceOf(QuorumliteError)
-    // What is durable may also look as if a later version had written it.
+    // Durable data can also look like that of a later version.
     expect(['MALFORMED', 'FORMAT_VERSION']).toContain((error as QuorumliteError).code)
     return false
   }
@@ -37,7 +38,7 @@ function refusal(decode: () => unknown): QuorumliteError {
 }
 
 describe.each(CODECS)('$name', ({ message, encode, decode }) => {
-  test('refuses random bytes as MALFORMED or makes sense of them', () => {
+  test('refuses random bytes as MALFORMED or decodes them', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decodesOrRefuses(decode, bytes)
@@ -46,7 +47,7 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
     )
   })
 
-  test('survives truncation at every offset', () => {
+  test('handles truncation at every offset', () => {
     fc.assert(
       fc.property(message, (value) => {
         const encoded = encode(value)
@@ -58,12 +59,12 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
     )
   })
 
-  test('survives a flip of any bit', () => {
+  test('handles a flip of any bit', () => {
     fc.assert(
       fc.property(message, fc.nat(), (value, seed) => {
         const encoded = encode(value)
         const bits = encoded.length * 8
-        // A stride keeps long messages affordable; the seed moves it over all bits in the course of runs.
+        // Long messages are tested at some bits only, which depend on the seed.
         const stride = Math.max(1, Math.floor(bits / 500))
         for (let bit = seed % stride; bit < bits; bit += stride) {
           const broken = encoded.slice()
@@ -89,18 +90,18 @@ describe('a truncated message', () => {
   })
 })
 
-test('an export without a window is refused: nothing would bound what comes', () => {
+test('an export without a credit window is refused', () => {
   const request = generated.ClientRequest.encode({ id: 1, group: 1, export: { database: 'main' } })
   expect(refusal(() => decodeClientRequest(request.finish())).message).toMatch(/window/)
 })
 
-describe('lengths that lie', () => {
+describe('lengths beyond the end of the message', () => {
   // Field 1 or 2, length-delimited, with a varint length of four gigabytes less one, and one of 2^31-1.
   const claims = [
     [0xff, 0xff, 0xff, 0xff, 0x0f],
     [0xff, 0xff, 0xff, 0xff, 0x07],
   ]
-  test.each(CODECS)('$name allocates nothing for them', ({ decode }) => {
+  test.each(CODECS)('$name allocates no memory for them', ({ decode }) => {
     const before = process.memoryUsage().arrayBuffers
     for (const claim of claims) {
       for (let field = 1; field < 16; field++) {
@@ -112,24 +113,24 @@ describe('lengths that lie', () => {
   })
 })
 
-describe('floods of small fields', () => {
+describe('very many small fields', () => {
   const MANY = 1024 * 1024 + 1
 
-  test('of empty messages are cut off', () => {
-    // RaftFrame.messages, empty: two bytes each that would become an object of a dozen fields.
+  test('with empty messages are refused', () => {
+    // RaftFrame.messages, empty: two bytes each would become an object with a dozen fields.
     const frame = new Uint8Array(MANY * 2)
     for (let i = 0; i < frame.length; i += 2) frame[i] = 0x12
     expect(refusal(() => decodeRaftFrame(frame)).message).toMatch(/too many fields/)
   })
 
-  test('of packed integers are cut off', () => {
+  test('with packed integers are refused', () => {
     const sessions = generated.EntryPayload.encode({
       keepSessions: { sessions: Array.from({ length: MANY }, () => 1) },
     }).finish()
     expect(refusal(() => decodeEntryPayload(sessions)).message).toMatch(/too many fields/)
   })
 
-  test('are what a replicated state may be: it has as many sessions as the cluster', () => {
+  test('are accepted in a replicated state, which has all sessions of the cluster', () => {
     const state = generated.ReplicatedState.encode({
       format: 2,
       confState: {},
@@ -138,7 +139,7 @@ describe('floods of small fields', () => {
     expect(decodeReplicatedState(state).removedNodes).toHaveLength(MANY)
   })
 
-  test('of nested groups do not exhaust the stack', () => {
+  test('with nested groups do not exhaust the stack', () => {
     // Start-group tags of an unknown field: each would be one level deeper.
     const groups = new Uint8Array(1024 * 1024).fill((15 << 3) | 3)
     expect(refusal(() => decodeRaftFrame(groups)).code).toBe('MALFORMED')
@@ -148,7 +149,7 @@ describe('floods of small fields', () => {
 describe('integers', () => {
   const max = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f]
 
-  test('of 2^53-1 are read exactly', () => {
+  test('up to 2^53-1 are decoded exactly', () => {
     const { body } = decodeEntryPayload(withSession(max))
     expect(body).toEqual({ kind: 'closeSession', value: { session: Number.MAX_SAFE_INTEGER } })
   })
@@ -167,9 +168,10 @@ describe('integers', () => {
   }
 })
 
-describe('messages without sense', () => {
+describe('invalid messages', () => {
   test.each([
     ['a Raft message of unknown type', () => decodeRaftFrame(raftFrame({ type: 15 }))],
+    ['a Raft message of a former type', () => decodeRaftFrame(raftFrame({ type: 14 }))],
     ['a Raft message without type', () => decodeRaftFrame(raftFrame({}))],
     [
       'an entry of unknown type',
@@ -216,20 +218,20 @@ describe('messages without sense', () => {
         ),
     ],
     [
-      'a role that is none',
+      'an unknown role',
       () =>
         decodeClientRequest(
           generated.ClientRequest.encode({ changeRole: { nodeId: 1, role: 2 as never } }).finish(),
         ),
     ],
     [
-      'a query without a statement',
-      () => decodeClientRequest(generated.ClientRequest.encode({ query: {} }).finish()),
+      'a request with no writes',
+      () =>
+        decodeClientRequest(
+          generated.ClientRequest.encode({ write: { request: {}, coalescedWrites: {} } }).finish(),
+        ),
     ],
-    [
-      'text that is not UTF-8',
-      () => decodeClientRequest(Uint8Array.from([0x82, 1, 5, 0x12, 3, 0x0a, 1, 0xff])),
-    ],
+    ['text that is not UTF-8', () => decodeStatement(Uint8Array.of(0x0a, 1, 0xff))],
   ])('%s is refused', (_, decode) => {
     expect(refusal(decode).code).toBe('MALFORMED')
   })
@@ -242,7 +244,7 @@ describe('messages without sense', () => {
       () =>
         decodeReplicatedState(generated.ReplicatedState.encode({ format, confState: {} }).finish()),
     ]),
-  ])('%s is refused as of another version', (_, decode) => {
+  ])('%s is refused as data of another version', (_, decode) => {
     expect(refusal(decode).code).toBe('FORMAT_VERSION')
   })
 

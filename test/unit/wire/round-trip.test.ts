@@ -3,7 +3,10 @@ import {
   decodeClientRequest,
   decodeEntryPayload,
   decodeRaftFrame,
+  decodeStatement,
   encodeClientRequest,
+  encodeStatement,
+  encodeWrite,
   encodeClientResponse,
   encodeEntryPayload,
   encodeRaftFrame,
@@ -22,7 +25,7 @@ import {
   natural,
   queryRequest,
   raftFrame,
-  recorded,
+  writeResult,
   request,
   rows,
   statementResult,
@@ -38,7 +41,7 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
     )
   })
 
-  test('decodes the same from a Buffer inside a larger one', () => {
+  test('decodes a view of a larger Buffer', () => {
     fc.assert(
       fc.property(message, (value) => {
         const encoded = encode(value)
@@ -48,7 +51,7 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
     )
   })
 
-  test('ignores fields that a newer version may add', () => {
+  test('ignores unknown fields of newer versions', () => {
     fc.assert(
       fc.property(message, (value) => {
         // Field 2000, length-delimited, three bytes.
@@ -59,8 +62,8 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
   })
 })
 
-describe('encoders that measure first', () => {
-  test('write entry payloads as the generated encoder does', () => {
+describe('handwritten encoders', () => {
+  test('encode entry payloads like the generated encoder', () => {
     fc.assert(
       fc.property(entryPayload, (payload) => {
         const { logClockMs, body } = payload
@@ -70,7 +73,7 @@ describe('encoders that measure first', () => {
     )
   })
 
-  test('write Raft frames as the generated encoder does', () => {
+  test('encode Raft frames like the generated encoder', () => {
     fc.assert(
       fc.property(raftFrame, (frame) => {
         const messages = frame.messages.map((message) => ({
@@ -83,12 +86,13 @@ describe('encoders that measure first', () => {
     )
   })
 
-  test('write requests to execute a batch as the generated encoder does', () => {
+  test('encode write requests like the generated encoder', () => {
     fc.assert(
       fc.property(request, executeBatch, natural, (key, batch, id) => {
-        const write = { request: key, execute: batch }
+        const execute = generated.ExecuteBatch.encode(batch).finish()
+        const write = { request: key, execute }
         const expected = generated.ClientRequest.encode({ id, group: 1, timeoutMs: 2, write })
-        const operation = { kind: 'execute', value: batch } as const
+        const operation = { kind: 'execute', value: encodeWrite(batch) } as const
         const body = { kind: 'write', value: { request: key, operation } } as const
         const encoded = encodeClientRequest({ id, group: 1, timeoutMs: 2, body })
         expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
@@ -96,17 +100,17 @@ describe('encoders that measure first', () => {
     )
   })
 
-  test('write answers to writes as the generated encoder does', () => {
+  test('encode write responses like the generated encoder', () => {
     fc.assert(
-      fc.property(recorded, natural, (value, id) => {
-        const expected = generated.ClientResponse.encode({ id, recorded: value })
-        const encoded = encodeClientResponse({ id, body: { kind: 'recorded', value } })
+      fc.property(writeResult, natural, (value, id) => {
+        const expected = generated.ClientResponse.encode({ id, writeResult: value })
+        const encoded = encodeClientResponse({ id, body: { kind: 'writeResult', value } })
         expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
       }),
     )
   })
 
-  test('write queries as the generated encoder does', () => {
+  test('encode queries like the generated encoder', () => {
     const levels = ['linearizable', 'session', 'stale']
     fc.assert(
       fc.property(queryRequest, natural, (value, id) => {
@@ -119,7 +123,7 @@ describe('encoders that measure first', () => {
     )
   })
 
-  test('write rows as the generated encoder does', () => {
+  test('encode rows like the generated encoder', () => {
     fc.assert(
       fc.property(rows, natural, (value, id) => {
         const expected = generated.ClientResponse.encode({ id, rows: value })
@@ -129,7 +133,7 @@ describe('encoders that measure first', () => {
     )
   })
 
-  test('write results as the generated encoder does', () => {
+  test('encode results like the generated encoder', () => {
     fc.assert(
       fc.property(fc.array(statementResult, { maxLength: 3 }), (results) => {
         const expected = generated.RecordedResult.encode({ ok: { results } })
@@ -140,27 +144,29 @@ describe('encoders that measure first', () => {
   })
 })
 
-test('texts that differ in one byte are told apart, however often they come', () => {
+test('texts that differ in one byte are distinguished, also after repeated decoding', () => {
   const texts = Array.from({ length: 26 }, (_, i) => `${'a'.repeat(i)}-${'a'.repeat(25 - i)}`)
   const decoded = [...texts, ...texts].map((sql) => {
-    const statement = { sql, parameters: NO_PARAMETERS }
+    const statement = encodeStatement({ sql, parameters: NO_PARAMETERS })
     const value = { database: '', statement, consistency: 'stale' as const, stalenessMaxMs: 0 }
     const body = { kind: 'query' as const, value: { ...value, window: 0 } }
     const request = decodeClientRequest(
       encodeClientRequest({ id: 1, group: 1, timeoutMs: 0, body }),
     )
-    return request.body.kind === 'query' ? request.body.value.statement.sql : undefined
+    return request.body.kind === 'query'
+      ? decodeStatement(request.body.value.statement).sql
+      : undefined
   })
   expect(decoded).toEqual([...texts, ...texts])
 })
 
-describe('decoders that expect fields in order', () => {
+describe('handwritten decoders', () => {
   const inOrder = CODECS.filter(({ name }) =>
     ['RaftFrame', 'EntryPayload', 'ClientRequest', 'ClientResponse', 'RecordedResult'].includes(
       name,
     ),
   )
-  /** No field of ours comes after it in order, so what follows is left to the generated decoder. */
+  /** A field with a high number: the fields after it are not in order and are left to the generated decoder. */
   const UNKNOWN = Uint8Array.of(0x82, 0x7d, 0x03, 0x01, 0x02, 0x03)
 
   function outcome(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unknown {
@@ -178,8 +184,8 @@ describe('decoders that expect fields in order', () => {
   ]
   test.each([
     ['a field of a commit inside of its request', nested(2, nested(3, [8, 1, ...nested(4, [7])]))],
-    ['a number of parts that has 33 bits', nested(2, [0x38, 0x81, 0x80, 0x80, 0x80, 0x10])],
-  ])('take %s for what the generated decoder takes it for', (_, bytes) => {
+    ['a number of fragments with 33 bits', nested(2, [0x38, 0x81, 0x80, 0x80, 0x80, 0x10])],
+  ])('decode %s like the generated decoder', (_, bytes) => {
     const entry = Uint8Array.from(bytes)
     const expected = decodeEntryPayload(Buffer.concat([UNKNOWN, entry]))
     expect(decodeEntryPayload(entry)).toEqual(expected)
@@ -191,7 +197,7 @@ describe('decoders that expect fields in order', () => {
       expect(outcome(decode, bytes)).toEqual(expected)
     }
 
-    test('take broken bytes for what the generated decoder takes them for', () => {
+    test('decode or refuse corrupt bytes like the generated decoder', () => {
       fc.assert(
         fc.property(message, fc.nat(), fc.nat(255), (value, place, byte) => {
           const broken = encode(value).slice()
@@ -202,7 +208,7 @@ describe('decoders that expect fields in order', () => {
       )
     })
 
-    test('take fields that come twice for what the generated decoder takes them for', () => {
+    test('decode repeated fields like the generated decoder', () => {
       fc.assert(
         fc.property(message, message, (one, two) => {
           asGenerated(Buffer.concat([encode(one), encode(two)]))
@@ -216,15 +222,15 @@ describe('byte fields', () => {
   const payload = encodeEntryPayload({
     logClockMs: 1,
     body: {
-      kind: 'part',
+      kind: 'fragment',
       value: { database: 1, term: 1, commitId: 1, ordinal: 0, pages: new Uint8Array([1, 2, 3]) },
     },
   })
 
-  test('are views of the frame, and plain arrays whose slice() copies', () => {
+  test('are views of the frame and plain arrays, whose slice() copies', () => {
     const frame = Buffer.from(payload)
     const { body } = decodeEntryPayload(frame)
-    if (body.kind !== 'part') throw new Error(`a ${body.kind} came out of a part`)
+    if (body.kind !== 'fragment') throw new Error(`a ${body.kind} came out of a part`)
     const { pages } = body.value
     expect(pages.buffer).toBe(frame.buffer)
     expect(Buffer.isBuffer(pages)).toBe(false)
@@ -236,21 +242,21 @@ describe('byte fields', () => {
 })
 
 describe('a Raft message', () => {
-  test('has every field, in the order in which the core makes it, when all are absent', () => {
+  test('has all fields in the order of the Raft package, even if all are absent', () => {
     const empty = createMessage(MessageType.heartbeat, 0, 0, 0)
     const [decoded] = decodeRaftFrame(encodeRaftFrame({ group: 0, messages: [empty] })).messages
     expect(decoded).toStrictEqual(empty)
     expect(Object.keys(decoded ?? {})).toEqual(Object.keys(empty))
   })
 
-  test('refuses to encode entries that do not follow its index', () => {
+  test('cannot be encoded if its entries do not follow its index', () => {
     const entries = [{ index: 7, term: 1, type: 0 as const, data: new Uint8Array(0) }]
     const message = { ...createMessage(MessageType.append, 1, 2, 1), index: 5, entries }
     expect(() => encodeRaftFrame({ group: 1, messages: [message] })).toThrow(/follow its index/)
   })
 })
 
-describe('numbers that are no safe integers', () => {
+describe('numbers that are not safe integers', () => {
   test.each([-1, 1.5, NaN, Infinity, 2 ** 53])('%d is refused by encoders', (id) => {
     const body = { kind: 'status', value: {} } as const
     expect(() => encodeClientRequest({ id, group: 1, timeoutMs: 0, body })).toThrow(/safe integer/)
@@ -262,25 +268,18 @@ describe('numbers that are no safe integers', () => {
 test.each([-1, 0.5, NaN, 2 ** 32])('%d is refused where 32 bits are sent', (ordinal) => {
   const pages = new Uint8Array(1)
   const value = { database: 1, term: 1, commitId: 1, ordinal, pages }
-  const payload = { logClockMs: 1, body: { kind: 'part', value } } as const
+  const payload = { logClockMs: 1, body: { kind: 'fragment', value } } as const
   expect(() => encodeEntryPayload(payload)).toThrow(/has no 32 bits/)
 })
 
-test('half a surrogate pair in SQL arrives as U+FFFD', () => {
-  const statement = { sql: "select '\ud800'", parameters: NO_PARAMETERS }
-  const request = encodeClientRequest({
-    id: 1,
-    group: 1,
-    timeoutMs: 0,
-    body: { kind: 'step', value: { transaction: 1, statement } },
-  })
-  const { body } = decodeClientRequest(request)
-  expect(body).toMatchObject({ value: { statement: { sql: "select '\ufffd'" } } })
+test('an unpaired surrogate in SQL is replaced by U+FFFD', () => {
+  const encoded = encodeStatement({ sql: "select '\ud800'", parameters: NO_PARAMETERS })
+  expect(decodeStatement(encoded).sql).toBe("select '\ufffd'")
 })
 
-test('protobufjs stays as it was for everybody else in the process', () => {
+test('the configuration of protobufjs is not changed for other modules', () => {
   const encoded = generated.RequestKey.encode({ session: 2 ** 40 }).finish()
-  const { session, number } = generated.RequestKey.decode(encoded)
+  const { session, sequenceNumber } = generated.RequestKey.decode(encoded)
   expect(session).toEqual(Long.fromNumber(2 ** 40, true))
-  expect(number).toEqual(Long.fromNumber(0, true))
+  expect(sequenceNumber).toEqual(Long.fromNumber(0, true))
 })

@@ -16,7 +16,7 @@ import fc, { type Arbitrary } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bytes, text } from './arbitraries.ts'
 
-/** Values of every type, and the edges between the encodings of integers. */
+/** Values of every type, and the limits of the integer encodings. */
 const sqlValue: Arbitrary<SqlValue> = fc.oneof(
   fc.constant(null),
   fc.integer(),
@@ -56,7 +56,7 @@ function failure(action: () => unknown): QuorumliteError {
   throw new Error('nothing was thrown')
 }
 
-/** What a value is after its trip: integers that numbers hold exactly come back as numbers. */
+/** The decoded value: integers that are exact as numbers are decoded as numbers. */
 function returned(value: SqlValue): SqlValue {
   if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) return Number(value)
   return Object.is(value, -0) ? 0 : value
@@ -69,7 +69,7 @@ function transferred(): Uint8Array {
 }
 
 describe('parameters', () => {
-  test('come back as they were', () => {
+  test('are decoded to what was encoded', () => {
     fc.assert(
       fc.property(fc.array(sqlValue), (values) => {
         const { cells, names } = encodeParameters(values)
@@ -79,7 +79,7 @@ describe('parameters', () => {
     )
   })
 
-  test('by name keep their order and their names', () => {
+  test('by name keep their names and their order', () => {
     const { cells, names } = encodeParameters({ ':b': 2, a: 'one', $c: null })
     expect(names).toEqual([':b', 'a', '$c'])
     expect(decodeParameters(cells)).toEqual([2, 'one', null])
@@ -89,7 +89,7 @@ describe('parameters', () => {
     [null, 'null'],
     [5, 'a number'],
     ['abc', 'a string'],
-  ])('that are no list are refused: %s', (given, described) => {
+  ])('that are not an array or object are refused: %s', (given, described) => {
     const error = failure(() => encodeParameters(given as never))
     expect(error).toMatchObject({
       code: 'PARAMETER_TYPE',
@@ -97,7 +97,7 @@ describe('parameters', () => {
     })
   })
 
-  test('that are none take no bytes', () => {
+  test('take no bytes if there are none', () => {
     for (const none of [[], {}]) {
       expect(encodeParameters(none)).toEqual({ cells: new Uint8Array(0), names: [] })
     }
@@ -128,7 +128,7 @@ describe('parameters', () => {
     expect(Buffer.from(encodeCells([value])).toString('hex')).toBe(expected.slice(8))
   })
 
-  test('an integer by itself has the bytes that it has among others', () => {
+  test('a single integer is encoded like an integer among others', () => {
     const bounds = [2 ** 31 - 1, 2 ** 31, 2 ** 53 - 1, 2n ** 31n, 2n ** 63n - 1n]
     for (const value of [1, 0x1234_5678, ...bounds, ...bounds.map((bound) => -bound)]) {
       expect(encodeIntegerCell(value)).toEqual(encodeCells([value]))
@@ -143,8 +143,8 @@ describe('parameters', () => {
     ['an array', [1], 'an object (Array)'],
     ['an object without prototype', Object.create(null), 'an object (without a prototype)'],
     ['another view', new Uint16Array(1), 'an object (Uint16Array)'],
-    ['bytes that went elsewhere', transferred(), 'a Uint8Array whose buffer was transferred'],
-  ])('refuse %s, naming the position', (_, value, described) => {
+    ['transferred bytes', transferred(), 'a Uint8Array whose buffer was transferred'],
+  ])('refuse %s with its position', (_, value, described) => {
     const error = failure(() => encodeParameters([1, value as SqlParameter]))
     expect(error.code).toBe('PARAMETER_TYPE')
     expect(error.message).toBe(`parameter 2 is ${described}`)
@@ -155,12 +155,12 @@ describe('parameters', () => {
     expect(failure(() => encodeParameters(holed)).message).toBe('parameter 1 is undefined')
   })
 
-  test('refuse by name, naming the name', () => {
+  test('refuse a value by name with its name', () => {
     const error = failure(() => encodeParameters({ id: 1, when: new Date(0) as never }))
     expect(error.message).toBe("parameter 'when' is an object (Date)")
   })
 
-  test.each([INT64_MAX + 1n, INT64_MIN - 1n])('refuse %s, which has no 64 bits', (value) => {
+  test.each([INT64_MAX + 1n, INT64_MIN - 1n])('refuse %s, which exceeds 64 bits', (value) => {
     const error = failure(() => encodeParameters(['x', value]))
     expect(error.code).toBe('INTEGER_OUT_OF_RANGE')
     expect(error.message).toMatch(/^parameter 2 /)
@@ -179,7 +179,7 @@ describe('parameters', () => {
 describe('rows', () => {
   const COLUMNS = ['id', 'name', 'balance']
 
-  test('come back as they were', () => {
+  test('are decoded to what was encoded', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(sqlValue, sqlValue, sqlValue)), (rows) => {
         const cells = Buffer.concat(rows.map((row) => encodeCells(row)))
@@ -193,12 +193,12 @@ describe('rows', () => {
     ['number', [1, -(2 ** 53 - 1), 2.5]],
     ['mixed', [1, -(2 ** 53 - 1), 2.5]],
     ['bigint', [1n, -(2n ** 53n - 1n), 2.5]],
-  ])('give integers as %s', (mode, expected) => {
+  ])('return integers as %s', (mode, expected) => {
     expect(decodeRows(encodeCells([1, -(2 ** 53 - 1), 2.5]), 1, COLUMNS, mode)).toEqual([expected])
   })
 
   test.each([2n ** 53n, -(2n ** 53n), INT64_MAX, INT64_MIN])(
-    'name the column that holds %s when numbers are asked for',
+    'fail with the name of the column if %s is requested as a number',
     (value) => {
       const cells = encodeCells([1, 'x', value])
       const error = failure(() => decodeRows(cells, 1, COLUMNS))
@@ -210,7 +210,7 @@ describe('rows', () => {
     },
   )
 
-  test('give blobs as plain views of the frame', () => {
+  test('return blobs as plain views of the frame', () => {
     const cells = Buffer.from(encodeCells([new Uint8Array([7, 8]), null, null]))
     const blob = decodeRows(cells, 1, COLUMNS)[0]?.[0] as Uint8Array
     expect(Buffer.isBuffer(blob.slice())).toBe(false)
@@ -218,12 +218,12 @@ describe('rows', () => {
     expect([...blob]).toEqual([9, 8])
   })
 
-  test('read text that is not UTF-8, because SQLite stores it', () => {
+  test('can have text that is not UTF-8, because SQLite stores it', () => {
     const cells = Buffer.from('14000000ff410000', 'hex')
     expect(decodeRows(cells, 1, ['t'])).toEqual([['\ufffdA']])
   })
 
-  test('claimed in larger numbers than the bytes hold are MALFORMED before anything is allocated', () => {
+  test('are MALFORMED if their count exceeds the bytes, before memory is allocated', () => {
     expect(failure(() => decodeRows(new Uint8Array(8), 2 ** 50, COLUMNS)).code).toBe('MALFORMED')
     expect(failure(() => decodeRows(new Uint8Array(0), 2 ** 50, [])).code).toBe('MALFORMED')
     const parameters = Buffer.from('ffffffff00000000', 'hex')
@@ -232,7 +232,7 @@ describe('rows', () => {
 })
 
 describe('a single cell', () => {
-  test('is a value, and no cell is undefined', () => {
+  test('is decoded to its value, and an absent cell to undefined', () => {
     expect(decodeCell(encodeCells([5]))).toBe(5)
     expect(decodeCell(encodeCells([INT64_MAX]), 'mixed')).toBe(INT64_MAX)
     expect(decodeCell(new Uint8Array(0))).toBeUndefined()
@@ -240,12 +240,12 @@ describe('a single cell', () => {
   })
 })
 
-describe('broken cells', () => {
+describe('malformed cells', () => {
   test.each([
     ['a tag cut off', '0000'],
     ['a value cut off', '21000000ffff'],
     ['padding cut off', '14000000ffff'],
-    ['a length of half a gigabyte', 'fcffffff00000000'],
+    ['a length of 512 MiB', 'fcffffff00000000'],
     ['an int32 of eight bytes', '410000000000000000000000'],
     ['an int64 of four bytes', '2200000000000000'],
     ['a double of four bytes', '2300000000000000'],
@@ -257,7 +257,7 @@ describe('broken cells', () => {
     expect(failure(() => decodeRows(Buffer.from(hex, 'hex'), 1, ['a'])).code).toBe('MALFORMED')
   })
 
-  test('of any kind throw MALFORMED and nothing else', () => {
+  test('throw MALFORMED and no other error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat(4), (bytes, rows) => {
         for (const decode of [
@@ -276,7 +276,7 @@ describe('broken cells', () => {
     )
   })
 
-  test('cut off anywhere are MALFORMED', () => {
+  test('truncated at any offset are MALFORMED', () => {
     const { cells } = encodeParameters([1, 'text', new Uint8Array(5), 2 ** 40, 0.5, null])
     for (let end = 1; end < cells.length; end++) {
       expect(failure(() => decodeParameters(cells.subarray(0, end))).code).toBe('MALFORMED')

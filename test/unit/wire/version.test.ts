@@ -20,7 +20,7 @@ describe('negotiate', () => {
     expect(negotiate(OWN_VERSIONS)).toBe(PROTOCOL_VERSION)
   })
 
-  test('takes the highest version in common, the same on both sides, or refuses on both', () => {
+  test('returns the highest common version on both sides, or refuses on both', () => {
     fc.assert(
       fc.property(range, range, (a, b) => {
         const common: number[] = []
@@ -41,7 +41,7 @@ describe('negotiate', () => {
     )
   })
 
-  test('says which side to upgrade', () => {
+  test('names the side to upgrade', () => {
     const own = { version: 5, versionMin: 4 }
     const older = refusal(() => negotiate({ version: 3, versionMin: 1 }, own))
     expect(older.hint).toBe('Upgrade the other side.')
@@ -53,7 +53,7 @@ describe('negotiate', () => {
     { version: 0, versionMin: 0 },
     { version: 3, versionMin: 0 },
     { version: 1, versionMin: 2 },
-  ])('refuses $versionMin to $version as nonsense', (remote) => {
+  ])('refuses the invalid range $versionMin to $version', (remote) => {
     expect(refusal(() => negotiate(remote)).code).toBe('MALFORMED')
   })
 })

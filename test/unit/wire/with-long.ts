@@ -1,5 +1,5 @@
-// In production protobufjs finds the package `long` and makes objects of it, also in place of zeros. Under vitest's
-// import conditions it does not find it. Tests of codecs import this file first, to see what production sees.
+// In production, protobufjs finds the package `long` and decodes 64-bit integers to its objects. Under the import conditions
+// of vitest it does not find the package. Tests of codecs import this file first to test the behaviour in production.
 
 import Long from 'long'
 import protobuf from 'protobufjs/minimal.js'

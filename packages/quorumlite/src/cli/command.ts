@@ -11,15 +11,15 @@ export interface Invocation {
   readonly io: CommandIo
 }
 
-/** Where a command reads and writes: the process's own streams, or a test's. */
+/** Input and output of a command. Tests replace them. */
 export interface CommandIo {
   readonly out: (line: string) => void
   readonly err: (line: string) => void
-  /** Shows a line in the place of the one before, and nothing for ''; absent when no person watches. */
+  /** Replaces the progress line; '' removes it. Undefined if the output is not a terminal. */
   readonly progress?: ((line: string) => void) | undefined
-  /** For verbs that talk with a person, or read a script. */
+  /** For commands that read standard input. */
   readonly streams?: CommandStreams
-  /** Fires on SIGINT and SIGTERM. */
+  /** Aborts on SIGINT and SIGTERM. */
   readonly signal: AbortSignal
 }
 
@@ -28,17 +28,15 @@ export interface CommandStreams {
   readonly output: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number }
 }
 
-/** One verb of the command line. */
 export interface Command {
   readonly name: string
-  /** The whole help text. */
   readonly help: string
   readonly options: Options
   /** Resolves with the exit code. */
   readonly run: (invocation: Invocation) => Promise<number>
 }
 
-/** What every verb that talks to a cluster takes. */
+/** The options of all commands that connect to a cluster. */
 export const CONNECT_OPTIONS: Options = {
   connect: { type: 'string', short: 'c', multiple: true },
   secret: { type: 'string', short: 's' },
@@ -47,7 +45,7 @@ export const CONNECT_OPTIONS: Options = {
   help: { type: 'boolean', short: 'h' },
 }
 
-export const CONNECT_HELP: string = `  -c, --connect MULTIADDR  a node of the cluster; repeat it to name several (one that answers is enough)
+export const CONNECT_HELP: string = `  -c, --connect MULTIADDR  a node of the cluster; repeatable (one node that answers is enough)
   -s, --secret FILE        the cluster's secret (default: $QUORUMLITE_SECRET_FILE)
       --timeout-ms N       how long to wait for an answer (default: 10000)
       --json               one line of JSON on standard output
@@ -67,9 +65,10 @@ export function parse(command: Command, args: readonly string[]): Omit<Invocatio
   }
 }
 
-export function usage(message: string, verb: string): QuorumliteError {
+/** An error that refers to the help of a command. */
+export function usage(message: string, command: string): QuorumliteError {
   return new QuorumliteError('INVALID_ARGUMENT', message, {
-    hint: `See 'quorumlite ${verb} --help'.`,
+    hint: `See 'quorumlite ${command} --help'.`,
   })
 }
 
@@ -83,19 +82,27 @@ export function texts(options: OptionValues, name: string): string[] {
   return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : []
 }
 
-/** A whole number from 0, or the default. */
-export function count(options: OptionValues, name: string, fallback: number, verb: string): number {
+/** @throws QuorumliteError INVALID_ARGUMENT if the value is not a whole number */
+export function count(
+  options: OptionValues,
+  name: string,
+  fallback: number,
+  command: string,
+): number {
   const value = text(options, name)
   if (value === undefined) return fallback
   if (/^\d+$/.test(value)) return Number(value)
-  throw usage(`--${name} must be a whole number, not '${value}'`, verb)
+  throw usage(`--${name} must be a whole number, not '${value}'`, command)
 }
 
 export const CONSISTENCY_LEVELS: readonly ConsistencyLevel[] = ['linearizable', 'session', 'stale']
 
-export function consistency(options: OptionValues, verb: string): ConsistencyLevel {
+export function consistency(options: OptionValues, command: string): ConsistencyLevel {
   const value = text(options, 'consistency') ?? 'linearizable'
   const level = CONSISTENCY_LEVELS.find((known) => known === value)
   if (level) return level
-  throw usage(`--consistency is one of ${CONSISTENCY_LEVELS.join(', ')}, not '${value}'`, verb)
+  throw usage(
+    `--consistency must be one of ${CONSISTENCY_LEVELS.join(', ')}, not '${value}'`,
+    command,
+  )
 }

@@ -1,26 +1,26 @@
 import { connect, type Client, type ConnectOptions } from '@quorumlite/client'
 import { count, text, texts, usage, type OptionValues } from './command.ts'
 
-/** Connects as the options of a verb say. */
+/** Connects to the cluster that the options of a command name. */
 export function connectBy(
   options: OptionValues,
-  verb: string,
+  command: string,
   database?: string,
   signal?: AbortSignal,
 ): Promise<Client> {
   return connect({
-    ...connectOptions(options, verb),
+    ...connectOptions(options, command),
     ...(database !== undefined && { database }),
     ...(signal && { signal }),
   })
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT for what is missing */
-export function connectOptions(options: OptionValues, verb: string): ConnectOptions {
+/** @throws QuorumliteError INVALID_ARGUMENT if an address or the secret is missing */
+export function connectOptions(options: OptionValues, command: string): ConnectOptions {
   const addresses = texts(options, 'connect')
-  if (addresses.length === 0) throw usage('--connect MULTIADDR is missing', verb)
+  if (addresses.length === 0) throw usage('--connect MULTIADDR is missing', command)
   const file = text(options, 'secret') ?? process.env['QUORUMLITE_SECRET_FILE']
-  if (file === undefined) throw usage('--secret FILE is missing', verb)
-  const timeoutMs = count(options, 'timeout-ms', 10_000, verb)
+  if (file === undefined) throw usage('--secret FILE is missing', command)
+  const timeoutMs = count(options, 'timeout-ms', 10_000, command)
   return { addresses, secret: { file }, timeoutMs, integers: 'mixed' }
 }

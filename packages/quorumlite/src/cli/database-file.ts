@@ -1,73 +1,73 @@
-import { constants } from 'node:fs'
-import { access, lstat, open, rename, rm, stat, type FileHandle } from 'node:fs/promises'
+import { constants, existsSync } from 'node:fs'
+import { lstat, open, rename, rm, stat, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 
 export interface ExportFileOptions extends ExportOptions {
-  /** Also over a file that is there. */
+  /** Replaces an existing file. */
   readonly replace?: boolean
   readonly onProgress?: (bytes: number, bytesTotal: number) => void
 }
 
 export interface ExportedFile {
   readonly bytes: number
-  /** The node that it came from, and the place in the log that it reflects. */
+  /** The node that has exported it, and the log index that it reflects. */
   readonly nodeId: number
   readonly index: number
 }
 
 /**
- * Writes a database to a file. The file appears under its name only once it is whole and on disk; until then it is
- * `FILE.tmp`, which goes when anything goes wrong.
+ * Exports a database to a file. It is written as `FILE.tmp`, and renamed when it is complete and on disk. After an error the
+ * temporary file is removed.
  *
- * @throws QuorumliteError DISK_FULL; INVALID_ARGUMENT for a file that cannot be written; what an export throws.
+ * @throws QuorumliteError DISK_FULL; INVALID_ARGUMENT if the file cannot be written; the errors of `Database.export`
  */
 export async function exportToFile(
   database: Database,
   file: string,
   options: ExportFileOptions = {},
 ): Promise<ExportedFile> {
-  if (!options.replace && (await exists(file))) {
-    throw new QuorumliteError('INVALID_ARGUMENT', `${file} is there already`, {
+  if (!options.replace && existsSync(file)) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${file} exists`, {
       hint: 'Choose another name, or give --replace.',
     })
   }
   const partial = `${file}.tmp`
   await using stream = database.export(options)
-  // Before anything is written: a database that does not exist leaves no trace.
+  // Requested before the file is created, so that an error leaves no file.
   const { bytesTotal, nodeId, position } = await stream.head()
-  let isOurs = false
+  let ownsName = false
   try {
-    await freeName(partial)
+    await removeFile(partial)
     const output = await open(partial, 'w')
     try {
       let bytes = 0
       for await (const chunk of stream) {
-        await writeWhole(output, chunk)
+        await output.writeFile(chunk)
         bytes += chunk.length
         options.onProgress?.(bytes, bytesTotal)
       }
       await output.sync()
     } finally {
-      isOurs = await hasName(output, partial)
+      ownsName = await hasName(output, partial)
       await output.close()
     }
-    if (!isOurs) throw takenOver(file)
+    if (!ownsName) throw replacedByOther(file)
     await rename(partial, file)
     await syncDirectory(dirname(file))
   } catch (cause) {
-    if (isOurs) await rm(partial, { force: true })
+    if (ownsName) await rm(partial, { force: true })
     throw cause instanceof QuorumliteError ? cause : cannotWrite(file, cause)
   }
   return { bytes: bytesTotal, nodeId, index: position.index }
 }
 
 /**
- * What is there was left by an export that was killed, or is being written by another one: two that write into one file would
- * make a mixture of it. The other one keeps its file, without a name, and finds that out at its end.
+ * The file is from an export that was killed, or from one that is running. Removing it keeps the two from writing to the same
+ * file: the other export continues with a file without a name, and fails at its end.
  */
-async function freeName(partial: string): Promise<void> {
+async function removeFile(partial: string): Promise<void> {
   const found = await lstat(partial).catch(() => undefined)
   if (found?.isFile()) await rm(partial, { force: true })
 }
@@ -78,24 +78,17 @@ async function hasName(output: FileHandle, name: string): Promise<boolean> {
   return named?.ino === own.ino && named.dev === own.dev
 }
 
-function takenOver(file: string): QuorumliteError {
+function replacedByOther(file: string): QuorumliteError {
   return new QuorumliteError(
     'INVALID_ARGUMENT',
-    `another export to ${file} began before this one ended`,
+    `another export to ${file} was started before this one ended`,
     {
-      hint: 'Let one end before the next begins, or name another file.',
+      hint: 'Export to different files, or one after another.',
     },
   )
 }
 
-/** One write may take less than it was given. */
-async function writeWhole(output: FileHandle, chunk: Uint8Array): Promise<void> {
-  for (let offset = 0; offset < chunk.length;) {
-    offset += (await output.write(chunk, offset, chunk.length - offset)).bytesWritten
-  }
-}
-
-/** The new name is on disk only when its directory is. */
+/** Without this the new name may be lost when the machine crashes. */
 async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, constants.O_RDONLY)
   try {
@@ -105,25 +98,22 @@ async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
-async function exists(file: string): Promise<boolean> {
-  return access(file).then(
-    () => true,
-    () => false,
-  )
-}
-
 const SPACE_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
 
 function cannotWrite(file: string, cause: unknown): QuorumliteError {
   const { code, message } = cause as NodeJS.ErrnoException
   if (SPACE_CODES.has(code)) {
-    return new QuorumliteError('DISK_FULL', `there is no room for ${file}: ${message}`, {
-      cause,
-      hint: 'Free space on that disk, or write to another one. Nothing was left behind.',
-    })
+    return new QuorumliteError(
+      'DISK_FULL',
+      `there is not enough disk space for ${file}: ${message}`,
+      {
+        cause,
+        hint: 'Free space on that disk, or write to another one. The incomplete file was removed.',
+      },
+    )
   }
   return new QuorumliteError('INVALID_ARGUMENT', `${file} cannot be written: ${message}`, {
     cause,
-    hint: 'Name a file in a directory that exists and that you may write to.',
+    hint: 'Name a file in an existing directory with write permission.',
   })
 }

@@ -1,73 +1,70 @@
 #!/usr/bin/env node
-// The command line: finds the verb, runs it, and says what went wrong in one line with a way out.
-
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { parse, type Command, type CommandIo } from './command.ts'
 import { toJson } from './output.ts'
 
-/** A verb before its module is loaded: `start` need not wait for the shell's. */
-interface Verb {
+/** A command whose module is loaded only when it runs. */
+interface CommandEntry {
   readonly name: string
-  /** One line for the list of verbs. */
   readonly summary: string
   readonly load: () => Promise<Command>
 }
 
-const VERBS: readonly Verb[] = [
+const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'start',
-    summary: 'runs a node until it is told to stop',
-    load: async () => (await import('./start.ts')).startCommand,
+    summary: 'runs a node',
+    load: async () => (await import('./commands/start.ts')).startCommand,
   },
   {
     name: 'status',
-    summary: 'shows every node: role, term, log positions, checksums',
-    load: async () => (await import('./status.ts')).statusCommand,
+    summary: 'shows all nodes: role, term, log positions, checksums',
+    load: async () => (await import('./commands/status.ts')).statusCommand,
   },
   {
     name: 'sql',
     summary: 'runs SQL, or opens a shell',
-    load: async () => (await import('./sql.ts')).sqlCommand,
+    load: async () => (await import('./commands/sql.ts')).sqlCommand,
   },
   {
     name: 'databases',
-    summary: 'lists the databases, creates, copies and drops one',
-    load: async () => (await import('./databases.ts')).databasesCommand,
+    summary: 'lists, creates, copies and drops databases',
+    load: async () => (await import('./commands/databases.ts')).databasesCommand,
   },
   {
     name: 'load',
     summary: 'fills a database from an SQLite file or a script',
-    load: async () => (await import('./load.ts')).loadCommand,
+    load: async () => (await import('./commands/load.ts')).loadCommand,
   },
   {
     name: 'export',
     summary: 'writes a database to an SQLite file',
-    load: async () => (await import('./export.ts')).exportCommand,
+    load: async () => (await import('./commands/export.ts')).exportCommand,
   },
   {
     name: 'add',
     summary: 'makes a learner a voter',
-    load: async () => (await import('./add.ts')).addCommand,
+    load: async () => (await import('./commands/add.ts')).addCommand,
   },
   {
     name: 'remove',
-    summary: 'takes a node out of the cluster for good',
-    load: async () => (await import('./remove.ts')).removeCommand,
+    summary: 'removes a node from the cluster permanently',
+    load: async () => (await import('./commands/remove.ts')).removeCommand,
   },
   {
     name: 'transfer',
-    summary: 'hands the leadership to another voter',
-    load: async () => (await import('./transfer.ts')).transferCommand,
+    summary: 'transfers the leadership to another voter',
+    load: async () => (await import('./commands/transfer.ts')).transferCommand,
   },
   {
     name: 'verify',
     summary: "checks a stopped node's directory: files, records, pages, log, checksums",
-    load: async () => (await import('./verify.ts')).verifyCommand,
+    load: async () => (await import('./commands/verify.ts')).verifyCommand,
   },
   {
     name: 'demo',
-    summary: 'three nodes, a stream of orders, and the leader killed',
+    summary: 'starts three nodes, writes orders, and kills the leader',
     load: async () => (await import('./demo/demo.ts')).demoCommand,
   },
 ]
@@ -75,28 +72,28 @@ const VERBS: readonly Verb[] = [
 const EXIT_USAGE = 2
 const EXIT_FAILURE = 1
 
-const HELP = `quorumlite ${PRODUCT_VERSION}: SQLite that survives the loss of machines
+const HELP = `quorumlite ${PRODUCT_VERSION}: SQLite, replicated by Raft
 
-Usage: quorumlite VERB [options]
+Usage: quorumlite COMMAND [options]
 
-${VERBS.map(({ name, summary }) => `  ${name.padEnd(10)}${summary}`).join('\n')}
+${COMMANDS.map(({ name, summary }) => `  ${name.padEnd(10)}${summary}`).join('\n')}
 
-'quorumlite VERB --help' explains a verb. '--version' prints the version.`
+'quorumlite COMMAND --help' explains a command. '--version' prints the version.`
 
 async function main(args: readonly string[], io: CommandIo): Promise<number> {
-  const [verb, ...rest] = args
-  if (verb === undefined || verb === '--help' || verb === '-h' || verb === 'help') {
-    const about = VERBS.find(({ name }) => name === rest[0])
-    io.out(about ? (await about.load()).help : HELP)
-    return verb === undefined ? EXIT_USAGE : 0
+  const [name, ...rest] = args
+  if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
+    const topic = COMMANDS.find((known) => known.name === rest[0])
+    io.out(topic ? (await topic.load()).help : HELP)
+    return name === undefined ? EXIT_USAGE : 0
   }
-  if (verb === '--version' || verb === '-v') {
+  if (name === '--version' || name === '-v') {
     io.out(PRODUCT_VERSION)
     return 0
   }
-  const found = VERBS.find(({ name }) => name === verb)
+  const found = COMMANDS.find((known) => known.name === name)
   if (!found) {
-    io.err(`quorumlite: there is no verb '${verb}'; 'quorumlite --help' lists them`)
+    io.err(`quorumlite: there is no command '${name}'; 'quorumlite --help' lists all`)
     return EXIT_USAGE
   }
   const command = await found.load()

@@ -1,6 +1,6 @@
 import type { SqlValue } from '@quorumlite/wire'
 
-/** JSON with what JSON lacks: bigints as exact integers where they fit a double, else as text; blobs as {"$blob": hex}. */
+/** Encodes bigints as numbers if they are exact, otherwise as text, and blobs as {"$blob": hex}. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_key, item: unknown) => {
     if (typeof item === 'bigint')
@@ -16,7 +16,7 @@ export function showValue(value: SqlValue): string {
   return String(value)
 }
 
-/** Columns under their headings, padded; numbers to the right. */
+/** A text table with aligned columns. */
 export function table(columns: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
   const cells = rows.map((row) => row.map(showValue))
   const widths = columns.map((column, i) =>

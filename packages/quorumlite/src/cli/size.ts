@@ -1,5 +1,3 @@
-// Sizes as people write and read them.
-
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 
 const UNITS: Readonly<Record<string, number>> = {
@@ -9,11 +7,7 @@ const UNITS: Readonly<Record<string, number>> = {
   GIB: 2 ** 30,
 }
 
-/**
- * Bytes: `512MiB`, `2GiB`, `1.5 GiB`, `1048576`. Null of `none`.
- *
- * @throws QuorumliteError INVALID_ARGUMENT
- */
+/** Parses `512MiB`, `1.5 GiB` or `1048576` to bytes, and `none` to null. @throws QuorumliteError INVALID_ARGUMENT */
 export function parseSize(text: string): number | null {
   if (text === 'none') return null
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?) ?([KMG]iB)?$/i.exec(text) ?? []

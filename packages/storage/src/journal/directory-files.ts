@@ -1,4 +1,4 @@
-// The journal's files in a directory.
+// Journal segments as files of a directory.
 
 import { close, constants, fdatasync, openSync, readSync, write, writeSync } from 'node:fs'
 import { open, readdir, rename, rm, stat } from 'node:fs/promises'
@@ -6,18 +6,23 @@ import { join } from 'node:path'
 
 import type { JournalFile, JournalFiles } from './journal-files.ts'
 
-/** On Linux a write and its sync are one call, and one errand for a thread. Elsewhere the flag is missing, or leaves out the disk's own memory. */
-const SYNCED: number | undefined = process.platform === 'linux' ? constants.O_DSYNC : undefined
+/**
+ * On Linux, O_DSYNC makes write and sync one call of the thread pool. Other systems lack the flag, or do not flush the
+ * disk's cache with it.
+ */
+const SYNCED_WRITE_FLAG: number | undefined =
+  process.platform === 'linux' ? constants.O_DSYNC : undefined
+/** New files are synced in steps of this size, so that other writes to the disk are not delayed for long. */
 const STEP_BYTES = 256 * 1024
-/** Linux keeps together what came in one write, and would count all of it as written anew for each record. */
+/** Zeros are written in single pages: Linux caches larger writes as one unit, and would write all of it for each record. */
 const ZERO_PAGE = new Uint8Array(4096)
 
 export interface DirectoryFilesOptions {
-  /** Nothing is changed. What would change it rejects, but for `rewrite`, which does nothing. */
+  /** `rewrite` does nothing, other changes are rejected. */
   readonly readOnly?: boolean
 }
 
-/** The directory has to be there. */
+/** The directory must exist. */
 export function journalDirectory(
   location: string,
   { readOnly = false }: DirectoryFilesOptions = {},
@@ -79,7 +84,7 @@ class DirectoryFiles implements JournalFiles {
     this.#assertWritable()
     if (reuse === undefined) {
       await this.#writeZeros(number, size).catch(async (error: unknown) => {
-        // On a full disk, others need what it took.
+        // Frees the space of the incomplete file if the disk is full.
         await this.remove(number)
         throw error
       })
@@ -89,7 +94,6 @@ class DirectoryFiles implements JournalFiles {
     await syncDirectory(this.#location)
   }
 
-  /** In steps, each synced: whoever writes to the same disk meanwhile does not wait for all of it. */
   async #writeZeros(number: number, size: number): Promise<void> {
     const file = await open(this.#path(number), 'w')
     try {
@@ -121,7 +125,7 @@ class DirectoryFiles implements JournalFiles {
   }
 
   #assertWritable(): void {
-    if (this.#readOnly) throw new Error('the journal is only looked at')
+    if (this.#readOnly) throw new Error('the journal was opened for reading')
   }
 }
 
@@ -130,7 +134,7 @@ class SegmentFile implements JournalFile {
   #isClosed = false
 
   constructor(path: string, readOnly: boolean) {
-    const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (SYNCED ?? 0)
+    const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (SYNCED_WRITE_FLAG ?? 0)
     this.#file = openSync(path, flags)
   }
 
@@ -141,7 +145,7 @@ class SegmentFile implements JournalFile {
         write(this.#file, bytes, done, bytes.length - done, offset + done, (error, written) => {
           if (error) reject(error)
           else if (done + written < bytes.length) writeFrom(done + written)
-          else if (SYNCED === undefined) fdatasync(this.#file, settle)
+          else if (SYNCED_WRITE_FLAG === undefined) fdatasync(this.#file, settle)
           else resolve()
         })
       }
@@ -163,14 +167,14 @@ class SegmentFile implements JournalFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    // What was written was synced; there is nothing that could still fail.
+    // All writes were synced, so an error of close() does not matter.
     close(this.#file, () => undefined)
   }
 }
 
-/** Makes the names in it durable. */
+/** Makes the names of new files in a directory durable. */
 export async function syncDirectory(location: string): Promise<void> {
-  // Windows opens no directories, and has no such call.
+  // Windows cannot open a directory as a file.
   if (process.platform === 'win32') return
   const directory = await open(location, 'r')
   try {

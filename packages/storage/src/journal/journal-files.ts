@@ -1,25 +1,35 @@
-// The files that the journal is kept in, as the journal sees them. Each is one segment, and has its number for a name.
+// The journal's view of its files. Each file is one segment and is named by its number.
 
-/** One at a time is written. */
+/** Numbers of the first and last segment, inclusive. */
+export interface JournalRange {
+  readonly first: number
+  /** This segment may still be empty. */
+  readonly last: number
+}
+
+/** Only one file is written at a time. */
 export interface JournalFiles {
   list(): Promise<readonly { readonly number: number; readonly size: number }[]>
-  /** All of it, or undefined if it is not there. In `scratch` if it fits in there. */
+  /** The whole file; undefined if it does not exist. Uses `scratch` as buffer if it is large enough. */
   read(number: number, scratch: Uint8Array): Promise<Uint8Array | undefined>
   /**
-   * Writes what is there once more, and makes it durable. To sync alone would not do: after a failed write, the system takes for
-   * written what it has in memory alone.
+   * Writes bytes that the file already contains, and syncs them. A sync alone is not enough: after a failed write, Linux
+   * may treat pages as clean that exist only in memory.
    */
   rewrite(number: number, bytes: Uint8Array, offset: number): Promise<void>
-  /** A file of `size` zeros, or the file `reuse`, whatever it holds, under this number. There for good when it resolves. */
+  /**
+   * Creates a file of `size` zeros, or renames the file `reuse` and keeps its content. The file's name is durable when
+   * the promise resolves.
+   */
   create(number: number, size: number, reuse?: number): Promise<void>
   remove(number: number): Promise<void>
   open(number: number): JournalFile
 }
 
 export interface JournalFile {
-  /** Resolves when it is durable. The file grows if it has to. The bytes do not change meanwhile. */
+  /** Resolves when the bytes are durable. The file grows if necessary. `bytes` must not change meanwhile. */
   write(bytes: Uint8Array, offset: number): Promise<void>
-  /** So many bytes, or as many as there are. */
+  /** Returns fewer than `length` bytes at the end of the file. */
   readSync(offset: number, length: number): Uint8Array
   close(): void
 }

@@ -1,15 +1,14 @@
-// A record of the journal: what one append changed in the log of a group, and the hard state after it.
-// Its checksum is seeded with the storage and the segment: what an earlier use of the file left there is no record, nor is
-// one that somebody stored in a database.
+// A record of the journal: the entries that one append wrote to the log of a group, and the hard state after it.
+// Checksums are seeded with storage id and segment number. So records from an earlier use of the file are invalid, and so
+// are copies of records in the data of clients.
 
 import { crc32 } from 'node:zlib'
 
-import type { Entry, HardState, Index, Term } from '@quorumlite/raft'
-import { EntryType } from '@quorumlite/raft'
+import { type Entry, type HardState, type Index, type Term, EntryType } from '@quorumlite/raft'
 import { QuorumliteError, unknownFormat } from '@quorumlite/wire'
 
-import { damaged } from '../errors.ts'
-import { readU64, writeU64 } from '../sealed-row.ts'
+import { corrupted } from '../errors.ts'
+import { readU64, viewOf, writeU64 } from '../rows/checksummed-row.ts'
 
 const FORMAT = 1
 const ALIGNMENT = 8
@@ -31,39 +30,50 @@ const OFFSET = {
 const ENTRY_HEADER_BYTES = 16
 
 export interface RecordFields {
-  /** From 1, without a gap. */
+  /** Consecutive from 1, in all groups. */
   readonly number: number
-  /** The last write to LevelDB that was acknowledged before. */
+  /** The last write to LevelDB that was durable before this record. */
   readonly levelWrite: number
   readonly group: number
-  /** Of the log. */
+  /** Generation of the log. */
   readonly generation: number
   readonly hardState: HardState
-  /** The log keeps what is before it, and loses the rest. */
+  /** The record replaces all entries of the log from this index on. */
   readonly firstIndex: Index
-  /** Consecutive, from there on. */
+  /** Consecutive from `firstIndex`. */
   readonly entries: readonly Entry[]
 }
 
-/** Entries from `startIndex` on have `term`, up to the next run. */
+/** Entries from `startIndex` up to the next run have this term. */
 export interface TermRun {
   readonly startIndex: Index
   readonly term: Term
 }
 
-/** A record that was found in a segment, without the data of its entries. */
+/** A decoded record without its entries. */
 export interface FoundRecord extends Omit<RecordFields, 'entries'> {
   readonly lastIndex: Index
   readonly terms: readonly TermRun[]
   readonly byteLength: number
 }
 
-/** What checksums in a segment begin with. */
+export interface RecordLocation {
+  readonly segment: number
+  readonly offset: number
+  readonly byteLength: number
+}
+
+/** Names the record in error messages. */
+export function describeRecord({ segment, offset }: Omit<RecordLocation, 'byteLength'>): string {
+  return `the record at offset ${offset} of segment ${segment} of the journal`
+}
+
+/** The initial value of all checksums in a segment. */
 export function segmentSeed(storageId: string, segment: number): number {
   return crc32(`${storageId}/${segment}`)
 }
 
-/** Not valid before `sealRecord`. Shares nothing with the entries. */
+/** Returns a copy without checksums; `addRecordChecksums` completes it. */
 export function encodeRecord(fields: RecordFields): Uint8Array {
   const { hardState, entries } = fields
   let length: number = OFFSET.entries
@@ -97,21 +107,21 @@ function alignedLength(length: number): number {
   return Math.ceil(length / ALIGNMENT) * ALIGNMENT
 }
 
-export function sealRecord(record: Uint8Array, seed: number): void {
+export function addRecordChecksums(record: Uint8Array, seed: number): void {
   const view = viewOf(record)
-  view.setUint32(OFFSET.headerChecksum, checksumOfHeader(record, seed), true)
+  view.setUint32(OFFSET.headerChecksum, headerChecksum(record, seed), true)
   view.setUint32(0, crc32(record.subarray(OFFSET.format), seed), true)
 }
 
 /**
- * The header has a checksum of its own, so that nothing is believed of it before: what an earlier use of the file left is data of
- * clients, who could make it look like headers of long records, and let a start take hours over their checksums.
+ * The header has its own checksum, which is verified before the length is used. Otherwise clients could write data that
+ * looks like headers of long records, and recovery would take hours to verify their checksums.
  */
-function checksumOfHeader(bytes: Uint8Array, seed: number): number {
+function headerChecksum(bytes: Uint8Array, seed: number): number {
   return crc32(bytes.subarray(OFFSET.format, OFFSET.headerChecksum), seed)
 }
 
-/** The bytes of the record that begins at `offset`; undefined if none does that is whole and has at least this number. */
+/** The bytes of the valid record at `offset`. Undefined if there is none, or if its number is below `numberMin`. */
 export function recordAt(
   segment: Uint8Array,
   offset: number,
@@ -121,7 +131,7 @@ export function recordAt(
   if (offset + OFFSET.entries > segment.length) return undefined
   const header = segment.subarray(offset, offset + OFFSET.entries)
   const view = viewOf(header)
-  if (checksumOfHeader(header, seed) !== view.getUint32(OFFSET.headerChecksum, true)) {
+  if (headerChecksum(header, seed) !== view.getUint32(OFFSET.headerChecksum, true)) {
     return undefined
   }
   const end = offset + view.getUint32(OFFSET.length, true)
@@ -130,7 +140,7 @@ export function recordAt(
   return crc32(bytes.subarray(OFFSET.format), seed) === view.getUint32(0, true) ? bytes : undefined
 }
 
-/** The first offset after `offset` at which a record begins that has at least this number. */
+/** Offset of the first valid record after `offset` whose number is at least `numberMin`. */
 export function recordAfter(
   segment: Uint8Array,
   offset: number,
@@ -138,14 +148,14 @@ export function recordAfter(
   numberMin: number,
 ): number | undefined {
   for (let next = offset + ALIGNMENT; next < segment.length; next += ALIGNMENT) {
-    // Most of it is zeros, and nearly nothing else has a format in this place.
+    // A quick check of the format byte skips zeros and nearly all other data.
     if (segment[next + OFFSET.format] === 0 || segment[next + OFFSET.format + 1] !== 0) continue
     if (recordAt(segment, next, seed, numberMin) !== undefined) return next
   }
   return undefined
 }
 
-/** Of a record whose checksum is right. Throws FORMAT_VERSION if another version wrote it. */
+/** Decodes a verified record. Throws FORMAT_VERSION if another version wrote it. */
 export function readRecord(bytes: Uint8Array): FoundRecord {
   const view = viewOf(bytes)
   const number = readU64(view, OFFSET.number)
@@ -154,7 +164,7 @@ export function readRecord(bytes: Uint8Array): FoundRecord {
   const firstIndex = readU64(view, OFFSET.firstIndex)
   const terms: TermRun[] = []
   let lastIndex = firstIndex - 1
-  walkEntries(bytes, view, (term) => {
+  forEachEntry(bytes, view, (term) => {
     lastIndex += 1
     if (terms.at(-1)?.term !== term) terms.push({ startIndex: lastIndex, term })
   })
@@ -175,12 +185,12 @@ export function readRecord(bytes: Uint8Array): FoundRecord {
   }
 }
 
-/** The entries of a record whose checksum is right, through `lastIndex`. Their data are views of `bytes`. */
+/** The entries of a verified record up to `lastIndex`. Their data are views of `bytes`. */
 export function readEntries(bytes: Uint8Array, lastIndex: Index): readonly Entry[] {
   const view = viewOf(bytes)
   let index = readU64(view, OFFSET.firstIndex)
   const entries: Entry[] = []
-  walkEntries(bytes, view, (term, offset, length) => {
+  forEachEntry(bytes, view, (term, offset, length) => {
     if (index > lastIndex) return
     const type = readEntryType(bytes[offset + 8], index)
     const start = offset + ENTRY_HEADER_BYTES
@@ -189,7 +199,7 @@ export function readEntries(bytes: Uint8Array, lastIndex: Index): readonly Entry
   return entries
 }
 
-function walkEntries(
+function forEachEntry(
   bytes: Uint8Array,
   view: DataView,
   visit: (term: Term, offset: number, dataBytes: number) => void,
@@ -204,7 +214,7 @@ function walkEntries(
   }
   if (alignedLength(offset) !== bytes.length) {
     const number = readU64(view, OFFSET.number)
-    throw damaged(`record ${number} of the journal`, 'its entries do not add up to its length')
+    throw corrupted(`record ${number} of the journal`, 'its entries do not match its length')
   }
 }
 
@@ -212,10 +222,6 @@ function readEntryType(type: number | undefined, index: number): EntryType {
   if (type === EntryType.normal || type === EntryType.confChange) return type
   throw new QuorumliteError(
     'FORMAT_VERSION',
-    `entry ${index} of the log is of type ${type}, which this version does not know`,
+    `entry ${index} of the log has type ${type}, which this version does not support`,
   )
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -1,222 +1,220 @@
-// The journal: where appends go. Files of a fixed size, written one after the other, and used again when their records are of
-// no use any more. An append is one write to a file that has its size already, so that the disk has nothing to do but that.
-// LevelDB, which would write the same bytes three times to keep them in order, has everything else.
+// The journal stores appends in files of a fixed size ("segments"), which are reused when their records are obsolete. An
+// append is one write to a file that already has its size. LevelDB would write the same bytes up to three times.
 //
-// The directory row says which segments there are, before the first record is in one, and until the last one is not needed.
+// The directory row in LevelDB names the first and last segment. It is written before a segment is first used, and before
+// an obsolete one is removed or reused.
 
-import { closed, damaged, isDiskFull, readFailed } from '../errors.ts'
-import type { JournalFile, JournalFiles } from './journal-files.ts'
-import type { RecordFields } from './journal-record.ts'
-import { encodeRecord, recordAt, sealRecord, segmentSeed } from './journal-record.ts'
+import { closed, corrupted, isDiskFull, readFailed } from '../errors.ts'
+import type { WriteSequencer } from '../write-sequencer.ts'
+import type { JournalFile, JournalFiles, JournalRange } from './journal-files.ts'
+import {
+  type RecordFields,
+  type RecordLocation,
+  addRecordChecksums,
+  describeRecord,
+  encodeRecord,
+  recordAt,
+  segmentSeed,
+} from './journal-record.ts'
 import type { RecoveredJournal } from './journal-recovery.ts'
 import { SegmentWriter } from './segment-writer.ts'
 
+/** Default size of a segment. */
 export const SEGMENT_BYTES: number = 8 * 1024 * 1024
-/** Files without a use that are kept for the next segments. */
-const SPARES_MAX = 2
-/** So many of the longest records that an append is cut into are a segment. */
-const PARTS_PER_SEGMENT = 8
+/** How many obsolete files are kept to become new segments. */
+const REUSABLE_FILES_MAX = 2
+/** Appends are split so that a segment has space for at least this many records. */
+const RECORDS_PER_SEGMENT_MIN = 8
 
-/** Numbers of segments, both included. */
-export interface JournalRange {
-  readonly first: number
-  /** Perhaps not begun yet. */
-  readonly last: number
-}
-
-export interface RecordPlace {
-  readonly segment: number
-  readonly offset: number
-  readonly byteLength: number
-}
-
-export interface WrittenRecord extends RecordPlace {
+export interface WrittenRecord extends RecordLocation {
   readonly number: number
   readonly bytes: Uint8Array
 }
 
-export interface JournalHost {
-  readonly storageId: string
-  /** Why nothing may be written any more. */
-  readonly failed: Error | undefined
-  fail(cause: unknown): Error
-  /** The last write to LevelDB that was acknowledged. */
-  lastLevelWrite(): number
-  /** Writes `range` as it is then; resolves when it is durable. */
-  writeRange(): Promise<void>
-}
-
 export class Journal {
   readonly #files: JournalFiles
-  readonly #host: JournalHost
+  readonly #storageId: string
+  readonly #sequencer: WriteSequencer
   readonly #segmentBytes: number
-  /** Of the segments that there are. */
+  readonly #saveRange: () => Promise<void>
+  readonly #recovered: RecoveredJournal
+  /** Sizes of the existing segments. */
   readonly #sizes: Map<number, number>
-  readonly #spares: number[] = []
-  /** Files that are to be removed. */
-  readonly #rubbish: number[] = []
+  readonly #reusableFiles: number[] = []
+  readonly #obsoleteFiles: number[] = []
   #range: JournalRange
   #lastRecord: number
   #lastSegment: number
   #writer: SegmentWriter | undefined
   /** The file that was read last. */
   #reader: { readonly segment: number; readonly file: JournalFile } | undefined
-  readonly #recovered: RecoveredJournal
-  /** Resolves to its number when it may be written to. */
-  #next: Promise<number> | undefined
-  #turn: Promise<unknown> = Promise.resolve()
-  #trimming: Promise<unknown> = Promise.resolve()
+  /** Resolves to the number of the next segment when it can be written. */
+  #nextSegment: Promise<number> | undefined
+  #lastAppend: Promise<unknown> = Promise.resolve()
+  #lastTrim: Promise<unknown> = Promise.resolve()
   #closed = false
   #records = 0
   #writtenBytes = 0
 
-  constructor(
-    files: JournalFiles,
-    host: JournalHost,
-    recovered: RecoveredJournal,
-    segmentBytes: number,
-  ) {
-    this.#files = files
-    this.#host = host
-    this.#segmentBytes = segmentBytes
+  constructor(options: {
+    readonly files: JournalFiles
+    readonly storageId: string
+    readonly sequencer: WriteSequencer
+    readonly recovered: RecoveredJournal
+    readonly segmentBytes: number
+    /** Writes the current `range` to the directory row. */
+    readonly saveRange: () => Promise<void>
+  }) {
+    const { recovered } = options
+    this.#files = options.files
+    this.#storageId = options.storageId
+    this.#sequencer = options.sequencer
+    this.#segmentBytes = options.segmentBytes
+    this.#saveRange = options.saveRange
+    this.#recovered = recovered
     this.#range = recovered.range
     this.#lastRecord = recovered.lastRecord
+    this.#lastSegment = recovered.segmentInUse
     this.#sizes = new Map(recovered.sizes)
     for (const number of this.#sizes.keys()) {
       if (number < recovered.range.first) this.#release(number)
     }
-    this.#lastSegment = recovered.segmentInUse
-    this.#recovered = recovered
   }
 
   get range(): JournalRange {
     return this.#range
   }
 
-  /** The number of the last record that is durable; 0: there never was one. */
+  /** Number of the last durable record; 0 if there never was one. */
   get lastRecord(): number {
     return this.#lastRecord
   }
 
-  /** The segment of that record; the first one, if there is none. */
+  /** The segment of the last record, or the first segment if there is no record. */
   get lastSegment(): number {
     return this.#lastSegment
   }
 
-  /** What an append is cut at: whoever reads an entry never reads much more. */
+  /** Larger appends are split into several records, which limits how much is read for one entry. */
   get recordBytesMax(): number {
-    return this.#segmentBytes / PARTS_PER_SEGMENT
+    return this.#segmentBytes / RECORDS_PER_SEGMENT_MIN
   }
 
-  /** Records since the start. */
+  /** Number of records written since the start. */
   get records(): number {
     return this.#records
   }
 
-  /** Of records, since the start. */
+  /** Size of the records written since the start. */
   get writtenBytes(): number {
     return this.#writtenBytes
   }
 
-  /** Resolves when it is durable. Records are written one at a time, in the order of the calls. */
+  /** Resolves when the record is durable. Records are written one at a time, in the order of the calls. */
   append(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<WrittenRecord> {
-    const turn = this.#turn.then(() => this.#append(fields))
-    this.#turn = turn.catch(() => undefined)
-    return turn
+    const append = this.#lastAppend.then(() => this.#append(fields))
+    this.#lastAppend = append.catch(() => undefined)
+    return append
   }
 
   async #append(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<WrittenRecord> {
-    const { failed } = this.#host
-    if (failed !== undefined) throw failed
+    this.#assertWritable()
     if (this.#closed) throw closed()
     const number = this.#lastRecord + 1
-    const levelWrite = this.#host.lastLevelWrite()
+    const levelWrite = this.#sequencer.lastNumber
     const bytes = encodeRecord({ ...fields, number, levelWrite })
     try {
       const writer = await this.#writerFor(bytes.length)
-      // LevelDB may have failed since, perhaps at the row that would have named this segment.
-      if (this.#host.failed !== undefined) throw this.#host.failed
+      // LevelDB may have failed meanwhile, perhaps at the row that names this segment.
+      this.#assertWritable()
       const segment = writer.number
       const offset = writer.end
-      sealRecord(bytes, segmentSeed(this.#host.storageId, segment))
+      addRecordChecksums(bytes, segmentSeed(this.#storageId, segment))
       await writer.write(bytes)
       this.#lastRecord = number
       this.#lastSegment = segment
       this.#records += 1
       this.#writtenBytes += bytes.length
       if (writer.end > this.#segmentBytes) this.#sizes.set(segment, writer.end)
-      if (writer.end > this.#segmentBytes / 2) this.#prepareNext()
+      if (writer.end > this.#segmentBytes / 2) this.#prepareNextSegment()
       return { number, segment, offset, byteLength: bytes.length, bytes }
     } catch (error) {
-      // What of it reached the disk is unknown, and after a failed sync a second one would succeed without having written
-      // anything. Never retried.
-      throw this.#host.fail(error)
+      // Not retried: it is unknown what reached the disk, and after a failed sync a second one may succeed without writing.
+      throw this.#sequencer.fail(error)
     }
   }
 
-  /** The writer of a segment that has room for so many bytes: an empty one has for any number. */
+  #assertWritable(): void {
+    const { failed } = this.#sequencer
+    if (failed !== undefined) throw failed
+  }
+
+  /** The writer of the current segment, or of the next one if the record does not fit. An empty segment takes any record. */
   async #writerFor(byteLength: number): Promise<SegmentWriter> {
     const { segmentInUse, end, lastPage } = this.#recovered
     this.#writer ??= new SegmentWriter(segmentInUse, this.#files.open(segmentInUse), end, lastPage)
     if (this.#writer.end === 0 || this.#writer.end + byteLength <= this.#segmentBytes) {
       return this.#writer
     }
-    const number = await this.#takeNext()
+    const number = await this.#takeNextSegment()
     const file = this.#files.open(number)
     this.#writer.close()
     this.#writer = new SegmentWriter(number, file, 0, new Uint8Array(0))
     return this.#writer
   }
 
-  async #takeNext(): Promise<number> {
-    const next = this.#next ?? this.#createNext()
-    this.#next = undefined
+  async #takeNextSegment(): Promise<number> {
+    const next = this.#nextSegment ?? this.#createNextSegment()
+    this.#nextSegment = undefined
     try {
       return await next
     } catch (error) {
-      // There may be room again. Nothing else is tried twice: a sync that failed could seem to succeed then.
+      // Disk space may be free again. Other errors are not retried: a failed sync could then seem to succeed.
       if (!isDiskFull(error)) throw error
-      return await this.#createNext()
+      return await this.#createNextSegment()
     }
   }
 
-  #prepareNext(): void {
-    if (this.#next !== undefined) return
-    this.#next = this.#createNext()
-    // Whoever needs it hears of it.
-    this.#next.catch(() => undefined)
+  #prepareNextSegment(): void {
+    if (this.#nextSegment !== undefined) return
+    this.#nextSegment = this.#createNextSegment()
+    // An error is handled by #takeNextSegment.
+    this.#nextSegment.catch(() => undefined)
   }
 
-  async #createNext(): Promise<number> {
+  async #createNextSegment(): Promise<number> {
     const number = (this.#writer?.number ?? this.#lastSegment) + 1
     if (number <= this.#range.last) return number
-    await this.#files.create(number, this.#segmentBytes, this.#spares.pop())
+    await this.#files.create(number, this.#segmentBytes, this.#reusableFiles.pop())
     this.#sizes.set(number, this.#segmentBytes)
     this.#range = { ...this.#range, last: number }
-    await this.#host.writeRange()
+    await this.#saveRange()
     return number
   }
 
-  /** The record that is there. Throws STORAGE_DAMAGED if it is not what was written. */
-  readSync({ segment, offset, byteLength }: RecordPlace): Uint8Array {
+  /** Throws STORAGE_DAMAGED if the record does not match its checksum. */
+  readSync(location: RecordLocation): Uint8Array {
     if (this.#closed) throw closed()
-    const what = describePlace(segment, offset)
+    const { segment, offset, byteLength } = location
+    const what = describeRecord(location)
     let bytes: Uint8Array
     try {
       bytes = this.#fileToRead(segment).readSync(offset, byteLength)
     } catch (error) {
       throw readFailed(what, error)
     }
-    const record = recordAt(bytes, 0, segmentSeed(this.#host.storageId, segment), 0)
-    if (record?.length !== byteLength) throw damaged(what, 'its bytes do not match their checksum')
+    const record = recordAt(bytes, 0, segmentSeed(this.#storageId, segment), 0)
+    if (record?.length !== byteLength) {
+      throw corrupted(what, 'its bytes do not match their checksum')
+    }
     return record
   }
 
-  /** Gives up the segments before this one. It is `lastSegment` at most: the last record stays, for the next one's number. */
+  /** Releases all segments before `segment`, which is at most `lastSegment`: the last record determines the next number. */
   async trim(segment: number): Promise<void> {
-    const trimming = this.#trim(segment)
-    this.#trimming = Promise.allSettled([this.#trimming, trimming]).then(() => undefined)
-    await trimming
+    const trim = this.#trim(segment)
+    this.#lastTrim = Promise.allSettled([this.#lastTrim, trim])
+    await trim
   }
 
   async #trim(segment: number): Promise<void> {
@@ -224,29 +222,29 @@ export class Journal {
     const { first } = this.#range
     if (segment <= first) return
     this.#range = { ...this.#range, first: segment }
-    await this.#host.writeRange()
+    await this.#saveRange()
     for (let number = first; number < segment; number++) {
       if (this.#reader?.segment === number) this.#closeReader()
       this.#release(number)
     }
-    for (const number of this.#rubbish.splice(0)) await this.#files.remove(number)
+    for (const number of this.#obsoleteFiles.splice(0)) await this.#files.remove(number)
   }
 
-  /** Nothing in the file is needed any more. */
+  /** Marks a file for reuse, or for removal by the next trim. */
   #release(number: number): void {
     const isWhole = this.#sizes.get(number) === this.#segmentBytes
-    const isSpare = isWhole && this.#spares.length < SPARES_MAX
+    const isReusable = isWhole && this.#reusableFiles.length < REUSABLE_FILES_MAX
     this.#sizes.delete(number)
-    if (isSpare) this.#spares.push(number)
-    else this.#rubbish.push(number)
+    if (isReusable) this.#reusableFiles.push(number)
+    else this.#obsoleteFiles.push(number)
   }
 
-  /** No new records; resolves when those that were begun are done. */
+  /** Rejects new records, and waits for those in progress. */
   async close(): Promise<void> {
     this.#closed = true
-    await this.#turn
-    await this.#trimming
-    await this.#next?.catch(() => undefined)
+    await this.#lastAppend
+    await this.#lastTrim
+    await this.#nextSegment?.catch(() => undefined)
     this.#writer?.close()
     this.#closeReader()
   }
@@ -263,8 +261,4 @@ export class Journal {
     this.#reader?.file.close()
     this.#reader = undefined
   }
-}
-
-export function describePlace(segment: number, offset: number): string {
-  return `the record at offset ${offset} of segment ${segment} of the journal`
 }

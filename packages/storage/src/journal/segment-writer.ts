@@ -1,20 +1,20 @@
-// Writes records to the end of a segment, one at a time, in whole pages: of a part of a page, the system would have to read
-// the rest from the disk, if the file is an old one. What is written once more is as it was.
+// Appends records to a segment. Writes whole pages: for a partial page of a reused file, the system would first read the
+// page from disk. Bytes that the page already contains are written again unchanged.
 
 import type { JournalFile } from './journal-files.ts'
 
 const PAGE_BYTES = 4096
-/** A larger buffer is not kept. */
-const KEPT_BYTES = 256 * 1024
+/** A larger buffer is released after the write. */
+const BUFFER_BYTES_MAX = 256 * 1024
 
 export class SegmentWriter {
   readonly number: number
   readonly #file: JournalFile
   #end: number
-  /** Begins with what the last page holds already. */
+  /** Begins with the written bytes of the last page. */
   #buffer: Uint8Array = new Uint8Array(4 * PAGE_BYTES)
 
-  /** `end`: where the next record begins. `lastPage`: what is before it in its page. */
+  /** `end`: offset of the next record. `lastPage`: the bytes before it in the same page. */
   constructor(number: number, file: JournalFile, end: number, lastPage: Uint8Array) {
     this.number = number
     this.#file = file
@@ -26,7 +26,7 @@ export class SegmentWriter {
     return this.#end
   }
 
-  /** Resolves when it is durable. Nothing may be written after a write that failed. */
+  /** Resolves when the record is durable. Must not be called again after a failure. */
   async write(record: Uint8Array): Promise<void> {
     const kept = this.#end % PAGE_BYTES
     const length = kept + record.length
@@ -37,7 +37,7 @@ export class SegmentWriter {
     await this.#file.write(buffer.subarray(0, padded), this.#end - kept)
     this.#end += record.length
     const lastPage = length - (length % PAGE_BYTES)
-    this.#buffer = padded > KEPT_BYTES ? new Uint8Array(4 * PAGE_BYTES) : buffer
+    this.#buffer = padded > BUFFER_BYTES_MAX ? new Uint8Array(4 * PAGE_BYTES) : buffer
     this.#buffer.set(buffer.subarray(lastPage, length))
   }
 
@@ -45,7 +45,7 @@ export class SegmentWriter {
     this.#file.close()
   }
 
-  /** At least so large, with the first `kept` bytes as they are. */
+  /** A buffer of at least `size` bytes that begins with the first `kept` bytes of the current one. */
   #bufferOf(size: number, kept: number): Uint8Array {
     if (size <= this.#buffer.length) return this.#buffer
     const larger = new Uint8Array(size)
@@ -54,7 +54,7 @@ export class SegmentWriter {
   }
 }
 
-/** What a writer has to know of the page in which `end` is. */
+/** The bytes before `end` in the same page, for a SegmentWriter that continues there. */
 export function lastPageOf(segment: Uint8Array, end: number): Uint8Array {
   return segment.slice(end - (end % PAGE_BYTES), end)
 }

@@ -1,14 +1,13 @@
-// A scripted cluster on the memory network, and a virtual clock that moves it.
+// A cluster of fake nodes on a simulated network, in virtual time.
 
 import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
 import {
-  createMemoryNetwork,
-  createSeededRandom,
+  createSimulatedNetwork,
   createVirtualClock,
-  type MemoryNetwork,
-  type SeededRandom,
+  type SimulatedNetwork,
   type VirtualClock,
-} from '@quorumlite/transport'
+} from '@quorumlite/testing'
+import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
 import type { DatabaseState, Member, NodeStatus, SqlParameter } from '@quorumlite/wire'
 import { FakeLog } from './fake-log.ts'
 import { FakeNode } from './fake-node.ts'
@@ -23,7 +22,7 @@ interface QueryAnswer {
 export class FakeCluster {
   readonly clock: VirtualClock = createVirtualClock()
   readonly random: SeededRandom = createSeededRandom('client')
-  readonly network: MemoryNetwork
+  readonly network: SimulatedNetwork
   readonly log = new FakeLog()
   readonly clusterId: Uint8Array = new TextEncoder().encode('cluster')
   readonly nodes = new Map<number, FakeNode>()
@@ -40,7 +39,7 @@ export class FakeCluster {
 
   constructor() {
     const { clock, random } = this
-    this.network = createMemoryNetwork({ clock, random: random.fork('network') })
+    this.network = createSimulatedNetwork({ clock, random: random.fork('network') })
   }
 
   static async start(nodeCount = 3): Promise<FakeCluster> {
@@ -68,7 +67,7 @@ export class FakeCluster {
     return this.leaderId === undefined ? undefined : this.node(this.leaderId)
   }
 
-  /** Elects a node, or, without one, leaves the cluster without a leader. */
+  /** Makes a node the leader; without an argument the cluster has none. */
   lead(nodeId?: number): void {
     this.leaderId = nodeId
     this.term++
@@ -84,7 +83,8 @@ export class FakeCluster {
       peerId: transport.peerId,
       storageId: `storage-${nodeId}`,
       addresses: [`/memory/peer-${nodeId}`],
-      name: '',
+      name: `db-${nodeId}`,
+      staysLearner: false,
     }))
   }
 
@@ -94,7 +94,7 @@ export class FakeCluster {
       nodeId: node.nodeId,
       peerId: node.transport.peerId,
       clusterId: this.clusterId,
-      historyId: log.historyId,
+      timelineId: log.timelineId,
       role: node.isLeader ? 'leader' : 'follower',
       leaderId: this.leaderId ?? 0,
       term,
@@ -154,7 +154,7 @@ export class FakeCluster {
     }
   }
 
-  /** Starts connecting; `settle` brings it to its end. */
+  /** Starts to connect. Pass the promise to `settle`. */
   connecting(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const peerId = `client-${++this.#clients}`
     const { clock, random, network } = this
@@ -174,7 +174,7 @@ export class FakeCluster {
     return client
   }
 
-  /** Moves the clock until the promise has settled, and gives what it settled with. */
+  /** Advances the clock until the promise has settled. */
   async settle<T>(promise: Promise<T>, limitMs = 120_000): Promise<T> {
     let settled = false
     const mark = (): void => {
@@ -182,12 +182,12 @@ export class FakeCluster {
     }
     promise.then(mark, mark)
     if (!(await this.clock.runUntil(() => settled, limitMs))) {
-      throw new Error(`nothing has come of it after ${limitMs} ms of virtual time`)
+      throw new Error(`the promise is still pending after ${limitMs} ms of virtual time`)
     }
     return promise
   }
 
-  /** What the promise rejects with. */
+  /** The error that the promise rejects with. */
   async failure(promise: Promise<unknown>, limitMs?: number): Promise<unknown> {
     try {
       await this.settle(promise, limitMs)
@@ -203,7 +203,7 @@ export class FakeCluster {
     }
   }
 
-  /** Closes the clients; nothing may be left behind on the clock. */
+  /** Closes the clients. */
   async stop(): Promise<void> {
     for (const client of this.clients) await this.settle(client.close())
   }

@@ -1,9 +1,9 @@
-// What a cluster agrees on, without a cluster: one log that every fake node reads and whoever leads writes.
+// The log that all fake nodes share.
 
 import {
   encodeRecordedResult,
   errorToFailure,
-  type Position,
+  type LogPosition,
   QuorumliteError,
   type RecordedResult,
   type RequestKey,
@@ -20,16 +20,16 @@ interface FakeSession {
 }
 
 export class FakeLog {
-  historyId: Uint8Array = new TextEncoder().encode('history-1')
+  timelineId: Uint8Array = new TextEncoder().encode('history-1')
   index = 100
   readonly sessions = new Map<number, FakeSession>()
-  /** Everything that was executed, in order: what may appear once and no more. */
+  /** All executed statements, in order. */
   readonly executions: { readonly what: string; readonly key: RequestKey }[] = []
-  /** The highest distance that a number was ever seen above the floor it came with. */
+  /** The largest difference between a sequence number and the low watermark of its request. */
   widestWindow = 0
 
-  position(index: number = this.index): Position {
-    return { group: 1, historyId: this.historyId, index }
+  position(index: number = this.index): LogPosition {
+    return { group: 1, timelineId: this.timelineId, index }
   }
 
   openSession(): number {
@@ -38,14 +38,14 @@ export class FakeLog {
     return id
   }
 
-  /** The record of a number that was settled before. @throws what a node would refuse it with. */
-  lookup({ session: id, number }: RequestKey): Recorded | undefined {
+  /** The recorded result of a sequence number. @throws the errors of a node */
+  lookup({ session: id, sequenceNumber }: RequestKey): Recorded | undefined {
     const session = this.sessions.get(id)
     if (!session) throw new QuorumliteError('SESSION_EXPIRED', `there is no session ${id}`)
-    if (number < session.floor) {
-      throw new QuorumliteError('NUMBER_TOO_OLD', `${number} is below ${session.floor}`)
+    if (sequenceNumber < session.floor) {
+      throw new QuorumliteError('NUMBER_TOO_OLD', `${sequenceNumber} is below ${session.floor}`)
     }
-    return session.records.get(number)
+    return session.records.get(sequenceNumber)
   }
 
   settle(key: RequestKey, result: RecordedResult): Recorded {
@@ -53,16 +53,16 @@ export class FakeLog {
     if (known) return known
     const recorded = { index: ++this.index, result: encodeRecordedResult(result) }
     const session = this.sessions.get(key.session)!
-    session.records.set(key.number, recorded)
-    this.widestWindow = Math.max(this.widestWindow, key.number - key.acknowledgedFloor + 1)
-    session.floor = Math.max(session.floor, key.acknowledgedFloor)
+    session.records.set(key.sequenceNumber, recorded)
+    this.widestWindow = Math.max(this.widestWindow, key.sequenceNumber - key.lowWatermark + 1)
+    session.floor = Math.max(session.floor, key.lowWatermark)
     for (const number of session.records.keys()) {
       if (number < session.floor) session.records.delete(number)
     }
     return recorded
   }
 
-  /** Executes a request, unless its number is settled already. */
+  /** Executes a request, unless its sequence number has a result. */
   execute(key: RequestKey, statements: readonly string[]): Recorded {
     const known = this.lookup(key)
     if (known) return known

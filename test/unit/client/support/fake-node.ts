@@ -1,4 +1,4 @@
-// One node as a driver meets it: answers by the rules of the gateway, or as a test tells it to.
+// A fake node: it answers like a real one, or as a test specifies.
 
 import {
   acceptHandshake,
@@ -7,26 +7,28 @@ import {
   type Transport,
 } from '@quorumlite/transport'
 import {
-  decodeExecuteBatch,
+  decodeBatch,
+  decodeWrites,
   decodeStatement,
   type ClientRequest,
   type ClientResponseBody,
   decodeClientRequest,
   encodeCells,
   encodeClientResponse,
+  encodeStatementResult,
+  type EncodedWrites,
   errorToFailure,
   type NodeStatus,
   QuorumliteError,
   type SqlParameter,
-  takeSeriesApart,
+  splitWrites,
 } from '@quorumlite/wire'
-import assert from 'node:assert'
 import type { FakeCluster } from './fake-cluster.ts'
 import type { Recorded } from './fake-log.ts'
 
 type Body<Kind> = Extract<ClientRequest['body'], { kind: Kind }>
 
-/** Returns true to have dealt with the request by itself. */
+/** Returns true if it has handled the request. */
 export type Script = (request: ClientRequest, stream: FakeStream) => boolean
 
 export class FakeNode {
@@ -34,10 +36,10 @@ export class FakeNode {
   readonly cluster: FakeCluster
   readonly transport: Transport
   readonly streams = new Set<FakeStream>()
-  /** Everything that clients asked of this node, in order. */
+  /** All requests to this node, in order. */
   readonly requests: ClientRequest[] = []
-  /** How many of them came as one, each time that they did. */
-  readonly series: number[] = []
+  /** The sizes of coalesced writes, in order. */
+  readonly coalescedCounts: number[] = []
   script: Script = () => false
   status: Partial<NodeStatus> = {}
   answerDelayMs = 0
@@ -79,7 +81,7 @@ export class FakeStream {
   readonly channel: Channel
   readonly uploads = new Map<number, Uint8Array[]>()
   readonly transactions = new Map<number, { statements: string[]; readOnly: boolean }>()
-  /** Set to be told of every frame that a transaction's stream gets. */
+  /** Called for each request on a connection with a transaction. */
   #nextTransaction = 1
 
   constructor(node: FakeNode, channel: Channel) {
@@ -106,7 +108,7 @@ export class FakeStream {
 
   record(id: number, { index, result }: Recorded): void {
     const position = this.node.cluster.log.position(index)
-    this.reply(id, { kind: 'recorded', value: { position, result, count: 0 } })
+    this.reply(id, { kind: 'writeResult', value: { position, result, count: 0 } })
   }
 
   notLeader(id: number): void {
@@ -121,7 +123,7 @@ export class FakeStream {
     )
   }
 
-  /** What a node does when nobody scripts it. */
+  /** Answers like a real node. */
   serve(request: ClientRequest): void {
     try {
       this.#serve(request)
@@ -130,16 +132,17 @@ export class FakeStream {
     }
   }
 
-  /** A series is as many requests, for tests as for the log. */
+  /** Splits coalesced writes into single requests. */
   #onFrame(request: ClientRequest): void {
     const { id, body } = request
-    if (body.kind === 'write' && body.value.operation.kind === 'executeSeries') {
-      this.node.series.push(body.value.operation.value.count)
-      const requests = takeSeriesApart(body.value.request, body.value.operation.value)
-      for (const [place, { request: key, batch }] of requests.entries()) {
-        const operation = { kind: 'execute', value: batch } as const
-        const value = { request: key, operation }
-        this.#onRequest({ ...request, id: id + place, body: { kind: 'write', value } })
+    const operation = body.kind === 'write' ? body.value.operation : undefined
+    if (body.kind === 'write' && operation?.kind === 'execute' && operation.value.count > 1) {
+      this.node.coalescedCounts.push(operation.value.count)
+      const { request: first } = body.value
+      for (const [position, writes] of splitWrites(operation.value).entries()) {
+        const key = { ...first, sequenceNumber: first.sequenceNumber + position }
+        const value = { request: key, operation: { kind: 'execute', value: writes } } as const
+        this.#onRequest({ ...request, id: id + position, body: { kind: 'write', value } })
       }
     } else {
       this.#onRequest(request)
@@ -188,7 +191,7 @@ export class FakeStream {
       case 'removeNode':
       case 'transferLeadership':
         return done()
-      case 'takePieces':
+      case 'grantCredit':
         return
       case 'listDatabases': {
         const databasePagesMax = 524_288
@@ -203,24 +206,16 @@ export class FakeStream {
   #write(id: number, { value: { request, operation } }: Body<'write'>): void {
     const { log } = this.node.cluster
     if (operation.kind === 'execute') {
-      const statements = operation.value.statements.map(({ sql }) => sql)
-      return this.record(id, log.execute(request, statements))
+      return this.record(id, log.execute(request, textsOf(operation.value)))
     }
     if (operation.kind === 'executeUploaded') {
-      const { statements } = decodeExecuteBatch(this.#uploaded(operation.value.upload))
-      return this.record(
-        id,
-        log.execute(
-          request,
-          statements.map(({ sql }) => sql),
-        ),
-      )
+      const writes = decodeBatch(this.#uploaded(operation.value.upload))
+      return this.record(id, log.execute(request, textsOf(writes)))
     }
     if (operation.kind === 'setSizeLimit') {
       const { database, pagesMax } = operation.value
       return this.record(id, log.execute(request, [`setSizeLimit ${pagesMax} ${database}`]))
     }
-    assert(operation.kind !== 'executeSeries')
     if (operation.kind !== 'import') {
       return this.record(id, log.execute(request, [`${operation.kind} ${operation.value.name}`]))
     }
@@ -244,7 +239,7 @@ export class FakeStream {
 
   #query(id: number, { value }: Body<'query'>): void {
     const { log, answerQuery } = this.node.cluster
-    const { columns, rows } = answerQuery(value.statement.sql, this.node)
+    const { columns, rows } = answerQuery(decodeStatement(value.statement).sql, this.node)
     this.rows(id, columns, rows, true, log.position())
   }
 
@@ -289,20 +284,25 @@ export class FakeStream {
     if (!open) throw new QuorumliteError('TRANSACTION_LOST', 'there is no such transaction')
     if (body.kind === 'step') {
       const { statement } = body.value
-      const { sql } =
-        'upload' in statement ? decodeStatement(this.#uploaded(statement.upload)) : statement
+      const encoded = 'upload' in statement ? this.#uploaded(statement.upload) : statement
+      const { sql } = decodeStatement(encoded)
       if (sql.startsWith('fail')) throw new QuorumliteError('SQL_ERROR', `near "${sql}"`)
       if (!sql.startsWith('select')) open.statements.push(sql)
       const { columns, rows } = answerQuery(sql, this.node)
       const cells = encodeCells(rows.flat())
       const counts = { changes: 1, rowCount: rows.length }
       const value = { ...counts, columns, cells, lastInsertRowid: new Uint8Array(0) }
-      return this.reply(id, { kind: 'stepResult', value })
+      return this.reply(id, { kind: 'stepResult', value: encodeStatementResult(value) })
     }
     this.transactions.delete(body.value.transaction)
     if (body.kind === 'rollback') return done()
     this.record(id, log.execute(body.value.request, open.statements))
   }
+}
+
+/** The SQL of all statements. */
+export function textsOf(writes: EncodedWrites): string[] {
+  return decodeWrites(writes).flatMap(({ statements }) => statements.map(({ sql }) => sql))
 }
 
 const NEEDS_LEADER: ReadonlySet<string> = new Set([

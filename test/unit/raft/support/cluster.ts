@@ -1,5 +1,4 @@
-// Several simulated nodes and the network between them: a list of messages on their way, which the test delivers,
-// drops, repeats or holds back.
+// Several simulated nodes and their network: a list of pending messages that the test delivers, drops, repeats or delays.
 
 import { type ConfState, type Message, type StepOutcome } from '@quorumlite/raft'
 import {
@@ -25,7 +24,7 @@ export class Cluster {
   readonly nodes = new Map<number, SimulatedNode>()
   readonly events: NodeEvents
   readonly observer: ClusterObserver
-  /** On their way, oldest first. */
+  /** Pending messages, oldest first. */
   network: Message[] = []
   readonly #cut = new Set<string>()
 
@@ -34,7 +33,7 @@ export class Cluster {
     this.observer = observer
   }
 
-  /** A cluster whose nodes all know `confState` from the start. */
+  /** Creates a cluster whose nodes all start with `confState`. */
   static of(confState: ConfState, options: NodeOptions = {}): Cluster {
     const cluster = new Cluster()
     for (const id of [...confState.voters, ...confState.learners]) {
@@ -61,7 +60,7 @@ export class Cluster {
     return [...this.nodes.values()].filter(({ raw }) => raw.role === 'leader')
   }
 
-  /** Takes a Ready of this node and sends what may be sent at once. False if it had nothing to ask. */
+  /** Takes a Ready of the node and sends the messages that need no write. Returns false if there is no Ready. */
   take(node: SimulatedNode): boolean {
     if (!node.raw.hasReady()) {
       return false
@@ -86,7 +85,7 @@ export class Cluster {
     return true
   }
 
-  /** One node does all that it is asked, until it is asked for nothing more. */
+  /** Processes every Ready of the node until there is none left. */
   run(node: SimulatedNode): void {
     let isBusy = true
     while (isBusy) {
@@ -97,7 +96,7 @@ export class Cluster {
     }
   }
 
-  /** Hands a message over, unless the link is cut or nobody is there. */
+  /** Delivers a message, unless the link is cut or the receiver does not exist. */
   deliver(message: Message): StepOutcome | 'lost' {
     const target = this.nodes.get(message.to)
     if (target === undefined || this.#cut.has(link(message.from, message.to))) {
@@ -109,7 +108,7 @@ export class Cluster {
     return outcome
   }
 
-  /** Delivers the messages to these nodes that are on their way now. */
+  /** Delivers all pending messages to these nodes and returns their number. */
   deliverTo(ids: readonly number[]): number {
     const due = this.network.filter(({ to }) => ids.includes(to))
     this.network = this.network.filter(({ to }) => !ids.includes(to))
@@ -119,22 +118,22 @@ export class Cluster {
     return due.length
   }
 
-  /** Runs these nodes (all of them by default) and delivers between them until nothing happens any more. */
+  /** Runs these nodes (by default all) and delivers messages between them until none are left. */
   settle(ids: readonly number[] = [...this.nodes.keys()]): void {
     for (let round = 0; round < 1000; round++) {
       for (const id of ids) {
         this.run(this.node(id))
       }
-      // To nobody: to nodes that do not exist (any more).
+      // Drop messages to nodes that do not exist.
       this.network = this.network.filter(({ to }) => this.nodes.has(to))
       if (this.deliverTo(ids) === 0) {
         return
       }
     }
-    throw new Error('the cluster does not come to rest')
+    throw new Error('the cluster still sends messages after 1000 rounds')
   }
 
-  /** Makes `id` the leader, by an election that nobody disturbs. */
+  /** Makes `id` the leader by an election without faults. */
   elect(id: number): SimulatedNode {
     const node = this.node(id)
     node.raw.campaign()
@@ -166,7 +165,7 @@ export class Cluster {
     }
   }
 
-  /** Parts these nodes from all others. */
+  /** Cuts all links between these nodes and the others. */
   split(side: readonly number[]): void {
     for (const from of this.nodes.keys()) {
       for (const to of this.nodes.keys()) {
@@ -181,7 +180,7 @@ export class Cluster {
     this.#cut.clear()
   }
 
-  /** Takes messages off the network: these are lost. */
+  /** Removes messages from the network and returns them. */
   drop(isLost: (message: Message) => boolean): Message[] {
     const lost = this.network.filter(isLost)
     this.network = this.network.filter((message) => !isLost(message))

@@ -1,11 +1,11 @@
-// A node that leads, whose followers are played by the test.
+// A leader whose followers are simulated by the test.
 
 import { type Message, MessageType, type PeerStatus } from '@quorumlite/raft'
 import { bytes } from './cluster.ts'
 import { message } from './messages.ts'
 import { Single, type SingleOptions } from './single.ts'
 
-/** Node 1 leads term 1 with an entry that all of the others have. */
+/** Node 1 as leader of term 1, with one entry that the other voters have acknowledged. */
 export function leading(options: SingleOptions = {}): Single {
   const node = new Single({ preVote: false, ...options })
   node.raw.campaign()

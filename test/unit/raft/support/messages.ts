@@ -1,4 +1,4 @@
-// Messages as a peer might send them, for tests of one node alone.
+// Creates messages of peers for tests of a single node.
 
 import {
   createMessage,

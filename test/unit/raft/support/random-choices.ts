@@ -1,7 +1,7 @@
-// What a random run chooses from.
+// The options and faults that a random run chooses from.
 
 import { RaftError } from '@quorumlite/raft'
-import type { Dice } from '../../../sim/dice.ts'
+import type { SeededRandom } from '../../../sim/random.ts'
 import type { NodeOptions } from '../../../sim/core/simulated-node.ts'
 
 const OPTION_CHOICES = {
@@ -12,7 +12,7 @@ const OPTION_CHOICES = {
   maxUncommittedBytes: [20, 1 << 20],
 } as const
 
-/** As often as they stand here. */
+/** A fault that is listed several times is chosen more often. */
 export const DISTURBANCES = [
   'campaign',
   'transfer',
@@ -31,25 +31,14 @@ export const DISTURBANCES = [
   'membership',
 ] as const
 
-/** What all nodes of a cluster have in common. */
-export interface CommonOptions {
-  readonly hasLeases: boolean
-  readonly rests: boolean
-}
-
-/** Options of one node. Nodes of one cluster may differ in all but the common ones. */
-export function drawOptions(random: Dice, { hasLeases, rests }: CommonOptions): NodeOptions {
+/** Options of one node. Nodes of one cluster may differ in them. */
+export function drawOptions(random: SeededRandom): NodeOptions {
   return {
     random: random.next,
     electionTicks: 5,
     heartbeatTicks: 1,
-    preVote: random.chance(0.7) || rests,
-    checkQuorum: random.chance(0.7) || hasLeases || rests,
-    quiesceTicks: rests ? 1 + random.below(3) : 0,
-    readOnly: hasLeases ? 'lease' : 'safe',
-    stepDownOnRemoval: random.chance(0.7),
-    disableProposalForwarding: random.chance(0.5),
-    priority: random.below(3),
+    preVote: random.chance(0.7),
+    checkQuorum: random.chance(0.7),
     maxBytesPerMessage: random.pick(OPTION_CHOICES.maxBytesPerMessage),
     maxInflightMessages: random.pick(OPTION_CHOICES.maxInflightMessages),
     maxCommittedBytesPerReady: random.pick(OPTION_CHOICES.maxCommittedBytesPerReady),
@@ -59,7 +48,7 @@ export function drawOptions(random: Dice, { hasLeases, rests }: CommonOptions): 
   }
 }
 
-/** Refusals are part of the game, anything else is not. */
+/** Returns false if the action throws a RaftError. Other errors are thrown. */
 export function attempt(act: () => unknown): boolean {
   try {
     act()

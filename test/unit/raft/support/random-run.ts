@@ -1,4 +1,4 @@
-// One run of a small cluster under a seeded schedule of faults, then a healed end in which it has to agree.
+// Runs a small cluster with a seeded schedule of faults, then without faults until all members have the same state.
 import {
   type ConfChangeSingle,
   ConfChangeTransition,
@@ -10,52 +10,43 @@ import {
 import { Cluster, bytes, voters } from './cluster.ts'
 import { formatConfState, formatMessage, formatRole } from '../../../sim/core/format.ts'
 import { check, Invariants } from '../../../sim/core/invariants.ts'
-import { Dice } from '../../../sim/dice.ts'
+import { SeededRandom } from '../../../sim/random.ts'
 import { attempt, DISTURBANCES, drawOptions } from './random-choices.ts'
 import type { SimulatedNode } from '../../../sim/core/simulated-node.ts'
 
 const IDS = [1, 2, 3, 4, 5]
-/** How often what the schedule is meant to reach was reached. */
+/** Counts of the events that the schedule is meant to cause. */
 export type RunResult = Readonly<
-  Record<
-    'committed' | 'terms' | 'reads' | 'crashes' | 'snapshots' | 'confChanges' | 'restingTicks',
-    number
-  >
+  Record<'committed' | 'terms' | 'reads' | 'crashes' | 'snapshots' | 'confChanges', number>
 >
 
 export class RandomRun {
-  readonly #random: Dice
+  readonly #random: SeededRandom
   readonly #cluster: Cluster
   readonly #invariants: Invariants
   readonly #trace: string[] = []
-  /** Copies of messages long delivered, to be delivered once more. */
+  /** Delivered messages that may be delivered again. */
   readonly #old: Message[] = []
   readonly #lossRate: number
   readonly #repeatRate: number
   readonly #disturbanceRate: number
   readonly #hasMembershipChanges: boolean
-  /** Leases count ticks on every node: in such a run all nodes tick together. */
-  readonly #hasLeases: boolean
-  /** Ticks in which somebody rested. */
-  #restingTicks = 0
   #proposals = 0
   #reads = 0
   readonly #counts = { crashes: 0, snapshots: 0, confChanges: 0 }
 
   constructor(seed: number) {
-    this.#random = new Dice(seed)
+    this.#random = new SeededRandom(seed)
     const random = this.#random
     this.#lossRate = random.pick([0, 0.02, 0.2])
     this.#repeatRate = random.pick([0, 0.05, 0.3])
     this.#disturbanceRate = random.pick([0.005, 0.02, 0.05])
     this.#hasMembershipChanges = random.chance(0.6)
-    this.#hasLeases = random.chance(0.2)
-    const common = { hasLeases: this.#hasLeases, rests: random.chance(0.3) }
     this.#cluster = new Cluster({
       written: (node, ready) => this.#invariants.written(node, ready),
       applied: (node, entry, digest) => {
         this.#invariants.applied(node, entry, digest)
-        // The next entry may be another change of configuration.
+        // The next entry may be another configuration change.
         this.#invariants.observe(node)
       },
       installed: (node, state) => {
@@ -67,7 +58,7 @@ export class RandomRun {
     this.#invariants = new Invariants(this.#cluster.nodes, first)
     for (const id of IDS) {
       const conf = first.voters.includes(id) ? first : voters()
-      this.#cluster.add(id, conf, drawOptions(random, common))
+      this.#cluster.add(id, conf, drawOptions(random))
     }
   }
 
@@ -87,7 +78,6 @@ export class RandomRun {
       committed: this.#invariants.committedCount,
       terms: this.#invariants.electedTerms,
       reads: this.#invariants.confirmedReads,
-      restingTicks: this.#restingTicks,
       ...this.#counts,
     }
   }
@@ -121,26 +111,11 @@ export class RandomRun {
   }
 
   #tick(node: SimulatedNode): void {
-    if (!this.#hasLeases) {
-      this.#log(`tick ${node.id}`)
-      this.#tickOne(node)
-    } else if (this.#random.chance(0.3)) {
-      this.#log('tick')
-      for (const each of this.#cluster.nodes.values()) {
-        this.#tickOne(each)
-      }
-    }
+    this.#log(`tick ${node.id}`)
+    node.raw.tick()
   }
 
-  /** A node at rest need not be ticked: sometimes it is, sometimes its time stands still. */
-  #tickOne({ raw }: SimulatedNode): void {
-    this.#restingTicks += raw.isResting ? 1 : 0
-    if (!raw.isResting || this.#random.chance(0.5)) {
-      raw.tick()
-    }
-  }
-
-  /** Mostly the oldest message, sometimes any; sometimes lost, sometimes kept to come again, however late. */
+  /** Delivers or loses one message, usually the oldest one, and may keep a copy to deliver it again later. */
   #deliverSomething(): void {
     const random = this.#random
     const { network } = this.#cluster
@@ -175,9 +150,9 @@ export class RandomRun {
   #deliver(message: Message): void {
     const outcome = this.#cluster.deliver(message)
     this.#log(`${formatMessage(message)}: ${outcome}`)
-    check(outcome !== 'diverged', () => 'a correct cluster diverged')
-    check(outcome !== 'malformed', () => 'a correct node sent something malformed')
-    check(outcome !== 'misrouted', () => 'a message went astray')
+    check(outcome !== 'diverged', () => 'a node reported a divergence')
+    check(outcome !== 'malformed', () => 'a node sent a malformed message')
+    check(outcome !== 'misrouted', () => 'a message reached the wrong node')
     if (outcome === 'accepted') {
       this.acceptedTypes.add(message.type)
     }
@@ -286,7 +261,7 @@ export class RandomRun {
 
   #crash(node: SimulatedNode): void {
     this.#counts.crashes++
-    this.#log(`crash of ${node.id} with ${node.writes.length} writes under way`)
+    this.#log(`crash of ${node.id} with ${node.writes.length} pending writes`)
     node.restart(this.#random.chance(0.5), this.#random.below(node.writes.length + 1))
     this.#invariants.restarted(node)
   }
@@ -329,16 +304,15 @@ export class RandomRun {
     this.#counts.confChanges += isAccepted ? 1 : 0
   }
 
-  /** The faults are over: the cluster elects, commits what is new, and everybody ends in the same state. */
+  /** Ends all faults and waits until the cluster has committed a new entry and all members have the same state. */
   #heal(): void {
-    this.#log('the end: everything is healed')
+    this.#log('all faults end')
     this.#cluster.heal()
     for (const node of this.#cluster.nodes.values()) {
       node.storage.setSnapshotUnavailable(false)
     }
-    const random = this.#random
     const target = this.#invariants.committedCount + 1
-    // Some nodes take or apply one entry at a time, and have all of them before them.
+    // Some nodes receive or apply one entry at a time and may need the whole log.
     const longest = Math.max(...[...this.#cluster.nodes.values()].map(({ raw }) => raw.lastIndex))
     for (let round = 0; round < 400 + 6 * longest; round++) {
       this.#quietRound()
@@ -348,10 +322,6 @@ export class RandomRun {
       }
       if (round % 20 === 0) {
         leader.compact(1000)
-      }
-      if (!leader.confState.voters.includes(leader.id)) {
-        // Removed, and told to lead on nevertheless: somebody has to take over.
-        leader.raw.transferLeader(random.pick(leader.confState.voters))
       }
       if (isJoint(leader.confState) && !leader.confState.autoLeave) {
         attempt(() =>
@@ -368,15 +338,14 @@ export class RandomRun {
       ({ id, raw, state, confState }) =>
         `${id}: ${formatRole(raw)}, applied ${state.index}, ${formatConfState(confState)}`,
     )
-    throw new Error(`the cluster did not come to agree:\n${states.join('\n')}`)
+    throw new Error(`the cluster did not converge:\n${states.join('\n')}`)
   }
 
   #quietRound(): void {
     const random = this.#random
-    const isTick = random.chance(0.7)
     for (const node of this.#cluster.nodes.values()) {
-      if (this.#hasLeases ? isTick : random.chance(0.7)) {
-        this.#tickOne(node)
+      if (random.chance(0.7)) {
+        node.raw.tick()
       }
     }
     for (let i = 0; i < 3; i++) {

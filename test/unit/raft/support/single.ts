@@ -1,4 +1,4 @@
-// One node with its disk, whose peers are played by the test.
+// A single node with its storage. The test simulates its peers.
 
 import {
   type ConfState,
@@ -46,7 +46,7 @@ export class Single {
     })
   }
 
-  /** The log as terms, from index 1, with what is not written yet: as the node itself would answer for it. */
+  /** Finishes all pending writes and returns the terms of the entries in storage. */
   get log(): number[] {
     this.run()
     const last = this.storage.lastIndex()
@@ -54,7 +54,7 @@ export class Single {
     return Array.from({ length: last - first + 1 }, (_, i) => this.storage.term(first + i))
   }
 
-  /** Writes what a Ready asks for. */
+  /** Writes the snapshot, entries and hard state of a Ready to storage. */
   persist(ready: Ready): void {
     if (ready.snapshot !== undefined) {
       this.storage.applySnapshot(ready.snapshot)
@@ -65,7 +65,7 @@ export class Single {
     }
   }
 
-  /** Does all that is asked, until nothing is; answers the messages. */
+  /** Processes every Ready until there is none left, and returns the sent messages. */
   run(): Message[] {
     const before = this.sent.length
     while (this.raw.hasReady()) {
@@ -79,7 +79,7 @@ export class Single {
     return this.sent.slice(before)
   }
 
-  /** Steps messages, does what is asked, and answers what was sent because of them. */
+  /** Delivers messages to the node, processes every Ready and returns the sent messages. */
   step(...messages: Message[]): Message[] {
     messages.forEach((message) => this.raw.step(message))
     return this.run()

@@ -1,15 +1,15 @@
-// Transcripts: a text of commands and of what a cluster did because of them. Running one takes its commands and
-// comments and writes down the rest anew, so a transcript is its own expectation. README of the format:
+// A transcript contains commands and the events that they cause in a cluster. Running it keeps its commands and comments
+// and generates the events again. The test compares the result with the file. The format:
 //
-//   # a comment                            stays as it is
-//   > nodes 1 2 3 [~4] [option=value]      voters (and learners ~) that know each other
-//   > join 4 [option=value]                a node that knows nothing
-//   > elect 1                              a campaign until everything is settled, without the details
+//   # a comment                            is copied to the result
+//   > nodes 1 2 3 [~4] [option=value]      voters (and learners ~) of a new cluster
+//   > join 4 [option=value]                a node without a configuration
+//   > elect 1                              an election without its events in the output
 //   > campaign 1 | tick 1 [n] | propose 1 text... | read 1 7 | transfer 1 2 | forget 2
 //   > change 1 [implicit|explicit] [+4 ~5 -2]      no changes: leave the joint configuration
-//   > settle [ids]                         run and deliver among these nodes (all by default) until nothing happens
-//   > ready 1 | write 1 | apply 1          one duty of the caller, by itself
-//   > deliver 2 [from 1] | drop 2 [from 1] | keep 2 | repeat     messages on their way; `keep` copies them aside
+//   > settle [ids]                         run these nodes (by default all) until no messages are left
+//   > ready 1 | write 1 | apply 1          a single step of the caller
+//   > deliver 2 [from 1] | drop 2 [from 1] | keep 2 | repeat     pending messages; `repeat` delivers those of `keep`
 //   > cut 1 | heal | crash 1 | compact 1 [trailing] | unreachable 1 2 | snapshot 1 2 finished
 //   > timeout 1 5 | show 1 | progress 1 | log 1
 
@@ -31,7 +31,7 @@ import {
 } from '../../../sim/core/format.ts'
 import type { NodeOptions, SimulatedNode } from '../../../sim/core/simulated-node.ts'
 
-/** The text of `transcript` with everything but its commands and comments made anew. */
+/** Returns the commands and comments of `transcript` with newly generated events. */
 export function runTranscript(transcript: string): string {
   const run = new TranscriptRun()
   const lines: string[] = []
@@ -203,7 +203,7 @@ class TranscriptRun {
         return
       }
     }
-    throw new Error('the cluster does not come to rest')
+    throw new Error('the cluster still sends messages after 200 rounds')
   }
 
   #handleMessages(command: string, to: number, from: number): void {
@@ -231,7 +231,7 @@ class TranscriptRun {
     }
   }
 
-  /** Roles that are not what was last said. */
+  /** Adds the roles that have changed since the last output. */
   #sayChanges(): void {
     for (const { id, raw } of this.#cluster.nodes.values()) {
       const role = formatRole(raw)

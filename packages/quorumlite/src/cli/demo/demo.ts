@@ -6,11 +6,11 @@ import { connect, type Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { QuorumliteError } from '@quorumlite/wire'
 import { count, text, type Command, type CommandIo } from '../command.ts'
-import { loadImage, readImage } from '../load.ts'
+import { loadImage, readImage } from '../commands/load.ts'
 import { Display } from './display.ts'
 import { NodeProcess } from './node-process.ts'
 import { OrderStream, type OrdersDone } from './order-stream.ts'
-import { proveOrders } from './proof.ts'
+import { verifyOrders } from './verify-orders.ts'
 import { generateShop } from './shop.ts'
 
 const DATABASE = 'shop'
@@ -25,14 +25,13 @@ export const demoCommand: Command = {
   name: 'demo',
   help: `Usage: quorumlite demo [--load FILE] [--seconds N] [--seed N] [--keep]
 
-Starts three nodes in fresh directories, loads a database, writes orders from another process, kills the leader with
-SIGKILL, restarts it, and proves that every acknowledged order is there exactly once on every node.
-Ends with 0 if all of that holds.
+Starts three nodes in temporary directories, loads a database, writes orders from another process, kills the leader with
+SIGKILL and restarts it. Then it checks that all nodes have every acknowledged order exactly once. The exit code is 0 if so.
 
-      --load FILE    an SQLite file or script instead of the generated shop
-      --seconds N    how long orders are written, at least (default: ${DEFAULT_SECONDS})
-      --seed N       of the generated shop (default: ${DEFAULT_SEED})
-      --keep         leaves the cluster running and says how to talk to it
+      --load FILE    loads an SQLite file or script instead of the generated shop
+      --seconds N    the minimum time during which orders are written (default: ${DEFAULT_SECONDS})
+      --seed N       the seed of the generated shop (default: ${DEFAULT_SEED})
+      --keep         leaves the cluster running, and prints how to connect to it
   -h, --help         this text`,
   options: {
     load: { type: 'string' },
@@ -80,9 +79,9 @@ class Demo {
       const client = await this.#connect()
       await this.#load(client)
       const done = await this.#writeAndKill(client)
-      const proven = await proveOrders(client, DATABASE, done, this.#display)
+      const proven = await verifyOrders(client, DATABASE, done, this.#display)
       kept = this.#settings.keep && proven
-      if (kept) this.#sayHowToTalk()
+      if (kept) this.#printHowToConnect()
       return proven ? 0 : 1
     } finally {
       this.#display.endLive()
@@ -102,7 +101,7 @@ class Demo {
   }
 
   async #startNodes(): Promise<void> {
-    this.#display.title('Three nodes, each a process with a directory of its own')
+    this.#display.title('Three nodes, each in its own process and directory')
     await this.#startNode(0, ['--bootstrap'])
     for (const i of [1, 2]) await this.#startNode(i, ['--join', ...this.#nodes[0]!.ready.addresses])
   }
@@ -139,7 +138,7 @@ class Demo {
       if (Date.now() > deadline) throw new QuorumliteError('TIMEOUT', 'not all nodes became voters')
       await pause(100)
     }
-    this.#display.good(`node ${await cluster.waitForLeader()} leads; all three vote`)
+    this.#display.good(`node ${await cluster.waitForLeader()} leads; all three are voters`)
     return this.#client
   }
 
@@ -190,24 +189,24 @@ class Demo {
   async #killLeader(client: Client, orders: OrderStream): Promise<void> {
     const leaderId = await clusterOf(client).waitForLeader()
     const victim = this.#nodes.find(({ ready }) => ready.nodeId === leaderId)
-    if (!victim) throw new QuorumliteError('NO_LEADER', `node ${leaderId} is not of this demo`)
-    orders.takeGapMs()
+    if (!victim) throw new QuorumliteError('NO_LEADER', `node ${leaderId} is not part of this demo`)
+    orders.resetGapMs()
     await victim.kill()
     this.#display.step(`killed node ${leaderId}, the leader, with SIGKILL`)
     await orders.until(
       ({ acknowledged, leaderId: now }) => acknowledged > 0 && now !== leaderId && now !== 0,
       RECOVERY_TIMEOUT_MS,
     )
-    const awayMs = Math.round(orders.takeGapMs())
+    const gapMs = Math.round(orders.resetGapMs())
     const newLeader = orders.latest?.leaderId ?? 0
-    this.#display.good(`writes were away for ${awayMs} ms; node ${newLeader} leads now`)
+    this.#display.good(`writes were interrupted for ${gapMs} ms; node ${newLeader} leads now`)
   }
 
   async #restart(): Promise<void> {
     const i = this.#nodes.findIndex(({ running }) => !running)
     const address = withoutPeer(this.#nodes[i]!.ready.addresses[0] ?? '')
     await this.#startNode(i, [], address)
-    this.#display.good('the killed node is back and catches up from its own log and its peers')
+    this.#display.good('the killed node has restarted, and catches up from its log and its peers')
   }
 
   async #show(orders: OrderStream, ms: number): Promise<void> {
@@ -220,7 +219,7 @@ class Demo {
     this.#display.live(describe(orders))
   }
 
-  #sayHowToTalk(): void {
+  #printHowToConnect(): void {
     const connectTo = `--connect ${this.#addresses[0]} --secret ${this.#secretFile}`
     this.#display.title('The cluster is still running')
     this.#display.plain(`quorumlite status ${connectTo}`)

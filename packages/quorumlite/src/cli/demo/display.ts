@@ -2,7 +2,7 @@ import { styleText } from 'node:util'
 
 type Style = Parameters<typeof styleText>[0]
 
-/** What the demo shows: steps as lines, and one live line under them where there is a terminal. */
+/** Prints the steps of the demo and, at a terminal, a progress line below them. */
 export class Display {
   readonly #out: NodeJS.WriteStream
   readonly #live: boolean
@@ -33,7 +33,7 @@ export class Display {
     this.#print(`    ${words}`)
   }
 
-  /** Replaces the live line. Without a terminal it is shown only when `always` is set, as a line of its own. */
+  /** Replaces the progress line. Without a terminal it is printed as a normal line, and only if `always` is set. */
   live(words: string, always = false): void {
     if (!this.#live) {
       if (always) this.#out.write(`    ${words}\n`)

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** What `quorumlite start` prints when it serves. */
+/** What `quorumlite start` prints when the node is ready. */
 export interface ReadyLine {
   readonly nodeId: number
   readonly peerId: string
@@ -13,7 +13,7 @@ export interface ReadyLine {
 }
 
 export interface NodeProcessOptions {
-  /** Lives on when this process ends. */
+  /** The node continues to run when this process ends. */
   readonly detached?: boolean
   readonly wrapper?: readonly string[]
 }
@@ -21,7 +21,7 @@ export interface NodeProcessOptions {
 const START_TIMEOUT_MS = 60_000
 const ERROR_LINES_KEPT = 20
 
-/** One node in a process of its own, started as a person would start it. */
+/** A node in its own process, started by `quorumlite start`. */
 export class NodeProcess {
   readonly ready: ReadyLine
   readonly exited: Promise<number | null>
@@ -34,8 +34,10 @@ export class NodeProcess {
   }
 
   /**
-   * Resolves when the node serves; `args` are those of `quorumlite start`. `wrapper` is a command to run it under (strace,
-   * say).
+   * Resolves when the node is ready.
+   *
+   * @param args the arguments of `quorumlite start`
+   * @param options `wrapper` is a command that runs the node, for example strace
    */
   static async start(
     args: readonly string[],
@@ -64,13 +66,13 @@ export class NodeProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null
   }
 
-  /** At once, as a machine dies: nothing is flushed, nobody is told. */
+  /** Ends the process immediately, as a crash does. */
   async kill(): Promise<void> {
     this.signal('SIGKILL')
     await this.exited
   }
 
-  /** To the node itself, also when it runs under a wrapper. */
+  /** Sends the signal to the node, not to its wrapper. */
   signal(name: NodeJS.Signals): void {
     if (this.running) process.kill(this.ready.pid, name)
   }
@@ -80,7 +82,7 @@ export class NodeProcess {
     await this.exited
   }
 
-  /** Lets the process live on after this one. */
+  /** Lets this process end without the node. */
   release(): void {
     this.#child.stdout?.destroy()
     this.#child.stderr?.destroy()
@@ -88,7 +90,7 @@ export class NodeProcess {
   }
 }
 
-/** Whoever started it may end without stopping it: an error, an interrupt, a test that ran out of time. */
+/** Kills the node if this process ends without stopping it, for example after an error. */
 function endWithParent(child: ChildProcess): void {
   const reap = (): void => void child.kill('SIGKILL')
   process.once('exit', reap)

@@ -1,22 +1,22 @@
-/** What the process that writes orders is told, on its command line as JSON. */
+/** The settings of the process that writes orders: JSON on its command line. */
 export interface OrderWriterSettings {
   readonly addresses: readonly string[]
   readonly secretFile: string
   readonly database: string
-  /** Orders under way at the same time. */
+  /** The number of concurrent orders. */
   readonly concurrency: number
 }
 
-/** What it reports, some times a second, over its IPC channel. */
+/** Sent by that process over its IPC channel, four times a second. */
 export type OrderWriterReport =
   | {
       readonly kind: 'progress'
-      /** Orders acknowledged since the last report, and how long they took. */
+      /** Orders acknowledged since the last report, with their latencies below. */
       readonly acknowledged: number
       readonly p50Ms: number
       readonly p99Ms: number
       readonly leaderId: number
-      /** Since the last acknowledgement. */
+      /** The time since the last acknowledgement. */
       readonly silentMs: number
       /** The longest time without any acknowledgement since the last report. */
       readonly gapMs: number

@@ -6,7 +6,7 @@ import type { OrderWriterReport, OrderWriterSettings } from './order-messages.ts
 export type OrderProgress = Extract<OrderWriterReport, { kind: 'progress' }>
 export type OrdersDone = Extract<OrderWriterReport, { kind: 'done' }>
 
-/** The client process that places orders, as seen from here. */
+/** Starts and controls the process that writes orders. */
 export class OrderStream {
   readonly #child: ChildProcess
   readonly #done: Promise<OrdersDone>
@@ -39,7 +39,7 @@ export class OrderStream {
   }
 
   /** The longest time without an acknowledgement since the last call. */
-  takeGapMs(): number {
+  resetGapMs(): number {
     const gapMs = this.#gapMs
     this.#gapMs = 0
     return gapMs
@@ -70,7 +70,7 @@ export class OrderStream {
     })
   }
 
-  /** Lets orders under way finish, and resolves with all that was acknowledged. */
+  /** Waits for pending orders. Resolves with all that were acknowledged. */
   stop(): Promise<OrdersDone> {
     this.#child.send('stop')
     return this.#done

@@ -1,6 +1,5 @@
-// The demo's client: a process of its own that places orders, one after the other on several tracks, and remembers
-// which were acknowledged. Every order has a number of its own and no constraint guards it: one that was lost or doubled
-// would show.
+// A process of the demo that writes orders and records which were acknowledged. Each order has its own number. The table has no
+// unique constraint, so that a lost or duplicated order would be found.
 
 import { connect } from '@quorumlite/client'
 import type { OrderWriterReport, OrderWriterSettings } from './order-messages.ts'

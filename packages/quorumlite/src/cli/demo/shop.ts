@@ -1,5 +1,5 @@
-import { createSeededRandom, randomInteger } from '@quorumlite/transport'
-import { runScript } from '../load.ts'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
+import { runScript } from '../commands/load.ts'
 
 const CUSTOMERS = 4_000
 const PRODUCTS = 1_000
@@ -20,7 +20,7 @@ const CITIES = ['Lisbon', 'Turku', 'Graz', 'Leuven', 'Porto', 'Bergen', 'Ghent',
 const THINGS = ['lamp', 'chair', 'kettle', 'notebook', 'scarf', 'clock', 'basket', 'stool', 'vase']
 const KINDS = ['oak', 'brass', 'linen', 'blue', 'small', 'folding', 'glass', 'red', 'old']
 
-/** A shop of some ten thousand rows, the same for the same seed, as the bytes of a database file. */
+/** The file of a database with about ten thousand rows. The same seed creates the same rows. */
 export function generateShop(seed: number): Promise<Uint8Array> {
   const random = createSeededRandom(seed)
   const pick = (words: readonly string[]): string =>

@@ -1,12 +1,9 @@
-// What the shell itself does: lines that begin with a dot.
-
 import { clusterOf } from '@quorumlite/cluster'
-import type { SqlValue } from '@quorumlite/wire'
-import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
+import { type SqlValue, checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
 import { CONSISTENCY_LEVELS } from '../command.ts'
-import { DATABASE_COLUMNS, databaseRow, setSizeLimit } from '../databases.ts'
-import { describeStatus } from '../status.ts'
-import { createRowWriter, OUTPUT_MODES } from './output-modes.ts'
+import { DATABASE_COLUMNS, databaseRow, setSizeLimit } from '../commands/databases.ts'
+import { describeStatus } from '../commands/status.ts'
+import { createRowWriter, OUTPUT_MODES } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -27,7 +24,7 @@ interface DotCommand {
 const COMMANDS: Readonly<Record<string, DotCommand>> = {
   '.consistency': {
     usage: '.consistency [LEVEL]',
-    summary: `what reads see: ${CONSISTENCY_LEVELS.join(', ')}`,
+    summary: `shows or sets the consistency of reads: ${CONSISTENCY_LEVELS.join(', ')}`,
     argumentsMax: 1,
     run: ({ session, output }, [level]) => {
       if (level === undefined) return output.line(session.consistency)
@@ -36,7 +33,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.copy': {
     usage: '.copy SOURCE NAME',
-    summary: 'makes a database with what another one has now',
+    summary: 'creates a database with the current content of another one',
     argumentsMax: 2,
     run: async ({ session, signal }, [source, name]) => {
       const client = await session.client(signal)
@@ -55,7 +52,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.databases': {
     usage: '.databases',
-    summary: 'the databases of the cluster',
+    summary: 'lists the databases',
     argumentsMax: 0,
     run: async (context) => {
       const { session, signal } = context
@@ -65,7 +62,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.drop': {
     usage: '.drop NAME',
-    summary: 'drops a database, for good',
+    summary: 'deletes a database permanently',
     argumentsMax: 1,
     run: async ({ session, signal }, [name]) => {
       const client = await session.client(signal)
@@ -74,13 +71,13 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.help': {
     usage: '.help',
-    summary: 'this list',
+    summary: 'shows this list',
     argumentsMax: 0,
     run: ({ output }) => output.write(helpText()),
   },
   '.limit': {
     usage: '.limit SIZE [NAME]',
-    summary: 'how large databases may become, or one of them: 512MiB, 2GiB, none',
+    summary: 'limits the size of one database, or of all: 512MiB, 2GiB, none',
     argumentsMax: 2,
     run: async ({ session, signal }, [size, name]) => {
       const given = required(size, '.limit SIZE [NAME]')
@@ -89,7 +86,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.mode': {
     usage: '.mode [MODE]',
-    summary: `how rows are shown: ${OUTPUT_MODES.join(', ')}`,
+    summary: `shows or sets the output format: ${OUTPUT_MODES.join(', ')}`,
     argumentsMax: 1,
     run: ({ session, output }, [mode]) => {
       if (mode === undefined) return output.line(session.mode)
@@ -98,7 +95,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.nodes': {
     usage: '.nodes',
-    summary: 'the members of the cluster, and where they are',
+    summary: 'lists the members of the cluster, with their addresses',
     argumentsMax: 0,
     run: async (context) => {
       const { session, signal } = context
@@ -113,18 +110,18 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.open': {
     usage: '.open NAME',
-    summary: 'goes on with another database',
+    summary: 'changes to another database',
     argumentsMax: 1,
     run: async ({ session, signal }, [given]) => {
       const name = required(given, '.open NAME')
       checkDatabaseName(name)
       if (session.transactionState !== 'none') {
-        throw invalid('a transaction belongs to its database: COMMIT or ROLLBACK first')
+        throw invalid('a transaction is open in this database: COMMIT or ROLLBACK first')
       }
       const databases = await (await session.client(signal)).databases({ signal })
       if (!databases.some((database) => database.name === name)) {
         throw new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${name}'`, {
-          hint: `'.create ${name}' creates it; '.databases' lists those that there are.`,
+          hint: `'.create ${name}' creates it; '.databases' lists all databases.`,
         })
       }
       session.database = name
@@ -132,13 +129,13 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.quit': {
     usage: '.quit',
-    summary: 'leaves the shell; so does Ctrl-D',
+    summary: 'quits the shell, as Ctrl-D does',
     argumentsMax: 0,
     run: (context) => context.quit(),
   },
   '.schema': {
     usage: '.schema [NAME]',
-    summary: 'the statements that make the schema, or those of one table',
+    summary: 'shows the statements that create the schema, or one table',
     argumentsMax: 1,
     run: async (context, [name]) => {
       const rows = await query(context, SCHEMA, [name ?? null])
@@ -147,7 +144,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.status': {
     usage: '.status',
-    summary: 'every node: role, term, positions, checksums',
+    summary: 'shows all nodes: role, term, log positions, checksums',
     argumentsMax: 0,
     run: async ({ session, output, signal }) => {
       const status = await clusterOf(await session.client(signal)).status({ signal })
@@ -156,7 +153,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.tables': {
     usage: '.tables',
-    summary: 'tables and views',
+    summary: 'lists tables and views',
     argumentsMax: 0,
     run: async (context) => {
       const rows = await query(context, TABLES, [])
@@ -165,7 +162,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
   },
   '.timer': {
     usage: '.timer on|off',
-    summary: 'whether the time of each statement is shown',
+    summary: 'shows the duration of each statement',
     argumentsMax: 1,
     run: ({ session }, [value]) => {
       session.timer = oneOf(['on', 'off'], value ?? '', '.timer') === 'on'
@@ -186,12 +183,12 @@ export async function runDotCommand(line: string, context: DotContext): Promise<
   const [word = '', ...args] = wordsOf(line.trim().replace(/;$/, ''))
   const name = ALIASES[word] ?? word
   const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined
-  if (!command) throw invalid(`there is no '${word}'; '.help' lists what there is`)
+  if (!command) throw invalid(`there is no '${word}'; '.help' lists the commands`)
   if (args.length > command.argumentsMax) throw invalid(`usage: ${command.usage}`)
   await command.run(context, args)
 }
 
-/** Words may stand in quotes. */
+/** A word can be quoted. */
 function wordsOf(line: string): string[] {
   return Array.from(
     line.matchAll(/"([^"]*)"|'([^']*)'|\S+/g),
@@ -204,11 +201,11 @@ function helpText(): string {
     ({ usage, summary }) => `${usage.padEnd(22)}${summary}\n`,
   )
   const sql =
-    'SQL ends with a semicolon. BEGIN [READ ONLY], COMMIT and ROLLBACK hold a transaction open.\n'
-  return `${lines.join('')}\n${sql}Ctrl-C stops the statement that runs.\n`
+    'SQL statements end with a semicolon. BEGIN [READ ONLY] opens a transaction until COMMIT or ROLLBACK.\n'
+  return `${lines.join('')}\n${sql}Ctrl-C cancels the running statement.\n`
 }
 
-/** What the transaction sees, if one is open. */
+/** Reads in the open transaction, if there is one. */
 async function query(
   { session, signal }: DotContext,
   sql: string,

@@ -5,29 +5,29 @@ import { join } from 'node:path'
 const LINES_MAX = 1_000
 const PRIVATE_MODE = 0o600
 
-/** Lines that were typed in earlier sessions, in a file of their owner's alone. */
+/** The lines of earlier sessions, in a file that only its owner can read. */
 export class History {
   readonly #file: string | undefined
   #failure: Error | undefined
 
-  /** Without a file nothing is kept. */
+  /** Without a file no lines are stored. */
   constructor(file: string | undefined) {
     this.#file = file
   }
 
-  /** Why lines are not kept, if they cannot be. */
+  /** Why lines cannot be stored. */
   get failure(): Error | undefined {
     return this.#failure
   }
 
-  /** The latest first, as readline wants them. */
+  /** The latest line first, as readline expects them. */
   load(): string[] {
     const file = this.#file
     if (file === undefined || !existsSync(file)) return []
     try {
       const lines = readFileSync(file, 'utf8').split('\n').filter(Boolean)
       const kept = lines.slice(-LINES_MAX)
-      // It grows by appending, so that two shells lose nothing of each other.
+      // Otherwise lines are only appended, so that concurrent shells do not overwrite each other's.
       if (lines.length > 2 * LINES_MAX) {
         writeFileSync(file, `${kept.join('\n')}\n`, { mode: PRIVATE_MODE })
       }
@@ -48,7 +48,7 @@ export class History {
   }
 }
 
-/** `$QUORUMLITE_HISTORY`, which switches it off if it is empty; else a file in the home directory. */
+/** `$QUORUMLITE_HISTORY`, or a file in the home directory. Undefined if the variable is empty: no history is stored. */
 export function historyFile(env: NodeJS.ProcessEnv): string | undefined {
   const chosen = env['QUORUMLITE_HISTORY']
   if (chosen === '') return undefined

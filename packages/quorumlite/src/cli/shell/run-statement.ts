@@ -1,8 +1,6 @@
-// One statement: where it goes, and how its answer is shown.
-
 import type { OpenTransaction } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
-import { createRowWriter, type RowWriter } from './output-modes.ts'
+import { createRowWriter, type RowWriter } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 import type { SplitStatement } from './statement-splitter.ts'
@@ -11,34 +9,34 @@ export interface RunOptions {
   readonly session: Session
   readonly output: ShellOutput
   readonly signal: AbortSignal
-  /** Whether a person is told how much there was, and where it came from. */
-  readonly tells: boolean
+  /** Prints a line with the effect of the statement and the node that answered. */
+  readonly printsSummary: boolean
 }
 
-/** What a statement has done, for the person who typed it. */
-interface Account {
-  readonly what: string
-  /** Which node answered, and what state it answered from. */
-  readonly where: string
+interface Summary {
+  /** For example `3 rows`. */
+  readonly effect: string
+  /** The node that answered, and the log index that it has read or written. */
+  readonly source: string
 }
 
-/** @throws QuorumliteError, whatever stands in the way */
+/** Executes a statement and prints its result. @throws QuorumliteError */
 export async function runStatement(statement: SplitStatement, options: RunOptions): Promise<void> {
-  const { session, output, tells } = options
+  const { session, output, printsSummary } = options
   const startedMs = performance.now()
-  const { what, where } = await run(statement, options)
+  const { effect, source } = await run(statement, options)
   const time = session.timer ? `${Math.round(performance.now() - startedMs)} ms` : ''
-  const parts = tells ? [what, time, where] : [time]
-  const told = parts.filter((part) => part !== '').join(', ')
-  if (told !== '') await output.line(`-- ${told}`)
+  const parts = printsSummary ? [effect, time, source] : [time]
+  const summary = parts.filter((part) => part !== '').join(', ')
+  if (summary !== '') await output.line(`-- ${summary}`)
 }
 
-/** Statements that only read, as far as their first word tells. */
-const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
+/** The first words of statements that usually only read. */
+export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
 const ROLLBACK_TO = /^rollback\s+(transaction\s+)?to\b/i
 const READ_ONLY = /^begin\s+read\s+only$/i
 
-function run(statement: SplitStatement, options: RunOptions): Promise<Account> {
+function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
   const { text, verb } = statement
   switch (verb) {
     case 'begin':
@@ -55,26 +53,26 @@ function run(statement: SplitStatement, options: RunOptions): Promise<Account> {
   return READING_VERBS.has(verb) ? read(text, options) : write(text, options)
 }
 
-async function begin(readOnly: boolean, { session, signal }: RunOptions): Promise<Account> {
+async function begin(readOnly: boolean, { session, signal }: RunOptions): Promise<Summary> {
   await session.begin(readOnly, signal)
-  const what = readOnly
-    ? 'BEGIN: a snapshot, until COMMIT or ROLLBACK'
-    : 'BEGIN: other writers wait until COMMIT or ROLLBACK; a transaction left idle is rolled back'
-  return { what, where: '' }
+  const effect = readOnly
+    ? 'BEGIN: reads from one snapshot until COMMIT or ROLLBACK'
+    : 'BEGIN: other writers wait until COMMIT or ROLLBACK; an idle transaction is rolled back'
+  return { effect, source: '' }
 }
 
-async function commit({ session }: RunOptions): Promise<Account> {
+async function commit({ session }: RunOptions): Promise<Summary> {
   await session.commit()
-  return { what: 'COMMIT', where: '' }
+  return { effect: 'COMMIT', source: '' }
 }
 
-async function rollback({ session }: RunOptions): Promise<Account> {
+async function rollback({ session }: RunOptions): Promise<Summary> {
   await session.rollback()
-  return { what: 'ROLLBACK', where: '' }
+  return { effect: 'ROLLBACK', source: '' }
 }
 
-/** Some pragmas read, some write, and the node knows which. */
-async function runPragma(text: string, options: RunOptions): Promise<Account> {
+/** Only the node knows whether a pragma writes. It rejects a query that does. */
+async function runPragma(text: string, options: RunOptions): Promise<Summary> {
   try {
     return await read(text, options)
   } catch (error) {
@@ -84,7 +82,7 @@ async function runPragma(text: string, options: RunOptions): Promise<Account> {
   }
 }
 
-async function read(text: string, options: RunOptions): Promise<Account> {
+async function read(text: string, options: RunOptions): Promise<Summary> {
   const { session, output, signal } = options
   const { consistency } = session
   const db = await session.db(signal)
@@ -98,41 +96,41 @@ async function read(text: string, options: RunOptions): Promise<Account> {
       await output.write(writer.batch(batch))
     }
   } catch (error) {
-    if (!output.isClosed) await output.write(writer.cut())
+    if (!output.isClosed) await output.write(writer.abort())
     throw error
   }
   if (columns.length > 0) await output.write(writer.end())
   return {
-    what: counted(count, 'row'),
-    where: `node ${nodeId} at index ${position.index} (${consistency})`,
+    effect: counted(count, 'row'),
+    source: `node ${nodeId} at index ${position.index} (${consistency})`,
   }
 }
 
-async function write(text: string, options: RunOptions): Promise<Account> {
+async function write(text: string, options: RunOptions): Promise<Summary> {
   const { session, signal } = options
   const db = await session.db(signal)
   const result = await db.execute<SqlValue[]>(text, [], { values: true, signal })
   await show(result.columns, result.rows, options)
   const { leaderId } = session
   const node = leaderId === undefined ? '' : `node ${leaderId} `
-  return { what: effect(result), where: `${node}at index ${result.position.index}` }
+  return { effect: describeEffect(result), source: `${node}at index ${result.position.index}` }
 }
 
 async function runInTransaction(
   { text, verb }: SplitStatement,
   transaction: OpenTransaction,
   options: RunOptions,
-): Promise<Account> {
-  const where = 'in the transaction'
+): Promise<Summary> {
+  const source = 'in the transaction'
   try {
     if (READING_VERBS.has(verb)) {
       const rows = await transaction.query<SqlValue[]>(text, [], { values: true })
       await show(rows.columns, rows, options)
-      return { what: counted(rows.length, 'row'), where }
+      return { effect: counted(rows.length, 'row'), source }
     }
     const result = await transaction.execute<SqlValue[]>(text, [], { values: true })
     await show(result.columns, result.rows, options)
-    return { what: effect(result), where }
+    return { effect: describeEffect(result), source }
   } catch (error) {
     options.session.noteFailure()
     throw error
@@ -150,7 +148,7 @@ async function show(
   await output.write(writer.end())
 }
 
-function effect({
+function describeEffect({
   changes,
   columns,
   rows,

@@ -1,6 +1,6 @@
 import type { Client, ConsistencyLevel, Database, OpenTransaction } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { OutputMode } from './output-modes.ts'
+import type { OutputMode } from './rendering/output-modes.ts'
 
 export interface SessionOptions {
   readonly connect: (signal: AbortSignal) => Promise<Client>
@@ -10,7 +10,7 @@ export interface SessionOptions {
   readonly timer: boolean
 }
 
-/** `lost`: nothing more is let through until the person says COMMIT, ROLLBACK or BEGIN, or it would run on its own. */
+/** `lost`: statements are rejected until COMMIT, ROLLBACK or BEGIN. They were meant to be part of the transaction. */
 export type TransactionState =
   | { readonly kind: 'none' }
   | {
@@ -20,7 +20,7 @@ export type TransactionState =
     }
   | { readonly kind: 'lost'; readonly error: QuorumliteError }
 
-/** What lasts from one statement to the next. */
+/** The settings, the client and the open transaction of a shell. */
 export class Session {
   database: string
   consistency: ConsistencyLevel
@@ -38,7 +38,7 @@ export class Session {
     this.timer = timer
   }
 
-  /** Connects when it is first needed, and again as long as it did not work. */
+  /** Connects at the first call, and again after a failed attempt. */
   async client(signal: AbortSignal): Promise<Client> {
     this.#client ??= await this.#connect(signal)
     return this.#client
@@ -52,13 +52,12 @@ export class Session {
     return this.#transaction.kind
   }
 
-  /** Node ids of leaders are known to the driver alone. */
   get leaderId(): number | undefined {
     return this.#client?.leaderId
   }
 
   /**
-   * The transaction that statements belong to now; undefined outside of one.
+   * The open transaction, if there is one.
    *
    * @throws QuorumliteError if it was lost
    */
@@ -67,30 +66,30 @@ export class Session {
     if (state.kind === 'none') return undefined
     if (state.kind === 'open') return state.transaction
     const { code, message } = state.error
-    throw new QuorumliteError(code, `this was not run: ${message}`, {
+    throw new QuorumliteError(code, `the statement was not executed: ${message}`, {
       cause: state.error,
-      hint: 'Type ROLLBACK to go on without the transaction, or BEGIN for another one.',
+      hint: 'Enter ROLLBACK to continue without the transaction, or BEGIN to start another one.',
     })
   }
 
   async begin(readOnly: boolean, signal: AbortSignal): Promise<void> {
     if (this.#transaction.kind === 'open') {
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a transaction is open already')
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a transaction is already open')
     }
     const abort = new AbortController()
-    const give = (): void => abort.abort(signal.reason)
-    signal.addEventListener('abort', give, { once: true })
+    const onAbort = (): void => abort.abort(signal.reason)
+    signal.addEventListener('abort', onAbort, { once: true })
     try {
       const { consistency } = this
       const options = { readOnly, signal: abort.signal, ...(readOnly && { consistency }) }
       const transaction = await (await this.db(signal)).begin(options)
       this.#transaction = { kind: 'open', transaction, abort }
     } catch (error) {
-      // What follows in the same paste was meant to be in it.
+      // The next statements of a pasted text were meant to be part of the transaction.
       if (error instanceof QuorumliteError) this.#transaction = { kind: 'lost', error }
       throw error
     } finally {
-      signal.removeEventListener('abort', give)
+      signal.removeEventListener('abort', onAbort)
     }
   }
 
@@ -105,32 +104,31 @@ export class Session {
     if (state.kind === 'open') await state.transaction.rollback()
   }
 
-  /** A statement of the transaction has failed. Returns whether it took the transaction with it. */
-  noteFailure(): boolean {
+  /** To be called after a failed statement, which may have ended the transaction. */
+  noteFailure(): void {
     const state = this.#transaction
-    if (state.kind !== 'open' || !state.transaction.ended) return false
+    if (state.kind !== 'open' || !state.transaction.ended) return
     this.#transaction = { kind: 'lost', error: state.transaction.ended }
-    return true
   }
 
-  /** A statement that is under way in a transaction can be stopped only together with it. */
+  /** Aborts the open transaction. A single statement of it cannot be aborted. */
   interrupt(reason: Error): void {
     if (this.#transaction.kind === 'open') this.#transaction.abort.abort(reason)
   }
 
-  /** Returns whether there was a transaction to roll back. */
+  /** Returns whether an open transaction was rolled back. */
   async close(): Promise<boolean> {
     const state = this.#transaction
     this.#transaction = { kind: 'none' }
-    // Its stream closes with the client, and it goes with its stream.
+    // The node rolls back the transactions of a closed connection.
     await this.#client?.close()
     return state.kind === 'open'
   }
 
-  #end(verb: string): Exclude<TransactionState, { kind: 'none' }> {
+  #end(statement: string): Exclude<TransactionState, { kind: 'none' }> {
     const state = this.#transaction
     if (state.kind === 'none') {
-      throw new QuorumliteError('INVALID_ARGUMENT', `there is no transaction to ${verb}`)
+      throw new QuorumliteError('INVALID_ARGUMENT', `there is no transaction to ${statement}`)
     }
     this.#transaction = { kind: 'none' }
     return state

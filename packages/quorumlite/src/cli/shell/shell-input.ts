@@ -1,5 +1,3 @@
-// Where the shell reads lines: from a person at a terminal, or from a script.
-
 import { createInterface, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
@@ -8,30 +6,30 @@ import type { History } from './history.ts'
 
 export type InputEvent =
   | { readonly kind: 'line'; readonly text: string }
-  /** Ctrl-C while nothing runs. */
+  /** Ctrl-C while no statement is running. */
   | { readonly kind: 'interrupt' }
   | { readonly kind: 'end' }
 
 export interface ShellInput {
   readonly isInteractive: boolean
-  /** Shows the prompt to a person and waits for a line. */
+  /** Waits for a line. The prompt is shown at a terminal only. */
   read(prompt: string): Promise<InputEvent>
   close(): void
 }
 
 const END: InputEvent = { kind: 'end' }
 
-/** A person at a terminal. The terminal is listened to while a statement runs, too: that is how Ctrl-C gets through. */
+/** Lines from a terminal. It is also read while a statement is running, to receive Ctrl-C. */
 export class TerminalInput implements ShellInput {
   readonly isInteractive = true
   readonly #readline: Interface
   readonly #onInterrupt: () => boolean
-  /** What came while nobody was reading. */
-  readonly #waiting: InputEvent[] = []
+  /** Events that have not been read yet. */
+  readonly #unread: InputEvent[] = []
   #reader: ((event: InputEvent) => void) | undefined
   #isClosed = false
 
-  /** `onInterrupt` is asked first what to do about Ctrl-C; it returns false if there is nothing to interrupt. */
+  /** `onInterrupt` is called for Ctrl-C. It returns false if there is nothing to interrupt. */
   constructor({ input, output }: CommandStreams, history: History, onInterrupt: () => boolean) {
     this.#onInterrupt = onInterrupt
     this.#readline = createInterface({
@@ -56,7 +54,7 @@ export class TerminalInput implements ShellInput {
   }
 
   read(prompt: string): Promise<InputEvent> {
-    const next = this.#waiting.shift()
+    const next = this.#unread.shift()
     if (next) return Promise.resolve(next)
     if (this.#isClosed) return Promise.resolve(END)
     this.#readline.setPrompt(prompt)
@@ -73,7 +71,7 @@ export class TerminalInput implements ShellInput {
     const reader = this.#reader
     this.#reader = undefined
     if (reader) reader(event)
-    else this.#waiting.push(event)
+    else this.#unread.push(event)
   }
 
   #clearLine(): void {
@@ -82,7 +80,7 @@ export class TerminalInput implements ShellInput {
   }
 }
 
-/** A script on standard input, read no faster than it is run. */
+/** Lines of a script, read only as fast as its statements are executed. */
 export class ScriptInput implements ShellInput {
   readonly isInteractive = false
   readonly #input: CommandStreams['input']
@@ -99,7 +97,7 @@ export class ScriptInput implements ShellInput {
       const next = await this.#lines.next()
       return next.done ? END : { kind: 'line', text: next.value }
     } catch (error) {
-      // A stream that is closed while somebody waits for it fails.
+      // Closing the stream makes a pending read fail.
       if (this.#isClosed) return END
       throw error
     }

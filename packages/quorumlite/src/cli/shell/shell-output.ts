@@ -1,7 +1,7 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
 
-/** Where the shell writes: as fast as it is read, and no longer than somebody reads. */
+/** The shell's output, with backpressure. */
 export class ShellOutput {
   readonly #stream: CommandStreams['output']
   #failure: Error | undefined
@@ -9,7 +9,7 @@ export class ShellOutput {
 
   constructor(stream: CommandStreams['output']) {
     this.#stream = stream
-    // A pager that was left, or `head`, closes the pipe.
+    // The reader has closed the pipe, as `head` and pagers do.
     stream.on('error', (error: Error) => {
       this.#failure = error
       this.#onDrained()
@@ -17,12 +17,11 @@ export class ShellOutput {
     stream.on('drain', () => this.#onDrained())
   }
 
-  /** Columns of the terminal; Infinity where there is none. */
+  /** The columns of the terminal; Infinity if the output is not one. */
   get width(): number {
     return (this.#stream.isTTY && this.#stream.columns) || Infinity
   }
 
-  /** Nobody reads any more. */
   get isClosed(): boolean {
     return this.#failure !== undefined
   }
@@ -33,7 +32,9 @@ export class ShellOutput {
       await new Promise<void>((resolve) => (this.#onDrained = resolve))
     }
     if (this.#failure) {
-      throw new QuorumliteError('CLOSED', 'nobody reads the output', { cause: this.#failure })
+      throw new QuorumliteError('CLOSED', 'the output was closed by its reader', {
+        cause: this.#failure,
+      })
     }
   }
 

@@ -1,6 +1,3 @@
-// The interactive shell, which runs a script just as well: reads statements, runs them one after another, shows what they
-// answer. It outlives whatever goes wrong in them.
-
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
 import { describeError } from './describe-error.ts'
@@ -14,17 +11,18 @@ import { type SplitStatement, StatementSplitter } from './statement-splitter.ts'
 
 export interface ShellOptions extends SessionOptions {
   readonly streams: CommandStreams
-  /** Where a script's errors go; a person sees them between the answers. */
+  /** For the errors of a script. At a terminal they are printed between the results. */
   readonly err: (line: string) => void
   /** Ends the shell. */
   readonly signal: AbortSignal
   readonly version: string
-  /** Undefined: what is typed is not kept. */
+  /** Undefined: no history is stored. */
   readonly historyFile: string | undefined
 }
 
 /**
- * Resolves with the exit code: 0, or 1 for a script that failed. A script ends at its first error; a person goes on.
+ * Runs the interactive shell, or a script if the input is not a terminal. A script ends at its first error; the shell continues.
+ * Resolves with the exit code: 0, or 1 for a script that failed.
  */
 export async function runShell(options: ShellOptions): Promise<number> {
   const shell = new Shell(options)
@@ -44,9 +42,9 @@ class Shell {
   readonly #input: ShellInput
   readonly #history: History
   readonly #splitter = new StatementSplitter()
-  /** Of the statement or dot command that runs. */
+  /** Aborts the running statement or dot command. */
   #running: AbortController | undefined
-  #isOver = false
+  #hasEnded = false
   readonly #onSignal = (): void => this.#end()
 
   constructor(options: ShellOptions) {
@@ -63,18 +61,18 @@ class Shell {
 
   async run(): Promise<number> {
     await this.#greet()
-    while (!this.#isOver) {
+    while (!this.#hasEnded) {
       const event = await this.#input.read(this.#prompt())
-      if (this.#isOver) break
+      if (this.#hasEnded) break
       switch (event.kind) {
         case 'line':
-          if (!(await this.#takeLine(event.text)) && !this.#input.isInteractive) return 1
+          if (!(await this.#runLine(event.text)) && !this.#input.isInteractive) return 1
           break
         case 'interrupt':
-          await this.#forgetLine()
+          await this.#discardInput()
           break
         case 'end':
-          return (await this.#takeEnd()) ? 0 : 1
+          return (await this.#runEnd()) ? 0 : 1
       }
     }
     return this.#options.signal.aborted ? 1 : 0
@@ -84,16 +82,16 @@ class Shell {
     this.#options.signal.removeEventListener('abort', this.#onSignal)
     this.#input.close()
     const wasOpen = await this.#session.close()
-    if (wasOpen) await this.#complain('the open transaction was rolled back')
+    if (wasOpen) await this.#printError('the open transaction was rolled back')
     const { failure } = this.#history
-    if (failure) await this.#complain(`what was typed is not kept: ${failure.message}`)
+    if (failure) await this.#printError(`the history cannot be stored: ${failure.message}`)
   }
 
   async #greet(): Promise<void> {
     if (!this.#input.isInteractive) return
     const { database, consistency } = this.#session
     await this.#output.line(
-      `quorumlite ${this.#options.version}: database '${database}', ${consistency} reads. '.help' helps, Ctrl-D leaves.`,
+      `quorumlite ${this.#options.version}: database '${database}', ${consistency} reads. '.help' lists the commands, Ctrl-D quits.`,
     )
   }
 
@@ -103,33 +101,33 @@ class Shell {
     return `${this.#session.database}${mark}> `
   }
 
-  /** Returns false as soon as something of it fails; the rest of the line is not run. */
-  async #takeLine(line: string): Promise<boolean> {
+  /** Returns false after an error. The rest of the line is then not executed. */
+  async #runLine(line: string): Promise<boolean> {
     if (!this.#splitter.isPending && line.trimStart().startsWith('.')) {
       return this.#attempt((signal) =>
         runDotCommand(line, {
           session: this.#session,
           output: this.#output,
           signal,
-          quit: () => (this.#isOver = true),
+          quit: () => (this.#hasEnded = true),
         }),
       )
     }
     for (const statement of this.#splitter.push(`${line}\n`)) {
-      if (this.#isOver || !(await this.#runStatement(statement))) return false
+      if (this.#hasEnded || !(await this.#runStatement(statement))) return false
     }
     return true
   }
 
-  /** A script may end without the last semicolon, but not inside of a statement or a transaction. */
-  async #takeEnd(): Promise<boolean> {
+  /** The last statement of a script needs no semicolon. Returns false if the script ends within a statement or a transaction. */
+  async #runEnd(): Promise<boolean> {
     if (this.#input.isInteractive) {
       await this.#output.line('')
       return true
     }
     const last = this.#splitter.end()
     if (last === 'broken') {
-      await this.#complain('the script ends inside of a string, a comment or a trigger')
+      await this.#printError('the script ends within a string, a comment or a trigger')
       return false
     }
     if (last && !(await this.#runStatement(last))) return false
@@ -144,13 +142,13 @@ class Shell {
           session: this.#session,
           output: this.#output,
           signal,
-          tells: isInteractive,
+          printsSummary: isInteractive,
         }),
       statement.text,
     )
   }
 
-  /** Runs something that can be interrupted, and shows what it fails with. */
+  /** Runs a statement or dot command, which Ctrl-C can abort, and prints its error. */
   async #attempt(
     run: (signal: AbortSignal) => Promise<void>,
     statement?: string,
@@ -161,15 +159,15 @@ class Shell {
       await run(running.signal)
       return true
     } catch (error) {
-      if (this.#output.isClosed) this.#isOver = true
-      else await this.#complain(describeError(error, statement))
+      if (this.#output.isClosed) this.#hasEnded = true
+      else await this.#printError(describeError(error, statement))
       return false
     } finally {
       this.#running = undefined
     }
   }
 
-  /** Returns false if nothing runs. */
+  /** Returns false if nothing is running. */
   #interrupt(): boolean {
     const running = this.#running
     if (!running) return false
@@ -179,20 +177,19 @@ class Shell {
     return true
   }
 
-  async #forgetLine(): Promise<void> {
-    const hadSome = this.#splitter.isPending
+  async #discardInput(): Promise<void> {
+    const hadInput = this.#splitter.isPending
     this.#splitter.clear()
-    await this.#output.line(hadSome ? '' : "\n(Ctrl-D or '.quit' leaves the shell)")
+    await this.#output.line(hadInput ? '' : "\n(Ctrl-D or '.quit' quits)")
   }
 
   #end(): void {
-    this.#isOver = true
+    this.#hasEnded = true
     this.#interrupt()
     this.#input.close()
   }
 
-  /** A person reads errors where the answers are, a program apart from them. */
-  async #complain(text: string): Promise<void> {
+  async #printError(text: string): Promise<void> {
     if (!this.#input.isInteractive) return this.#options.err(text)
     if (!this.#output.isClosed) await this.#output.line(text)
   }

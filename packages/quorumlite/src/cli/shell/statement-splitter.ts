@@ -1,21 +1,16 @@
-// Cuts what a person types, or a script, into statements, as sqlite3_complete() would: a semicolon ends a statement unless
-// it stands in a string, a quoted name, a comment, or the body of a trigger, which ends with `; END ;`.
-// https://sqlite.org/c3ref/complete.html
-
 export interface SplitStatement {
-  /** Without the semicolon, and without white space around it. */
+  /** Without its semicolon and surrounding white space. */
   readonly text: string
-  /**
-   * What it does, in small letters: its first word, or for `with` the word that the common table expressions serve
-   * (`select`, `insert`, ...).
-   */
+  /** The first word in lower case. For `with`, the word after the common table expressions: `select`, `insert` and others. */
   readonly verb: string
 }
 
 type Quote = "'" | '"' | '`' | ']'
 type Mode = 'code' | 'line comment' | 'block comment' | Quote
 
-/** Where the body of a trigger is: outside of one, in it, after a semicolon in it, after the END that follows that. */
+/**
+ * The position in a CREATE TRIGGER statement: none, in its body, after a semicolon in the body, after the END that follows it.
+ */
 type TriggerState = 'none' | 'body' | 'semicolon' | 'end'
 
 const QUOTES: Readonly<Record<string, Quote>> = { "'": "'", '"': '"', '`': '`', '[': ']' }
@@ -28,42 +23,44 @@ const MAIN_VERBS: ReadonlySet<string> = new Set([
   'delete',
 ])
 
-/** Takes text in whole lines. */
+/**
+ * Splits text into statements, as sqlite3_complete() does: a semicolon ends a statement unless it is within a string, a quoted
+ * name, a comment, or the body of a trigger, which ends with `; END ;`. https://sqlite.org/c3ref/complete.html
+ */
 export class StatementSplitter {
   #mode: Mode = 'code'
-  /** Of the statement so far. */
   #text = ''
-  /** The first words of the statement: as many as tell what it is. */
+  /** The first words of the statement, to recognize CREATE TRIGGER. */
   #words: string[] = []
   #verb = ''
   #parentheses = 0
   #trigger: TriggerState = 'none'
   #isEmpty = true
 
-  /** Whether there is more to come: something was typed that is no whole statement. */
+  /** Whether a statement has begun and not ended. */
   get isPending(): boolean {
     return !this.#isEmpty || this.#mode !== 'code'
   }
 
-  /** What was typed of a statement that has not ended. */
+  /** The text of the incomplete statement. */
   get pending(): string {
     return this.#text
   }
 
-  /** The statements that end in this text, which ends with a line. */
+  /** Adds complete lines. Returns the statements that end in them. */
   push(text: string): SplitStatement[] {
     const statements: SplitStatement[] = []
     let from = 0
     for (let at = 0; at < text.length;) {
       if (this.#mode !== 'code') {
-        at = this.#leaveMode(text, at)
+        at = this.#skipToEndOfMode(text, at)
         continue
       }
       const character = text[at]!
       if (character === ';' && this.#endsAtSemicolon()) {
         this.#text += text.slice(from, at)
         from = ++at
-        const statement = this.#take()
+        const statement = this.#reset()
         if (statement) statements.push(statement)
         continue
       }
@@ -74,20 +71,20 @@ export class StatementSplitter {
     return statements
   }
 
-  /** The statement that the end of the input ends, if there is one; `broken` if it ends a string, comment or trigger. */
+  /** Returns the last statement, which needs no semicolon; `broken` if the input ends within a string, comment or trigger. */
   end(): SplitStatement | undefined | 'broken' {
     const isBroken = QUOTE_ENDS.has(this.#mode) || this.#mode === 'block comment'
     const inTrigger = this.#trigger === 'body' || this.#trigger === 'semicolon'
-    const statement = this.#take()
+    const statement = this.#reset()
     return isBroken || inTrigger ? 'broken' : statement
   }
 
-  /** Forgets what was typed of a statement that has not ended. */
+  /** Discards the incomplete statement. */
   clear(): void {
-    this.#take()
+    this.#reset()
   }
 
-  /** Reads one character, comment mark, quote or word of code. Returns where the next one is. */
+  /** Reads one character, comment mark, quote or word. Returns the position after it. */
   #readToken(text: string, at: number): number {
     const character = text[at]!
     if (text.startsWith('--', at) || text.startsWith('/*', at)) {
@@ -99,34 +96,34 @@ export class StatementSplitter {
     const quote = QUOTES[character]
     if (quote) {
       this.#mode = quote
-      this.#seeWord('')
+      this.#onWord('')
       return at + 1
     }
     if (character === '(') this.#parentheses++
     if (character === ')') this.#parentheses--
     if (character === ';') {
-      // In the body of a trigger.
+      // Only within the body of a trigger.
       this.#trigger = 'semicolon'
       return at + 1
     }
     WORD.lastIndex = at
     const word = WORD.exec(text)?.[0] ?? ''
-    this.#seeWord(word.toLowerCase())
+    this.#onWord(word.toLowerCase())
     return at + Math.max(1, word.length)
   }
 
-  #leaveMode(text: string, at: number): number {
+  #skipToEndOfMode(text: string, at: number): number {
     const end =
       this.#mode === 'line comment' ? '\n' : this.#mode === 'block comment' ? '*/' : this.#mode
     const found = text.indexOf(end, at)
     if (found < 0) return text.length
-    // A quote that is doubled begins another string at once, which comes to the same.
+    // A doubled quote is read as the end of one string and the start of another, with the same result.
     this.#mode = 'code'
     return found + end.length
   }
 
-  /** `word` is empty for what is no word. */
-  #seeWord(word: string): void {
+  /** `word` is empty for a character that is not part of a word. */
+  #onWord(word: string): void {
     if (this.#trigger === 'semicolon') this.#trigger = word === 'end' ? 'end' : 'body'
     else if (this.#trigger === 'end') this.#trigger = 'body'
     if (this.#words.length < TRIGGER_WORDS_MAX) {
@@ -134,15 +131,15 @@ export class StatementSplitter {
       if (CREATE_TRIGGER.test(this.#words.join(' '))) this.#trigger = 'body'
     }
     if (this.#words.length === 1 && this.#verb === '') this.#verb = word
-    const servesWith = this.#verb === 'with' && this.#parentheses === 0
-    if (servesWith && MAIN_VERBS.has(word)) this.#verb = word
+    const isAfterWith = this.#verb === 'with' && this.#parentheses === 0
+    if (isAfterWith && MAIN_VERBS.has(word)) this.#verb = word
   }
 
   #endsAtSemicolon(): boolean {
     return this.#trigger === 'none' || this.#trigger === 'end'
   }
 
-  #take(): SplitStatement | undefined {
+  #reset(): SplitStatement | undefined {
     const statement = { text: this.#text.trim(), verb: this.#verb }
     const isEmpty = this.#isEmpty
     this.#mode = 'code'
@@ -156,13 +153,13 @@ export class StatementSplitter {
   }
 }
 
-/** The statements of a whole text, the last with or without its semicolon. */
+/** Splits a complete text. Its last statement needs no semicolon. */
 export function splitStatements(text: string): SplitStatement[] {
   const splitter = new StatementSplitter()
   const statements = splitter.push(`${text}\n`)
   const rest = splitter.pending.trim()
   const last = splitter.end()
-  // What is broken is for SQLite to explain.
+  // SQLite reports the error in an incomplete statement.
   if (last === 'broken') return [...statements, { text: rest, verb: '' }]
   return last ? [...statements, last] : statements
 }

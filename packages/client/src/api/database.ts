@@ -1,0 +1,122 @@
+import type { LogPosition, SqlParameters, SqlValue } from '@quorumlite/wire'
+import type {
+  BeginOptions,
+  ExecuteOptions,
+  ExportOptions,
+  OperationOptions,
+  QueryOptions,
+  StreamOptions,
+  TransactionOptions,
+} from './options.ts'
+import type { ExecuteResult, Row, Rows } from './result.ts'
+import type { StatementInput } from './statement.ts'
+import type { ExportStream, RowStream } from './streams.ts'
+import type { OpenTransaction, Transaction } from './transaction.ts'
+
+/**
+ * One database of the cluster.
+ *
+ * A write is executed exactly once or not at all, also when connections or leaders are lost. It fails with
+ * - the error of its statement (SQL_ERROR, STATEMENT_REFUSED and others): nothing was changed;
+ * - NOT_EXECUTED: it was not executed within its time limit, and never will be;
+ * - ABORTED or CLOSED: `outcome` of the `WriteError` is `executed`, `not-executed` or `unknown`;
+ * - OUTCOME_UNKNOWN: it may have been executed, and no leader could be asked. `ask()` of the error asks again.
+ *
+ * Concurrent writes may be executed in another order than that of their calls.
+ */
+export interface Database {
+  readonly name: string
+
+  /**
+   * Executes one statement, as a transaction.
+   *
+   * @example
+   * const { changes } = await db.execute('update account set balance = balance - ? where id = ?', [100, 1])
+   */
+  execute<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: ExecuteOptions,
+  ): Promise<ExecuteResult<T>>
+
+  /**
+   * Executes statements as one transaction, in one round trip. `details.statementIndex` of an error is the index of the statement
+   * that failed.
+   *
+   * @example
+   * await db.batch([
+   *   sql`update account set balance = balance - ${100} where id = ${1}`,
+   *   sql`update account set balance = balance + ${100} where id = ${2}`,
+   * ])
+   */
+  batch(statements: readonly StatementInput[], options?: ExecuteOptions): Promise<ExecuteResult[]>
+
+  /**
+   * Reads from a snapshot. Does not wait for writers.
+   *
+   * @throws QuorumliteError RESULT_TOO_LARGE if the rows take more than `rowsBytesMax`, TIMEOUT, ABORTED, SQL_ERROR and others
+   * @example
+   * const rows = await db.query('select * from account where balance > ?', [0], { consistency: 'session' })
+   */
+  query(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: QueryOptions & { readonly values: true },
+  ): Promise<Rows<SqlValue[]>>
+  query<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: QueryOptions,
+  ): Promise<Rows<T>>
+
+  /**
+   * As `query`, for any number of rows: they are returned while they are received, and take bounded memory.
+   *
+   * @throws QuorumliteError for invalid parameters; StreamError while the rows are read
+   * @example
+   * for await (const { id, name } of db.stream('select id, name from account order by id')) print(id, name)
+   */
+  stream(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: StreamOptions & { readonly values: true },
+  ): RowStream<SqlValue[]>
+  stream<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: StreamOptions,
+  ): RowStream<T>
+
+  /**
+   * A snapshot of the whole database as an SQLite file. Writers are not blocked.
+   *
+   * @example
+   * for await (const chunk of db.export()) await file.writeFile(chunk)
+   */
+  export(options?: ExportOptions): ExportStream
+
+  /**
+   * Runs `work` between BEGIN IMMEDIATE and COMMIT, and blocks other writers of the database during that time. If `work` throws,
+   * the transaction is rolled back. With `readOnly` it reads from one snapshot and blocks no writer.
+   *
+   * @throws QuorumliteError TRANSACTION_LOST: the leader was lost, and nothing was committed; TRANSACTION_TIMEOUT;
+   *   OUTCOME_UNKNOWN, as for any write, if the outcome of COMMIT could not be found out
+   * @example
+   * await db.transaction(async (tx) => {
+   *   const [account] = await tx.query('select balance from account where id = ?', [1])
+   *   if (Number(account?.balance) < 100) return
+   *   await tx.execute('update account set balance = balance - 100 where id = ?', [1])
+   * }, { retries: 3 })
+   */
+  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>
+
+  /**
+   * Opens a transaction that the caller commits or rolls back, for work that is not one function.
+   *
+   * @throws QuorumliteError TIMEOUT, NO_LEADER, DATABASE_NOT_FOUND and others
+   */
+  begin(options?: BeginOptions): Promise<OpenTransaction>
+
+  /** Resolves when a node that this client reads from has published `position`. */
+  waitFor(position: LogPosition, options?: OperationOptions): Promise<void>
+}

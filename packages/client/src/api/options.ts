@@ -1,0 +1,149 @@
+import type { Clock, Random } from '@quorumlite/runtime'
+import type { Transport } from '@quorumlite/transport'
+import type { IntegerMode, LogPosition } from '@quorumlite/wire'
+
+export interface ConnectOptions {
+  /**
+   * Multiaddrs of some nodes, for example `/dns4/db-1/tcp/4100`. One that answers is enough: it reports the others. With
+   * `/p2p/ID` only the node with that key is accepted.
+   */
+  readonly addresses: readonly string[]
+  /**
+   * The cluster's secret: text, bytes, or a file of mode 0600. Client and node prove to each other that they know it; it is never
+   * sent.
+   */
+  readonly secret: string | Uint8Array | { readonly file: string }
+  /** The default database. Default: `main`. */
+  readonly database?: string
+  /** The default time limit of an operation, in milliseconds. Default: 10,000. */
+  readonly timeoutMs?: number
+  /**
+   * Whether calls wait until their time limit while a majority of the voters is down. Default: false, they fail after some seconds.
+   * In both cases they wait for elections, and for a cluster that is starting.
+   */
+  readonly waitForMajority?: boolean
+  /**
+   * How long the client waits for the outcome of a write after its time limit, before it throws OUTCOME_UNKNOWN. Default: 3000
+   * ms. After that it continues to ask in the background.
+   */
+  readonly outcomeGraceMs?: number
+  /**
+   * How 64-bit integers are returned: `number` (default) throws INTEGER_OUT_OF_RANGE above 2^53-1; `mixed` returns those as
+   * bigints; `bigint` returns all as bigints.
+   */
+  readonly integers?: IntegerMode
+  /** The maximum size of the rows of a query, in bytes. Default: 128 MiB. */
+  readonly rowsBytesMax?: number
+  /** Cancels connecting. */
+  readonly signal?: AbortSignal
+  /** A shared transport, which the client does not close. Default: its own, with a temporary key. */
+  readonly transport?: Transport
+  /** For tests. */
+  readonly clock?: Clock
+  /** For tests. */
+  readonly random?: Random
+}
+
+export interface OperationOptions {
+  /** The time limit in milliseconds. */
+  readonly timeoutMs?: number
+  /** Cancels the operation, with code ABORTED. */
+  readonly signal?: AbortSignal
+}
+
+/**
+ * - `linearizable`: sees all writes that were acknowledged to any client before the read began. The node that answers asks the
+ *   leader once.
+ * - `session`: sees everything that this client has seen. Waits until the node has it.
+ * - `stale`: sees the current state of the node.
+ */
+export type ConsistencyLevel = 'linearizable' | 'session' | 'stale'
+
+/** `any` node that can be reached, the `leader`, or a node by its id. */
+export type ReadFrom = 'leader' | 'any' | number
+
+export interface ReadOptions {
+  /** Default: `linearizable`. */
+  readonly consistency?: ConsistencyLevel
+  /** For `session`: the minimum log position to read from. Default: the latest that this client has received. */
+  readonly position?: LogPosition
+  /** For `stale`: rejects nodes that have not heard from a leader for longer than this. Default: no limit. */
+  readonly maxStalenessMs?: number
+  /** Default: the leader if it is connected, otherwise any connected node. */
+  readonly readFrom?: ReadFrom
+}
+
+export interface RowOptions {
+  /** Returns rows as arrays of values. Values of columns with the same name are then all included. */
+  readonly values?: boolean
+  /** Default: as in the options of `connect`. */
+  readonly integers?: IntegerMode
+}
+
+export interface QueryOptions extends OperationOptions, ReadOptions, RowOptions {
+  /** Default: as in the options of `connect`. */
+  readonly rowsBytesMax?: number
+}
+
+export interface ChunkedReadOptions extends ReadOptions {
+  /**
+   * The time limit for each chunk, in milliseconds. The time that the reader needs does not count. To limit the total time, use
+   * `signal` with `AbortSignal.timeout()`.
+   */
+  readonly timeoutMs?: number
+  /** Cancels the stream, also on the node, with code ABORTED. */
+  readonly signal?: AbortSignal
+  /** Chunks of up to 256 KiB that are sent ahead of the reader, and kept in memory. 1 to 64; default: 8. */
+  readonly window?: number
+}
+
+export interface StreamOptions extends ChunkedReadOptions, RowOptions {}
+
+export type ExportOptions = ChunkedReadOptions
+
+export interface ExecuteOptions extends OperationOptions, RowOptions {
+  /** Executes with `PRAGMA foreign_keys = OFF`, which some schema changes need. */
+  readonly foreignKeysOff?: boolean
+}
+
+/** The options of `ReadOptions` apply to read-only transactions. Others run on the leader. */
+export interface BeginOptions extends ReadOptions {
+  /** Reads from one snapshot, on any node, and does not block writers. */
+  readonly readOnly?: boolean
+  /** The time limit for BEGIN (which waits for the writer), for each statement and for COMMIT. */
+  readonly timeoutMs?: number
+  /** Rolls back, with code ABORTED. */
+  readonly signal?: AbortSignal
+  readonly integers?: IntegerMode
+  readonly rowsBytesMax?: number
+}
+
+export interface TransactionOptions extends BeginOptions {
+  /** How often the function may run again after its leader was lost and nothing was committed. Default: 0. */
+  readonly retries?: number
+}
+
+export interface CreateDatabaseOptions extends OperationOptions {
+  /** Succeeds if the database exists. */
+  readonly ifNotExists?: boolean
+}
+
+export interface CopyDatabaseOptions extends OperationOptions {
+  /** Succeeds, and copies nothing, if the new database exists. */
+  readonly ifNotExists?: boolean
+}
+
+export interface SizeLimitOptions extends OperationOptions {
+  /** Default: all databases that have no limit of their own. */
+  readonly database?: string
+}
+
+export interface DropDatabaseOptions extends OperationOptions {
+  /** Succeeds if the database does not exist. */
+  readonly ifExists?: boolean
+}
+
+export interface ImportOptions extends OperationOptions {
+  /** Creates the database if it does not exist. Default: true. */
+  readonly create?: boolean
+}

@@ -1,0 +1,41 @@
+import type { LogPosition, SqlValue } from '@quorumlite/wire'
+
+/** A row by column name. If two columns have the same name, the value of the last one is used. */
+export type Row = Record<string, SqlValue>
+
+/** The rows of a query: an array with additional properties, which are not enumerable. */
+export type Rows<T = Row> = T[] & {
+  /** In the order of the statement, including duplicates. */
+  readonly columns: readonly string[]
+  /** The log position that the rows reflect. */
+  readonly position: LogPosition
+  /** The node that answered. */
+  readonly nodeId: number
+}
+
+/** The result of one statement of a write. */
+export interface ExecuteResult<T = Row> {
+  /** Rows that this statement inserted, changed or deleted, as `sqlite3_changes()` counts them. */
+  readonly changes: number
+  /** A bigint above 2^53-1; undefined if the statement inserted nothing. */
+  readonly lastInsertRowid: number | bigint | undefined
+  /** The rows of a RETURNING clause. */
+  readonly rows: T[]
+  /** The columns of `rows`. */
+  readonly columns: readonly string[]
+  /** The log position of the write. A `session` read with this position sees it. */
+  readonly position: LogPosition
+}
+
+export type WriteOutcome =
+  | { readonly kind: 'executed'; readonly results: readonly ExecuteResult[] }
+  /** It was executed, failed, and changed nothing. */
+  | { readonly kind: 'failed'; readonly error: Error }
+  /** It was not executed, and never will be. */
+  | { readonly kind: 'not-executed' }
+
+/** Identifies a write in any process. An OUTCOME_UNKNOWN error has it in its `details`. */
+export interface WriteHandle {
+  readonly session: number
+  readonly sequenceNumber: number
+}

@@ -1,0 +1,57 @@
+import type { LogPosition, QuorumliteError, SqlParameters, SqlValue } from '@quorumlite/wire'
+import type { RowOptions } from './options.ts'
+import type { ExecuteResult, Row, Rows } from './result.ts'
+import type { StatementInput } from './statement.ts'
+
+/**
+ * An open transaction. Its statements run one after another, in the order of the calls.
+ *
+ * A failed statement leaves the transaction open, as in SQLite: catch the error to continue, or let it pass to roll back. If the
+ * promise of a failed statement was not awaited, the transaction fails with that error instead of being committed.
+ *
+ * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_TIMEOUT or CLOSED.
+ */
+export interface Transaction {
+  /** The log position that this transaction reads from. */
+  readonly position: LogPosition
+
+  execute<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: RowOptions,
+  ): Promise<ExecuteResult<T>>
+
+  query(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: RowOptions & { readonly values: true },
+  ): Promise<Rows<SqlValue[]>>
+  query<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: RowOptions,
+  ): Promise<Rows<T>>
+
+  /** Ends the transaction without changes. `transaction()` still resolves with the value that `work` returns. */
+  rollback(): Promise<void>
+}
+
+/**
+ * A transaction that the caller ends. Prefer `transaction()`, which cannot leave it open: an open transaction blocks other
+ * writers until the node's idle limit ends it.
+ *
+ * @example
+ * await using tx = await db.begin()
+ * await tx.execute('update account set balance = 0 where id = 1')
+ * await tx.commit() // without it the transaction is rolled back here
+ */
+export interface OpenTransaction extends Transaction, AsyncDisposable {
+  /** Why the transaction has ended, for example because its leader was lost; undefined while it is open. */
+  readonly ended: QuorumliteError | undefined
+
+  /**
+   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_TIMEOUT: nothing was committed; OUTCOME_UNKNOWN, as for any write, if
+   *   the outcome could not be found out
+   */
+  commit(): Promise<void>
+}

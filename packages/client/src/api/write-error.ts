@@ -1,0 +1,76 @@
+import {
+  QuorumliteError,
+  type ErrorCode,
+  type ErrorDetails,
+  type QuorumliteErrorOptions,
+} from '@quorumlite/wire'
+import type { OperationOptions } from './options.ts'
+import type { WriteHandle, WriteOutcome } from './result.ts'
+
+/** `executed`: exactly once, and durable. `not-executed`: it changed nothing and never will. */
+export type KnownOutcome = 'executed' | 'not-executed' | 'unknown'
+
+export interface WriteErrorDetails extends ErrorDetails {
+  readonly outcome: KnownOutcome
+}
+
+/**
+ * A write that failed for another reason than its statement: NOT_EXECUTED, ABORTED, CLOSED, OUTCOME_UNKNOWN, or a result that
+ * cannot be decoded. `outcome` states whether it was executed.
+ */
+export class WriteError extends QuorumliteError {
+  declare readonly details: WriteErrorDetails
+
+  constructor(
+    code: ErrorCode,
+    outcome: KnownOutcome,
+    message: string,
+    options: QuorumliteErrorOptions = {},
+  ) {
+    super(code, message, { ...options, details: { ...options.details, outcome } as ErrorDetails })
+  }
+
+  get outcome(): KnownOutcome {
+    return this.details.outcome
+  }
+}
+
+/** The error of a transaction that the caller or the client has ended before COMMIT. */
+export function rolledBack({ code, message, cause }: QuorumliteError): WriteError {
+  return new WriteError(code, 'not-executed', `${message} (the transaction was rolled back)`, {
+    cause,
+  })
+}
+
+/**
+ * It is not known whether the write was executed. `ask()` waits for the answer while the client is open. `details.session` and
+ * `details.sequenceNumber` identify the write in any process, for `client.outcomeOf`.
+ *
+ * @example
+ * try {
+ *   await db.execute(sql`insert into payment values (${id})`)
+ * } catch (error) {
+ *   if (!(error instanceof OutcomeUnknownError)) throw error
+ *   const outcome = await error.ask({ timeoutMs: 60_000 })
+ *   if (outcome.kind !== 'executed') throw error
+ * }
+ */
+export class OutcomeUnknownError extends WriteError {
+  readonly #ask: (options?: OperationOptions) => Promise<WriteOutcome>
+
+  constructor(
+    code: 'OUTCOME_UNKNOWN' | 'ABORTED' | 'CLOSED',
+    message: string,
+    handle: WriteHandle,
+    ask: (options?: OperationOptions) => Promise<WriteOutcome>,
+    options: QuorumliteErrorOptions = {},
+  ) {
+    super(code, 'unknown', message, { ...options, details: { ...options.details, ...handle } })
+    this.#ask = ask
+  }
+
+  /** Asks for the outcome again. @throws QuorumliteError TIMEOUT; SESSION_EXPIRED if the cluster has deleted it */
+  ask(options?: OperationOptions): Promise<WriteOutcome> {
+    return this.#ask(options)
+  }
+}

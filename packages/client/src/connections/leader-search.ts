@@ -1,0 +1,163 @@
+import type { Clock, Random } from '@quorumlite/runtime'
+import { type NodeStatus, QuorumliteError, type StatusRequest } from '@quorumlite/wire'
+import {
+  ELECTION_WAIT_MS,
+  SEARCH_PAUSE_MAX_MS,
+  SEARCH_ROUND_MS,
+  STATUS_TIMEOUT_MS,
+} from '../limits.ts'
+import { backoffMs } from '../timing/backoff.ts'
+import { Deadline } from '../timing/deadline.ts'
+import type { ClusterTopology, Target } from './cluster-topology.ts'
+import type { ConnectionPool } from './connection-pool.ts'
+import type { MajorityWatch } from './majority-watch.ts'
+import type { NodeConnection } from './node-connection.ts'
+
+export interface LeaderSearchOptions {
+  readonly topology: ClusterTopology
+  readonly pool: ConnectionPool
+  readonly majority: MajorityWatch
+  readonly clock: Clock
+  readonly random: Random
+  /** Ends when the client is closed. */
+  readonly lifetime: Deadline
+}
+
+/** Finds the leader: first the node that was reported as leader last, then whichever node any member reports. */
+export class LeaderSearch {
+  readonly #topology: ClusterTopology
+  readonly #pool: ConnectionPool
+  readonly #majority: MajorityWatch
+  readonly #clock: Clock
+  readonly #random: Random
+  readonly #lifetime: Deadline
+  #running: Promise<NodeConnection> | undefined
+  #failures = 0
+
+  constructor({ topology, pool, majority, clock, random, lifetime }: LeaderSearchOptions) {
+    this.#topology = topology
+    this.#pool = pool
+    this.#majority = majority
+    this.#clock = clock
+    this.#random = random
+    this.#lifetime = lifetime
+  }
+
+  /**
+   * Searches once. Concurrent callers share one search.
+   *
+   * @throws QuorumliteError NO_LEADER, UNAVAILABLE: call again; AUTHENTICATION_FAILED and other permanent errors
+   */
+  find(): Promise<NodeConnection> {
+    this.#running ??= this.#search().finally(() => {
+      this.#running = undefined
+    })
+    return this.#running
+  }
+
+  async #search(): Promise<NodeConnection> {
+    if (this.#failures > 0) {
+      const pauseMs = backoffMs(this.#failures, this.#random, SEARCH_PAUSE_MAX_MS)
+      await this.#lifetime.sleep(pauseMs)
+    }
+    const startedMs = this.#clock.nowMs()
+    try {
+      const connection = (await this.#connectToKnownLeader()) ?? (await this.#askAllNodes())
+      this.#failures = 0
+      this.#majority.onLeaderFound()
+      return connection
+    } catch (error) {
+      this.#failures++
+      this.#majority.onSearchFailed(startedMs)
+      throw error
+    }
+  }
+
+  async #connectToKnownLeader(): Promise<NodeConnection | undefined> {
+    const { leader } = this.#topology
+    if (!leader) return undefined
+    try {
+      return await this.#pool.connectQuickly(leader, this.#lifetime)
+    } catch {
+      this.#topology.markUnreachable(leader.nodeId)
+      return undefined
+    }
+  }
+
+  /** The first answer that leads to the leader wins. */
+  async #askAllNodes(): Promise<NodeConnection> {
+    const request: StatusRequest = {
+      withoutDatabases: true,
+      waitForLeaderMs: ELECTION_WAIT_MS,
+      unreachableLeaderId: this.#topology.unreachableLeader,
+    }
+    const { errors } = this.#pool
+    let answers = 0
+    const probe = async (target: Target): Promise<NodeConnection> => {
+      const connection = await this.#pool.connect(target)
+      using deadline = this.#deadline(STATUS_TIMEOUT_MS)
+      const status = await requestStatus(connection, this.#topology, deadline, request)
+      answers++
+      return this.#leaderReportedBy(connection, status)
+    }
+    const probes = this.#topology.targets().map((target) => {
+      const probing = probe(target)
+      probing.then(
+        () => errors.delete(target),
+        (error: unknown) => errors.set(target, error as Error),
+      )
+      return probing
+    })
+    try {
+      using round = this.#deadline(SEARCH_ROUND_MS)
+      return await round.race(Promise.any(probes))
+    } catch (error) {
+      if (this.#lifetime.reason) throw error
+      if (answers === 0 && errors.permanent) throw errors.permanent
+      throw errors.summary ?? new QuorumliteError('NO_LEADER', 'no node has answered yet')
+    }
+  }
+
+  async #leaderReportedBy(
+    connection: NodeConnection,
+    { role, leaderId, term, failure, nodeId }: NodeStatus,
+  ): Promise<NodeConnection> {
+    const topology = this.#topology
+    if (failure !== '') throw new QuorumliteError('NODE_FAILED', failure)
+    if (role === 'leader' && topology.isCurrentTerm(term)) {
+      topology.setLeader(connection.nodeId)
+      return connection
+    }
+    if (leaderId === nodeId || !topology.isCredible(leaderId, term)) {
+      throw new QuorumliteError('NO_LEADER', 'it knows of no leader')
+    }
+    try {
+      const leader = await this.#pool.connect(topology.target(leaderId))
+      // Another report may have changed this while the connection was opened.
+      if (topology.isCredible(leaderId, term)) topology.setLeader(leaderId)
+      return leader
+    } catch (cause) {
+      topology.markUnreachable(leaderId)
+      const message = `it reports node ${leaderId} as leader, which cannot be reached`
+      throw new QuorumliteError('NO_LEADER', message, { cause })
+    }
+  }
+
+  #deadline(timeoutMs: number): Deadline {
+    return new Deadline({ clock: this.#clock, timeoutMs, parent: this.#lifetime })
+  }
+}
+
+/**
+ * Updates the topology from a node's status. By default the status is requested without its list of databases, which may be long.
+ */
+export async function requestStatus(
+  connection: NodeConnection,
+  topology: ClusterTopology,
+  deadline: Deadline,
+  request: StatusRequest = { withoutDatabases: true },
+): Promise<NodeStatus> {
+  const status = await connection.request({ kind: 'status', value: request }, 'status', deadline)
+  topology.learnStatus(status)
+  return status
+}

@@ -1,0 +1,85 @@
+import type { Clock } from '@quorumlite/runtime'
+import {
+  LONE_MEMBER_REFRESH_MS,
+  MEMBERS_REFRESH_MS,
+  SPARE_CONNECTIONS_DELAY_MS,
+  STATUS_TIMEOUT_MS,
+} from '../limits.ts'
+import { Deadline } from '../timing/deadline.ts'
+import type { ClusterTopology } from './cluster-topology.ts'
+import type { ConnectionPool } from './connection-pool.ts'
+import type { Router } from './router.ts'
+
+/** Keeps the list of members up to date, and a connection to each of them open. */
+export class MemberRefresh {
+  readonly #topology: ClusterTopology
+  readonly #pool: ConnectionPool
+  readonly #router: Router
+  readonly #clock: Clock
+  readonly #lifetime: Deadline
+
+  constructor(
+    topology: ClusterTopology,
+    pool: ConnectionPool,
+    router: Router,
+    clock: Clock,
+    lifetime: Deadline,
+  ) {
+    this.#topology = topology
+    this.#pool = pool
+    this.#router = router
+    this.#clock = clock
+    this.#lifetime = lifetime
+  }
+
+  /** Runs until the client is closed. */
+  async run(): Promise<void> {
+    const openSpareConnections = (): Promise<void> => this.#openSpareConnections()
+    this.#lifetime.sleep(SPARE_CONNECTIONS_DELAY_MS).then(openSpareConnections, () => undefined)
+    let succeeded = true
+    while (!this.#lifetime.reason) {
+      // With a single known member, usually of a cluster that is being set up, its loss would leave no node to ask.
+      const isLone = this.#topology.targets().length < 2
+      const pauseMs = isLone || !succeeded ? LONE_MEMBER_REFRESH_MS : MEMBERS_REFRESH_MS
+      try {
+        await this.#lifetime.sleep(pauseMs)
+      } catch {
+        return
+      }
+      succeeded = await this.refresh()
+      void openSpareConnections()
+    }
+  }
+
+  /** Returns false if no node answers. Requests report that error themselves. */
+  async refresh(): Promise<boolean> {
+    try {
+      const leaderId = this.#topology.leader?.nodeId ?? 0
+      using deadline = new Deadline({
+        clock: this.#clock,
+        timeoutMs: STATUS_TIMEOUT_MS,
+        parent: this.#lifetime,
+      })
+      // Connects if necessary: an idle client would otherwise miss that all members have moved.
+      const connection =
+        this.#pool.get(leaderId) ??
+        this.#pool.open[0] ??
+        (await this.#router.any(new Set(), deadline))
+      await this.#router.status(connection, deadline)
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  /** Clients that use the leader will need the next one. With open connections they find it without a handshake. */
+  async #openSpareConnections(): Promise<void> {
+    const { leader } = this.#topology
+    if (!leader || !this.#pool.get(leader.nodeId)) return
+    for (const target of this.#topology.targets()) {
+      // Unreachable nodes are retried by requests that need them.
+      if (this.#pool.errors.has(target)) continue
+      await this.#pool.connect(target).catch(() => undefined)
+    }
+  }
+}

@@ -1,0 +1,415 @@
+import type { Channel } from '@quorumlite/transport'
+import type { Clock, Timer } from '@quorumlite/runtime'
+import {
+  type ClientRequestBody,
+  type ClientResponse,
+  type ClientResponseBodies,
+  type ClientResponseBody,
+  decodeClientResponse,
+  decodeRecordedResult,
+  decodeResultList,
+  encodeClientRequest,
+  failureToError,
+  SequentialIdMap,
+  malformed,
+  ownFrame,
+  type LogPosition,
+  QuorumliteError,
+  type RecordedResult,
+} from '@quorumlite/wire'
+import { CONNECTION_REQUESTS_MAX, GROUP, PROBE_TIMEOUT_MS, SILENCE_MS } from '../limits.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { UploadSlots } from './upload-slots.ts'
+import { type OutgoingRequest, WriteCoalescer } from './write-coalescer.ts'
+
+/** The connection closed before the answer arrived: the request may have been executed. */
+export class ConnectionLostError extends QuorumliteError {
+  override readonly name: string = 'ConnectionLostError'
+
+  constructor(node: string, cause: unknown) {
+    const why = cause instanceof Error ? `: ${cause.message}` : ''
+    super('UNAVAILABLE', `the connection to ${node} closed${why}`, { cause })
+  }
+}
+
+export interface NodeConnectionOptions {
+  readonly channel: Channel
+  readonly nodeId: number
+  readonly address: string
+  readonly clock: Clock
+}
+
+export interface RequestOptions {
+  /** Called when the request is sent: from then on it may be executed. */
+  readonly onSent?: ((requestId: number) => void) | undefined
+  /** Called with an answer that arrives after the deadline. */
+  readonly onLate?: (body: ClientResponseBody) => void
+  /** The time limit that the node is given. Default: what the deadline leaves. */
+  readonly timeoutMs?: number
+}
+
+export type AnswerKind = keyof ClientResponseBodies
+/** The body of an answer of this kind. */
+export type AnswerOf<Kind extends AnswerKind> = ClientResponseBodies[Kind]
+
+/** Is called with each chunk of an answer. Returns undefined until the answer is complete. */
+export type AnswerReader<Answer> = (chunk: ClientResponseBody) => Answer | undefined
+
+/** The result of a write as the log has it. */
+export interface RecordedOutcome {
+  readonly position: LogPosition
+  readonly result: RecordedResult
+}
+
+interface PendingRequest {
+  readonly read: AnswerReader<unknown>
+  readonly resolve: (answer: unknown) => void
+  readonly reject: (error: Error) => void
+  /** Stops listening to the deadline. */
+  readonly unsubscribe: () => void
+  readonly isLimited: boolean
+}
+
+/** An open connection to one node, after the handshake. It carries many requests at once. */
+export class NodeConnection {
+  readonly nodeId: number
+  readonly address: string
+  readonly uploads: UploadSlots = new UploadSlots()
+  readonly #channel: Channel
+  readonly #clock: Clock
+  readonly #pending = new SequentialIdMap<PendingRequest>()
+  readonly #closedListeners: (() => void)[] = []
+  #nextId = 1
+  #closeError: ConnectionLostError | undefined
+
+  readonly #coalescer = new WriteCoalescer()
+  #isFlushScheduled = false
+  /** The most requests that were pending at once since there were none, and in the time before that. */
+  #peakCount = 0
+  #lastPeakCount = 0
+
+  /** Pending requests of the kinds in `LIMITED_KINDS`. */
+  #limitedCount = 0
+  /** The channel's send buffer is full. */
+  #isCongested = false
+  #capacityWaiters: (() => void)[] = []
+
+  #silenceTimer: Timer | undefined
+  /** When the last frame arrived, or the first request was sent after a time without any. */
+  #silentSinceMs = 0
+  #probedAtMs: number | undefined
+
+  constructor({ channel, nodeId, address, clock }: NodeConnectionOptions) {
+    this.#channel = channel
+    this.#clock = clock
+    this.nodeId = nodeId
+    this.address = address
+    channel.onFrame((frame) => this.#onFrame(frame))
+    void channel.closed.then((error) => this.#onClosed(error))
+  }
+
+  get isOpen(): boolean {
+    return this.#closeError === undefined
+  }
+
+  onClosed(listener: () => void): void {
+    this.#closedListeners.push(listener)
+  }
+
+  /**
+   * Sends a request and resolves with its answer, which must be of the `expected` kind.
+   *
+   * @throws ConnectionLostError; the deadline's reason; the error that the node answers with
+   */
+  request<Kind extends AnswerKind>(
+    body: ClientRequestBody,
+    expected: Kind,
+    deadline: Deadline,
+    options?: RequestOptions,
+  ): Promise<AnswerOf<Kind>> {
+    return this.requestStream(body, deadline, (answer) => expectAnswer(answer, expected), options)
+  }
+
+  /**
+   * As `request`, for an answer in chunks. An error that `read` throws ends the request. If its code is MALFORMED, it closes the
+   * connection as well.
+   */
+  requestStream<Answer>(
+    body: ClientRequestBody,
+    deadline: Deadline,
+    read: AnswerReader<Answer>,
+    options: RequestOptions = {},
+  ): Promise<Answer> {
+    if (!this.#hasCapacity(body)) return this.#requestLater(body, deadline, read, options)
+    return this.#request(body, deadline, read, options)
+  }
+
+  /** Sends a write, a COMMIT, or a question for the outcome of one. */
+  requestOutcome(
+    body: ClientRequestBody,
+    deadline: Deadline,
+    onSent?: () => void,
+  ): Promise<RecordedOutcome> {
+    return this.requestStream(body, deadline, readOutcome, { onSent })
+  }
+
+  /** Sends a request without waiting for its answer. Does nothing if the connection is closed. */
+  send(body: ClientRequestBody): void {
+    if (this.isOpen) this.#enqueue({ id: this.#nextId++, timeoutMs: 0, body })
+  }
+
+  /** Closes the connection at once. Pending requests fail with ConnectionLostError. */
+  abort(reason: Error): void {
+    this.#channel.abort(reason)
+    this.#onClosed(reason)
+  }
+
+  /** Sends what is queued, then closes the connection. */
+  close(): Promise<void> {
+    this.#sendCoalesced()
+    return this.#channel.close()
+  }
+
+  #request<Answer>(
+    body: ClientRequestBody,
+    deadline: Deadline,
+    read: AnswerReader<Answer>,
+    { onSent, onLate, timeoutMs = deadline.requestTimeoutMs }: RequestOptions,
+  ): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      deadline.throwIfEnded()
+      if (this.#closeError) throw this.#closeError
+      const id = this.#nextId++
+      this.#enqueue({ id, timeoutMs, body })
+      onSent?.(id)
+      const isLimited = LIMITED_KINDS.has(body.kind)
+      if (isLimited) this.#limitedCount++
+      const unsubscribe = deadline.onEnd(() => {
+        this.#cancel(id, deadline.reason as QuorumliteError)
+        if (onLate) this.#pending.set(id, lateAnswer(onLate))
+      })
+      if (this.#pending.size === 0) this.#silentSinceMs = this.#clock.nowMs()
+      const complete = resolve as PendingRequest['resolve']
+      this.#pending.set(id, { read, resolve: complete, reject, unsubscribe, isLimited })
+      this.#peakCount = Math.max(this.#peakCount, this.#pending.size)
+      this.#watchSilence()
+    })
+  }
+
+  #cancel(id: number, reason: Error): void {
+    this.send({ kind: 'cancel', value: { requestId: id } })
+    this.#remove(id)?.reject(reason)
+  }
+
+  #remove(id: number): PendingRequest | undefined {
+    const pending = this.#pending.get(id)
+    if (!pending) return undefined
+    this.#pending.delete(id)
+    pending.unsubscribe()
+    if (pending.isLimited) this.#limitedCount--
+    if (this.#pending.size === 0) {
+      this.#lastPeakCount = this.#peakCount
+      this.#peakCount = 0
+    }
+    this.#capacityWaiters.shift()?.()
+    return pending
+  }
+
+  #hasCapacity({ kind }: ClientRequestBody): boolean {
+    if (!this.isOpen) return true
+    if (this.#isCongested) return false
+    return this.#limitedCount < CONNECTION_REQUESTS_MAX || !LIMITED_KINDS.has(kind)
+  }
+
+  async #requestLater<Answer>(
+    body: ClientRequestBody,
+    deadline: Deadline,
+    read: AnswerReader<Answer>,
+    options: RequestOptions,
+  ): Promise<Answer> {
+    while (!this.#hasCapacity(body)) await this.#waitForCapacity(deadline)
+    return this.#request(body, deadline, read, options)
+  }
+
+  async #waitForCapacity(deadline: Deadline): Promise<void> {
+    let wake!: () => void
+    const woken = new Promise<void>((resolve) => {
+      wake = resolve
+    })
+    this.#capacityWaiters.push(wake)
+    try {
+      await deadline.race(woken)
+    } catch (error) {
+      const place = this.#capacityWaiters.indexOf(wake)
+      // Each answer wakes one waiter. If this one was woken when its deadline had ended, the next one takes its place.
+      if (place < 0) this.#capacityWaiters.shift()?.()
+      else this.#capacityWaiters.splice(place, 1)
+      throw error
+    }
+  }
+
+  /** Requests are sent in the order of the calls. */
+  #enqueue(request: OutgoingRequest): void {
+    if (this.#coalesce(request)) return
+    this.#sendCoalesced()
+    if (!this.#coalesce(request)) this.#sendNow(request)
+  }
+
+  /** Keeps a write until the end of this tick. The writes of a single caller are sent at once: no others would join them. */
+  #coalesce(request: OutgoingRequest): boolean {
+    const isSingle = this.#pending.size === 0 && this.#lastPeakCount < 2
+    if (isSingle || !this.#coalescer.add(request)) return false
+    if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true
+      this.#clock.setImmediate(() => {
+        this.#isFlushScheduled = false
+        this.#sendCoalesced()
+        this.#channel.flush()
+      })
+    }
+    return true
+  }
+
+  #sendCoalesced(): void {
+    const request = this.#coalescer.drain()
+    if (request) this.#sendNow(request)
+  }
+
+  #sendNow({ id, timeoutMs, body }: OutgoingRequest): void {
+    const frame = encodeClientRequest({ id, group: GROUP, timeoutMs, body })
+    if (this.#channel.send(frame) || this.#isCongested || !this.isOpen) return
+    this.#isCongested = true
+    const resume = (): void => {
+      this.#isCongested = false
+      this.#wakeAll()
+    }
+    this.#channel.drained().then(resume, resume)
+  }
+
+  #wakeAll(): void {
+    const waiters = this.#capacityWaiters
+    this.#capacityWaiters = []
+    for (const wake of waiters) wake()
+  }
+
+  #onFrame(frame: Uint8Array): void {
+    if (!this.isOpen) return
+    this.#silentSinceMs = this.#clock.nowMs()
+    this.#probedAtMs = undefined
+    try {
+      // A copy, because the frame's buffer is reused after this call.
+      this.#deliverAll(decodeClientResponse(ownFrame(frame)))
+    } catch (error) {
+      this.abort(error as Error)
+    }
+  }
+
+  /** The answer to coalesced writes has one result for each of them. */
+  #deliverAll(response: ClientResponse): void {
+    const { id, body } = response
+    if (body.kind !== 'writeResult' || body.value.count === 0) return this.#deliver(response)
+    const { position, result, count } = body.value
+    for (const [i, one] of decodeResultList(result, count).entries()) {
+      const value = { position, result: one, count: 0 }
+      this.#deliver({ id: id + i, body: { kind: 'writeResult', value } })
+    }
+  }
+
+  #deliver({ id, body }: ClientResponse): void {
+    const pending = this.#pending.get(id)
+    if (!pending) {
+      // The request was cancelled, or sent without waiting for an answer.
+      if (id > 0 && id < this.#nextId) return
+      throw malformed(`an answer to request ${id}, which was never sent`)
+    }
+    if (body.kind === 'failure') {
+      const error = failureToError(body.value)
+      this.#remove(id)?.reject(error)
+      return
+    }
+    let answer: unknown
+    try {
+      answer = pending.read(body)
+    } catch (error) {
+      if ((error as QuorumliteError).code === 'MALFORMED') throw error
+      return this.#cancel(id, error as Error)
+    }
+    if (answer !== undefined) this.#remove(id)?.resolve(answer)
+  }
+
+  #onClosed(error: Error | undefined): void {
+    if (this.#closeError) return
+    this.#closeError = new ConnectionLostError(`node ${this.nodeId} (${this.address})`, error)
+    this.#silenceTimer?.cancel()
+    for (const listener of this.#closedListeners) listener()
+    for (const [id] of this.#pending.entries()) this.#remove(id)?.reject(this.#closeError)
+    this.#wakeAll()
+  }
+
+  /** While requests are pending: probes a silent node, and closes the connection if it does not answer the probe. */
+  #watchSilence(): void {
+    if (this.#silenceTimer || !this.isOpen) return
+    this.#silenceTimer = this.#clock.setTimer(this.#silenceEndsMs - this.#clock.nowMs(), () => {
+      this.#silenceTimer = undefined
+      if (this.#pending.size > 0) this.#onSilence()
+    })
+  }
+
+  get #silenceEndsMs(): number {
+    if (this.#probedAtMs !== undefined) return this.#probedAtMs + PROBE_TIMEOUT_MS
+    return this.#silentSinceMs + SILENCE_MS
+  }
+
+  #onSilence(): void {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs >= this.#silenceEndsMs) {
+      if (this.#probedAtMs !== undefined) {
+        const message = `the node sent nothing for ${Math.round(nowMs - this.#silentSinceMs)} ms`
+        return this.abort(new QuorumliteError('UNAVAILABLE', message))
+      }
+      this.#probedAtMs = nowMs
+      this.send({ kind: 'status', value: { withoutDatabases: true } })
+    }
+    this.#watchSilence()
+  }
+}
+
+/** Decodes the result on arrival: if it is malformed, the connection is closed, and the write sent again. */
+function readOutcome(answer: ClientResponseBody): RecordedOutcome {
+  const { position, result } = expectAnswer(answer, 'writeResult')
+  return { position, result: decodeRecordedResult(result) }
+}
+
+function lateAnswer(onLate: (body: ClientResponseBody) => void): PendingRequest {
+  const read = (body: ClientResponseBody): true => {
+    onLate(body)
+    return true
+  }
+  return { read, resolve: ignore, reject: ignore, unsubscribe: ignore, isLimited: false }
+}
+
+function ignore(): void {}
+
+/** Kinds that wait while too many are pending. All others complete or cancel such requests, and must never wait for them. */
+const LIMITED_KINDS: ReadonlySet<ClientRequestBody['kind']> = new Set([
+  'write',
+  'query',
+  'export',
+  'begin',
+])
+
+/** @throws QuorumliteError MALFORMED for an answer of another kind */
+export function expectAnswer<Kind extends AnswerKind>(
+  body: ClientResponseBody,
+  kind: Kind,
+): AnswerOf<Kind> {
+  if (isOfKind(body, kind)) return body.value
+  throw malformed(`a node answered with '${body.kind}' instead of '${kind}'`)
+}
+
+function isOfKind<Kind extends AnswerKind>(
+  body: ClientResponseBody,
+  kind: Kind,
+): body is Extract<ClientResponseBody, { kind: Kind }> & { readonly value: AnswerOf<Kind> } {
+  return body.kind === kind
+}

@@ -1,0 +1,59 @@
+import { type ErrorCode, QuorumliteError } from '@quorumlite/wire'
+import type { ClusterTopology, Target } from './cluster-topology.ts'
+
+/** Why each target could not be used when it was last tried. */
+export class TargetErrors {
+  readonly #topology: ClusterTopology
+  readonly #errors = new Map<string, Error>()
+
+  constructor(topology: ClusterTopology) {
+    this.#topology = topology
+  }
+
+  has({ name }: Target): boolean {
+    return this.#errors.has(name)
+  }
+
+  set({ name }: Target, error: Error): void {
+    this.#errors.set(name, error)
+  }
+
+  delete({ name }: Target): void {
+    this.#errors.delete(name)
+  }
+
+  /** One that waiting does not solve, such as AUTHENTICATION_FAILED. */
+  get permanent(): Error | undefined {
+    return [...this.#errors.values()].find(isPermanent)
+  }
+
+  /** All errors in one: the cause of an operation that did not finish in time. Undefined if there are none. */
+  get summary(): QuorumliteError | undefined {
+    const lines: string[] = []
+    for (const { name, addresses } of this.#topology.targets()) {
+      const error = this.#errors.get(name)
+      if (!error) continue
+      const where = addresses.includes(name) ? name : `${name} (${addresses.join(', ')})`
+      lines.push(`${where}: ${error.message}`)
+    }
+    const errors = [...this.#errors.values()]
+    if (lines.length === 0) return undefined
+    const hasNoLeader = errors.some(
+      (error) => error instanceof QuorumliteError && error.code === 'NO_LEADER',
+    )
+    const code = hasNoLeader ? 'NO_LEADER' : 'UNAVAILABLE'
+    return new QuorumliteError(code, lines.join('; '), { cause: errors[0] })
+  }
+}
+
+const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
+  'AUTHENTICATION_FAILED',
+  'WRONG_CLUSTER',
+  'PROTOCOL_VERSION',
+  'INVALID_ARGUMENT',
+])
+
+/** Whether connecting fails for a reason that a retry does not solve. */
+export function isPermanent(error: unknown): boolean {
+  return error instanceof QuorumliteError && PERMANENT_CODES.has(error.code)
+}

@@ -1,0 +1,73 @@
+import {
+  canCoalesce,
+  type ClientRequestBody,
+  coalesceWrites,
+  type EncodedWrites,
+  type RequestKey,
+  COALESCED_WRITES_BYTES_MAX,
+  COALESCED_WRITES_MAX,
+} from '@quorumlite/wire'
+
+/** Larger writes are sent in a request of their own, so that others do not wait for their transmission. */
+const COALESCED_WRITE_BYTES_MAX = 16 * 1024
+
+export interface OutgoingRequest {
+  readonly id: number
+  readonly timeoutMs: number
+  readonly body: ClientRequestBody
+}
+
+/**
+ * Joins writes that are sent at the same time into one request, which costs the leader little more than a single write. They must
+ * be single statements for the same database, with consecutive request ids and sequence numbers.
+ */
+export class WriteCoalescer {
+  #first: OutgoingRequest | undefined
+  #last: RequestKey | undefined
+  #writes: EncodedWrites[] = []
+  #bytes = 0
+
+  /** Returns false if this request cannot be joined with the pending ones. */
+  add(request: OutgoingRequest): boolean {
+    const { id, body } = request
+    if (body.kind !== 'write' || body.value.operation.kind !== 'execute') return false
+    const { request: key, operation } = body.value
+    const write = operation.value
+    const bytes = write.statements.length
+    if (bytes > COALESCED_WRITE_BYTES_MAX || !canCoalesce(write)) return false
+    if (!this.#first) this.#first = request
+    else if (!this.#follows(id, key, write)) return false
+    this.#last = key
+    this.#writes.push(write)
+    this.#bytes += bytes
+    return true
+  }
+
+  /** Removes the pending writes and returns them as one request; undefined if there are none. */
+  drain(): OutgoingRequest | undefined {
+    const first = this.#first
+    const last = this.#last
+    if (!first || !last) return undefined
+    const writes = this.#writes
+    this.#first = undefined
+    this.#writes = []
+    this.#bytes = 0
+    if (writes.length === 1) return first
+    // The low watermark of the last write is the highest. It is below all of them, since none is completed.
+    const request = { ...last, sequenceNumber: last.sequenceNumber + 1 - writes.length }
+    const operation = { kind: 'execute', value: coalesceWrites(writes) } as const
+    return { ...first, body: { kind: 'write', value: { request, operation } } }
+  }
+
+  #follows(id: number, { session, sequenceNumber }: RequestKey, write: EncodedWrites): boolean {
+    const count = this.#writes.length
+    return (
+      id === this.#first!.id + count &&
+      session === this.#last!.session &&
+      sequenceNumber === this.#last!.sequenceNumber + 1 &&
+      write.database === this.#writes[0]!.database &&
+      count < COALESCED_WRITES_MAX &&
+      this.#bytes + write.statements.length <= COALESCED_WRITES_BYTES_MAX
+    )
+  }
+}

@@ -1,0 +1,107 @@
+import {
+  decodeCell,
+  decodeRows,
+  failureToError,
+  type IntegerMode,
+  type LogPosition,
+  QuorumliteError,
+  type RecordedResult,
+  type SqlValue,
+  type StatementResult,
+} from '@quorumlite/wire'
+import type { ExecuteResult, Row, Rows, WriteOutcome } from '../api/result.ts'
+
+export interface RowFormat {
+  /** Rows as arrays of values instead of objects. */
+  readonly values: boolean
+  readonly integers: IntegerMode
+}
+
+/** Decodes rows to objects, or to arrays of values. The result does not refer to the encoded bytes. */
+export function formatRows(
+  { cells, rowCount }: { readonly cells: Uint8Array; readonly rowCount: number },
+  columns: readonly string[],
+  { values, integers }: RowFormat,
+): (Row | SqlValue[])[] {
+  const rows = decodeRows(cells, rowCount, columns, integers)
+  for (const row of rows) copyBlobs(row)
+  return values ? rows : rows.map((row) => toRow(columns, row))
+}
+
+/** Adds columns, position and node id to the array, as properties that are not enumerable. */
+export function toRows<T>(
+  rows: T[],
+  properties: { columns: readonly string[]; position: LogPosition; nodeId: number },
+): Rows<T> {
+  // `defineProperties` takes twice as long, which is a tenth of the client's time for a short query.
+  Object.defineProperty(rows, 'columns', { value: properties.columns })
+  Object.defineProperty(rows, 'position', { value: properties.position })
+  return Object.defineProperty(rows, 'nodeId', { value: properties.nodeId }) as Rows<T>
+}
+
+export function decodeStatementResult(
+  result: StatementResult,
+  position: LogPosition,
+  format: RowFormat,
+): ExecuteResult {
+  const { columns, changes } = result
+  return {
+    changes,
+    lastInsertRowid: decodeRowid(result.lastInsertRowid),
+    rows: formatRows(result, columns, format) as Row[],
+    columns,
+    position,
+  }
+}
+
+/** Large integers become bigints here, so that decoding an outcome never fails because of a value. */
+export function toWriteOutcome(result: RecordedResult, position: LogPosition): WriteOutcome {
+  switch (result.kind) {
+    case 'notExecuted':
+      return { kind: 'not-executed' }
+    case 'failure':
+      return { kind: 'failed', error: failureToError(result.value) }
+    case 'ok': {
+      const format: RowFormat = { values: false, integers: 'mixed' }
+      const { results } = result.value
+      return {
+        kind: 'executed',
+        results: results.map((one) => decodeStatementResult(one, position, format)),
+      }
+    }
+  }
+}
+
+function decodeRowid(cell: Uint8Array): number | bigint | undefined {
+  const rowid = decodeCell(cell, 'mixed')
+  if (rowid === undefined || typeof rowid === 'number' || typeof rowid === 'bigint') return rowid
+  throw new QuorumliteError('MALFORMED', `a rowid was encoded as ${typeof rowid}`)
+}
+
+function copyBlobs(row: SqlValue[]): void {
+  for (let i = 0; i < row.length; i++) {
+    const value = row[i]
+    if (value instanceof Uint8Array) row[i] = value.slice()
+  }
+}
+
+/** A row by column name. If two columns have the same name, the value of the last one is used. */
+export function toRow(columns: readonly string[], values: readonly SqlValue[]): Row {
+  const row: Row = {}
+  for (let i = 0; i < columns.length; i++) {
+    const column = columns[i]!
+    if (column === '__proto__') define(row, column, values[i]!)
+    else row[column] = values[i]!
+  }
+  return row
+}
+
+/** An assignment to `__proto__` would change the object's prototype. */
+function define(row: Row, column: string, value: SqlValue): void {
+  Object.defineProperty(row, column, {
+    value,
+    enumerable: true,
+    writable: true,
+    configurable: true,
+  })
+}

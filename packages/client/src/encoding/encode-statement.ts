@@ -1,0 +1,45 @@
+import {
+  encodeParameters,
+  INLINE_PARAMETERS_BYTES_MAX,
+  NO_PARAMETERS,
+  QuorumliteError,
+  SQL_TEXT_BYTES_MAX,
+  type SqlParameters,
+  type Statement,
+} from '@quorumlite/wire'
+import type { StatementInput } from '../api/statement.ts'
+
+/** As `encodeStatement`, for a query. Its parameters are never uploaded, so that their size is limited. */
+export function encodeQuery(input: StatementInput, params?: SqlParameters): Statement {
+  const statement = encodeStatement(input, params)
+  const bytes = statement.parameters.cells.length
+  if (bytes > INLINE_PARAMETERS_BYTES_MAX) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `the parameters of the query take ${bytes} bytes, more than ${INLINE_PARAMETERS_BYTES_MAX}`,
+      { hint: 'Write them to a table first, and read them from there.' },
+    )
+  }
+  return statement
+}
+
+/**
+ * Encodes the parameters as value cells, which SQLite reads on the leader.
+ *
+ * @throws QuorumliteError PARAMETER_TYPE, INTEGER_OUT_OF_RANGE, INVALID_ARGUMENT
+ */
+export function encodeStatement(input: StatementInput, params?: SqlParameters): Statement {
+  if (typeof input !== 'string' && (typeof input !== 'object' || input === null)) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `a statement is a string, not ${typeof input}`)
+  }
+  const { sql, params: ownParams } = typeof input === 'string' ? { sql: input } : input
+  const given = params === undefined ? ownParams : params
+  if (typeof sql !== 'string') {
+    throw new QuorumliteError('INVALID_ARGUMENT', `a statement is a string, not ${typeof sql}`)
+  }
+  if (Buffer.byteLength(sql) > SQL_TEXT_BYTES_MAX) {
+    const message = `a statement has more than ${SQL_TEXT_BYTES_MAX} bytes of text`
+    throw new QuorumliteError('INVALID_ARGUMENT', message)
+  }
+  return { sql, parameters: given === undefined ? NO_PARAMETERS : encodeParameters(given) }
+}

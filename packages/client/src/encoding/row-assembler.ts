@@ -1,0 +1,87 @@
+import {
+  malformed,
+  type LogPosition,
+  QuorumliteError,
+  ROW_BYTES_MAX,
+  type Rows as RowsChunk,
+  ROWS_CHUNK_BYTES,
+  type SqlValue,
+} from '@quorumlite/wire'
+import type { Row, Rows } from '../api/result.ts'
+import { formatRows, type RowFormat, toRows } from './decode-result.ts'
+
+export interface QueryFormat extends RowFormat {
+  /** The maximum size of all encoded rows. */
+  readonly bytesMax: number
+}
+
+/** Builds the result of a query from its chunks. */
+export class RowAssembler {
+  readonly #format: QueryFormat
+  #columns: readonly string[] | undefined
+  #rows: (Row | SqlValue[])[] = []
+  #joiner: ChunkJoiner | undefined
+  #bytes = 0
+  #last: RowsChunk | undefined
+
+  constructor(format: QueryFormat) {
+    this.#format = format
+  }
+
+  /** Returns true for the last chunk. @throws QuorumliteError RESULT_TOO_LARGE, INTEGER_OUT_OF_RANGE, MALFORMED */
+  add(received: RowsChunk): boolean {
+    this.#columns ??= received.columns
+    this.#bytes += received.cells.length
+    const { bytesMax } = this.#format
+    if (this.#bytes > bytesMax) throw tooLarge(bytesMax)
+    if (received.unfinished) this.#joiner ??= new ChunkJoiner()
+    const chunk = this.#joiner ? this.#joiner.add(received) : received
+    if (!chunk) return false
+    const rows = formatRows(chunk, this.#columns, this.#format)
+    if (this.#rows.length === 0) this.#rows = rows
+    else for (const row of rows) this.#rows.push(row)
+    if (chunk.last) this.#last = chunk
+    return chunk.last
+  }
+
+  /** The log position that the rows reflect, if the node has reported one. */
+  get position(): LogPosition | undefined {
+    return this.#last?.position
+  }
+
+  finish(position: LogPosition): Rows<Row> {
+    const { nodeId = 0 } = this.#last ?? {}
+    return toRows(this.#rows as Row[], { columns: this.#columns ?? [], position, nodeId })
+  }
+}
+
+export function tooLarge(bytesMax: number): QuorumliteError {
+  return new QuorumliteError('RESULT_TOO_LARGE', `the rows take more than ${bytesMax} bytes`, {
+    hint: 'Ask for fewer rows at a time (LIMIT), or raise rowsBytesMax.',
+  })
+}
+
+/** The chunks of one large row: full ones, and the last, which contains the end of the row. */
+const ROW_CHUNKS_BYTES_MAX = ROWS_CHUNK_BYTES + ROW_BYTES_MAX
+
+/** Joins chunks that end within a row. */
+export class ChunkJoiner {
+  #parts: Uint8Array[] = []
+  #bytes = 0
+
+  /** Returns a chunk of complete rows; undefined while the current row is incomplete. @throws QuorumliteError MALFORMED */
+  add(chunk: RowsChunk): RowsChunk | undefined {
+    if (!chunk.unfinished && this.#parts.length === 0) return chunk
+    if (chunk.unfinished && chunk.last) throw malformed('the last chunk ends within a row')
+    this.#parts.push(chunk.cells)
+    this.#bytes += chunk.cells.length
+    if (this.#bytes > ROW_CHUNKS_BYTES_MAX) {
+      throw malformed(`a row of more than ${ROW_CHUNKS_BYTES_MAX} bytes`)
+    }
+    if (chunk.unfinished) return undefined
+    const cells = Buffer.concat(this.#parts)
+    this.#parts = []
+    this.#bytes = 0
+    return { ...chunk, cells }
+  }
+}

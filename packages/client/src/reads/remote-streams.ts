@@ -1,0 +1,185 @@
+import {
+  type ExportChunk,
+  malformed,
+  type LogPosition,
+  QuorumliteError,
+  type Rows as RowsChunk,
+} from '@quorumlite/wire'
+import {
+  type ExportHead,
+  type ExportStream,
+  type RowStream,
+  StreamError,
+  type StreamHead,
+} from '../api/streams.ts'
+import { formatRows, type RowFormat } from '../encoding/decode-result.ts'
+import type { ChunkStream } from './chunk-stream.ts'
+
+/** Records the position of an answer and returns it. */
+type ObservePosition = (position: LogPosition | undefined) => LogPosition
+
+/** What streams of rows and of bytes have in common. */
+abstract class RemoteStream<Chunk extends RowsChunk | ExportChunk, Head> {
+  protected readonly chunks: ChunkStream<Chunk>
+  protected headOfStream: Head | undefined
+  /** Rows or bytes that the caller has received. */
+  protected delivered = 0
+  readonly #observe: ObservePosition
+  readonly #unit: 'rows' | 'bytes'
+  #isRead = false
+
+  constructor(chunks: ChunkStream<Chunk>, observe: ObservePosition, unit: 'rows' | 'bytes') {
+    this.chunks = chunks
+    this.#observe = observe
+    this.#unit = unit
+  }
+
+  protected abstract toHead(chunk: Chunk, position: LogPosition): Head
+
+  async head(): Promise<Head> {
+    if (!this.headOfStream) await this.peek()
+    return this.headOfStream as Head
+  }
+
+  close(): Promise<void> {
+    this.chunks.close()
+    return Promise.resolve()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  protected async peek(): Promise<Chunk | undefined> {
+    try {
+      const chunk = await this.chunks.peek()
+      if (chunk) this.headOfStream ??= this.toHead(chunk, this.#observe(chunk.position))
+      return chunk
+    } catch (error) {
+      throw this.toStreamError(error)
+    }
+  }
+
+  protected toStreamError(error: unknown): unknown {
+    if (!(error instanceof QuorumliteError)) return error
+    return new StreamError(error, this.delivered, this.#unit)
+  }
+
+  /** @throws QuorumliteError INVALID_ARGUMENT when it is called again */
+  protected startReading(): void {
+    if (this.#isRead) {
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a stream can be read only once')
+    }
+    this.#isRead = true
+  }
+}
+
+export class RemoteRowStream<T>
+  extends RemoteStream<RowsChunk, StreamHead>
+  implements RowStream<T>
+{
+  readonly #format: RowFormat
+
+  constructor(chunks: ChunkStream<RowsChunk>, format: RowFormat, observe: ObservePosition) {
+    super(chunks, observe, 'rows')
+    this.#format = format
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
+    this.startReading()
+    return this.#rows()
+  }
+
+  batches(): AsyncIterable<T[], undefined> {
+    this.startReading()
+    return this.#batches()
+  }
+
+  protected toHead({ columns, nodeId }: RowsChunk, position: LogPosition): StreamHead {
+    return { columns, nodeId, position }
+  }
+
+  async *#rows(): AsyncGenerator<T, undefined> {
+    try {
+      for (let batch = await this.#next(); batch; batch = await this.#next()) {
+        for (const row of batch) {
+          const { reason } = this.chunks
+          if (reason) throw this.toStreamError(reason)
+          this.delivered++
+          yield row
+        }
+      }
+    } finally {
+      this.chunks.close()
+    }
+    return undefined
+  }
+
+  async *#batches(): AsyncGenerator<T[], undefined> {
+    try {
+      for (let batch = await this.#next(); batch; batch = await this.#next()) {
+        if (batch.length === 0) continue
+        this.delivered += batch.length
+        yield batch
+      }
+    } finally {
+      this.chunks.close()
+    }
+    return undefined
+  }
+
+  async #next(): Promise<T[] | undefined> {
+    const chunk = await this.peek()
+    if (!chunk) return undefined
+    try {
+      const rows = formatRows(chunk, this.headOfStream?.columns ?? [], this.#format) as T[]
+      this.chunks.consume()
+      return rows
+    } catch (error) {
+      throw this.toStreamError(error)
+    }
+  }
+}
+
+export class RemoteExportStream
+  extends RemoteStream<ExportChunk, ExportHead>
+  implements ExportStream
+{
+  constructor(chunks: ChunkStream<ExportChunk>, observe: ObservePosition) {
+    super(chunks, observe, 'bytes')
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<Uint8Array, undefined> {
+    this.startReading()
+    return this.#bytes()
+  }
+
+  protected toHead({ bytesTotal, nodeId }: ExportChunk, position: LogPosition): ExportHead {
+    return { bytesTotal, nodeId, position }
+  }
+
+  async *#bytes(): AsyncGenerator<Uint8Array, undefined> {
+    try {
+      for (let chunk = await this.peek(); chunk; chunk = await this.peek()) {
+        this.#checkOffset(chunk)
+        this.chunks.consume()
+        this.delivered += chunk.data.length
+        yield chunk.data
+      }
+    } finally {
+      this.chunks.close()
+    }
+    return undefined
+  }
+
+  /** SQLite would open a file with a gap, and return wrong rows. */
+  #checkOffset({ offset, data, last, bytesTotal }: ExportChunk): void {
+    const end = offset + data.length
+    const isNext = offset === this.delivered && bytesTotal === this.headOfStream?.bytesTotal
+    if (isNext && (last ? end === bytesTotal : end < bytesTotal)) return
+    const expected = `bytes from ${this.delivered} on`
+    throw this.toStreamError(
+      malformed(`received bytes ${offset} to ${end} of ${bytesTotal} instead of ${expected}`),
+    )
+  }
+}

@@ -1,0 +1,152 @@
+import type { Clock, Timer } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { Listeners, onAbort } from './listeners.ts'
+
+export interface DeadlineOptions {
+  readonly clock: Clock
+  /** Absent or Infinity: no time limit. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+  /** When the parent ends, this deadline ends with the same reason. */
+  readonly parent?: Deadline | undefined
+}
+
+/**
+ * Ends when its time limit, its signal or its parent ends, whichever comes first. It must be disposed after the operation, to
+ * remove its timer and its listeners.
+ */
+export class Deadline implements Disposable {
+  readonly clock: Clock
+  readonly #atMs: number
+  readonly #listeners = new Listeners()
+  readonly #unsubscribeSignal: (() => void) | undefined
+  readonly #unsubscribeParent: (() => void) | undefined
+  readonly #timer: Timer | undefined
+  #unsubscribeOther: (() => void) | undefined
+  #reason: QuorumliteError | undefined
+
+  constructor({ clock, timeoutMs, signal, parent }: DeadlineOptions) {
+    this.clock = clock
+    this.#atMs = timeoutMs === undefined ? Infinity : clock.nowMs() + timeoutMs
+    if (parent?.reason) {
+      this.#reason = parent.reason
+      return
+    }
+    if (signal?.aborted) {
+      this.#reason = aborted(signal)
+      return
+    }
+    this.#unsubscribeParent = parent?.onEnd(() => this.end(parent.reason as QuorumliteError))
+    if (signal) this.#unsubscribeSignal = onAbort(signal, () => this.end(aborted(signal)))
+    if (timeoutMs !== undefined && timeoutMs !== Infinity) {
+      this.#timer = clock.setTimer(timeoutMs, () => this.end(timedOut(timeoutMs)))
+    }
+  }
+
+  /** TIMEOUT, ABORTED or CLOSED after the deadline has ended; undefined before. */
+  get reason(): QuorumliteError | undefined {
+    return this.#reason
+  }
+
+  /** Not negative; Infinity without a time limit. */
+  get remainingMs(): number {
+    return Math.max(0, this.#atMs - this.clock.nowMs())
+  }
+
+  /** The remaining time as requests encode it. */
+  get requestTimeoutMs(): number {
+    return toRequestTimeout(this.remainingMs)
+  }
+
+  end(reason: QuorumliteError): void {
+    if (this.#reason) return
+    this.#reason = reason
+    const listeners = this.#listeners.removeAll()
+    this[Symbol.dispose]()
+    for (const listener of listeners) listener()
+  }
+
+  /** Makes this deadline end with another one as well, in addition to its parent. To be called at most once. */
+  endWith(other: Deadline): void {
+    const end = (): void => this.end(other.reason as QuorumliteError)
+    if (other.reason) return end()
+    this.#unsubscribeOther = other.onEnd(end)
+  }
+
+  /** Calls `listener` when the deadline ends, but not if it has ended already. Returns a function that removes the listener. */
+  onEnd(listener: () => void): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /** @throws the reason if the deadline has ended, with `cause` as its cause */
+  throwIfEnded(cause?: unknown): void {
+    if (this.#reason) throw withCause(this.#reason, cause)
+  }
+
+  /** Settles as `promise` does, or rejects with the reason if the deadline ends first. */
+  race<T>(promise: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const unsubscribe = this.#reason
+        ? undefined
+        : this.onEnd(() => reject(this.#reason as QuorumliteError))
+      promise.then(
+        (value) => {
+          unsubscribe?.()
+          resolve(value)
+        },
+        (error: unknown) => {
+          unsubscribe?.()
+          reject(error as Error)
+        },
+      )
+      if (this.#reason) reject(this.#reason)
+    })
+  }
+
+  /** @throws the reason if the deadline ends first */
+  async sleep(durationMs: number): Promise<void> {
+    this.throwIfEnded()
+    let timer: Timer | undefined
+    try {
+      await this.race(
+        new Promise<void>((resolve) => {
+          timer = this.clock.setTimer(durationMs, resolve)
+        }),
+      )
+    } finally {
+      timer?.cancel()
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer?.cancel()
+    this.#unsubscribeParent?.()
+    this.#unsubscribeOther?.()
+    this.#unsubscribeSignal?.()
+    this.#listeners.removeAll()
+  }
+}
+
+/** A duration as requests encode it: whole milliseconds, at least 1; 0 means no limit. */
+export function toRequestTimeout(timeoutMs: number): number {
+  return timeoutMs > Number.MAX_SAFE_INTEGER ? 0 : Math.max(1, Math.ceil(timeoutMs))
+}
+
+function timedOut(timeoutMs: number): QuorumliteError {
+  return new QuorumliteError('TIMEOUT', `there was no answer within ${timeoutMs} ms`)
+}
+
+function aborted(signal: AbortSignal): QuorumliteError {
+  return new QuorumliteError('ABORTED', 'the call was aborted by its signal', {
+    cause: signal.reason,
+  })
+}
+
+/** The same error with a cause, whose message is appended: it says why the operation did not finish in time. */
+export function withCause(reason: QuorumliteError, cause: unknown): QuorumliteError {
+  if (!(cause instanceof Error) || cause === reason) return reason
+  return new QuorumliteError(reason.code, `${reason.message}: ${cause.message}`, {
+    cause,
+    details: reason.details,
+  })
+}

@@ -1,0 +1,156 @@
+import type { Clock } from '@quorumlite/runtime'
+import { type Begun, type ClientRequestBody, QuorumliteError } from '@quorumlite/wire'
+import type { BeginOptions, TransactionOptions } from '../api/options.ts'
+import type { OpenTransaction, Transaction } from '../api/transaction.ts'
+import { rolledBack } from '../api/write-error.ts'
+import type { MajorityWatch } from '../connections/majority-watch.ts'
+import type { NodeConnection } from '../connections/node-connection.ts'
+import type { Router } from '../connections/router.ts'
+import type { RowFormat } from '../encoding/decode-result.ts'
+import type { ReadRequests } from '../reads/read-requests.ts'
+import { Deadline } from '../timing/deadline.ts'
+import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
+import type { WriteSessions } from '../writes/write-sessions.ts'
+import { ExplicitTransaction } from './explicit-transaction.ts'
+import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+
+export interface TransactionRunnerOptions {
+  readonly router: Router
+  readonly reads: ReadRequests
+  /** Not the sessions of other writes: those may wait for this transaction, and would then delay its COMMIT. */
+  readonly commitSessions: WriteSessions
+  readonly commits: ExactlyOnceRequests
+  readonly majority: MajorityWatch
+  readonly clock: Clock
+}
+
+/** What applies to each statement unless its options say otherwise. */
+export interface TransactionDefaults {
+  readonly timeoutMs: number
+  readonly format: RowFormat
+  readonly rowsBytesMax: number
+}
+
+/** Opens interactive transactions, and runs those that are functions. */
+export class TransactionRunner {
+  readonly #options: TransactionRunnerOptions
+
+  constructor(options: TransactionRunnerOptions) {
+    this.#options = options
+  }
+
+  async run<T>(
+    database: string,
+    work: (tx: Transaction) => Promise<T>,
+    options: TransactionOptions,
+    defaults: TransactionDefaults,
+    scope: Deadline,
+  ): Promise<T> {
+    const { retries = 0 } = options
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await this.#runOnce(database, work, options, defaults, scope)
+      } catch (error) {
+        if (attempt >= retries || scope.reason || !canRetry(error)) throw error
+        await this.#options.router.pause(attempt + 1, scope, error)
+      }
+    }
+  }
+
+  /** The transaction disposes `scope` when it ends. */
+  async begin(
+    database: string,
+    options: BeginOptions,
+    defaults: TransactionDefaults,
+    scope: Deadline,
+  ): Promise<OpenTransaction> {
+    try {
+      return new ExplicitTransaction(await this.#begin(database, options, defaults, scope))
+    } catch (error) {
+      scope[Symbol.dispose]()
+      throw error
+    }
+  }
+
+  async #runOnce<T>(
+    database: string,
+    work: (tx: Transaction) => Promise<T>,
+    options: TransactionOptions,
+    defaults: TransactionDefaults,
+    scope: Deadline,
+  ): Promise<T> {
+    const tx = new InteractiveTransaction(await this.#begin(database, options, defaults, scope))
+    try {
+      const result = await scope.race(callWork(work, tx))
+      await tx.commit()
+      return result
+    } catch (error) {
+      tx.abandon(toReason(error))
+      if (scope.reason !== undefined && error === scope.reason) throw rolledBack(scope.reason)
+      throw error
+    }
+  }
+
+  async #begin(
+    database: string,
+    options: BeginOptions,
+    defaults: TransactionDefaults,
+    scope: Deadline,
+  ): Promise<TransactionContext> {
+    const { reads, commitSessions, commits, majority, clock } = this.#options
+    const { readOnly = false } = options
+    using deadline = new Deadline({ clock, timeoutMs: defaults.timeoutMs, parent: scope })
+    if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
+    // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks other writers.
+    if (!readOnly) await commitSessions.prepare(deadline)
+    const value = { database, readOnly, ...reads.requirement(options) }
+    const { connection, begun } = await this.#sendBegin(value, options, deadline)
+    const position = reads.observe(begun.position)
+    return { ...defaults, connection, begun, position, readOnly, clock, scope, commits, majority }
+  }
+
+  /** BEGIN changes nothing, so it can be sent again. If its answer arrives after the deadline, the transaction is rolled back. */
+  async #sendBegin(
+    value: Extract<ClientRequestBody, { kind: 'begin' }>['value'],
+    { readFrom }: BeginOptions,
+    deadline: Deadline,
+  ): Promise<{ connection: NodeConnection; begun: Begun }> {
+    const { router, reads } = this.#options
+    const send = async (
+      connection: NodeConnection,
+    ): Promise<{ connection: NodeConnection; begun: Begun }> => {
+      const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
+        onLate: (late) => {
+          if (late.kind !== 'begun') return
+          const { transaction } = late.value
+          connection.send({ kind: 'rollback', value: { transaction } })
+        },
+      })
+      return { connection, begun }
+    }
+    return value.readOnly
+      ? reads.tryNodes(readFrom, deadline, send)
+      : router.withLeader(deadline, send)
+  }
+}
+
+/** An async function, because `work` may throw before it returns a promise. */
+async function callWork<T>(work: (tx: Transaction) => Promise<T>, tx: Transaction): Promise<T> {
+  return work(tx)
+}
+
+/** Whether the transaction was lost for reasons of the cluster, and certainly not committed. */
+function canRetry(error: unknown): boolean {
+  return (
+    error instanceof QuorumliteError &&
+    error.retryable &&
+    (error.code === 'TRANSACTION_LOST' || error.code === 'TRANSACTION_TIMEOUT')
+  )
+}
+
+function toReason(error: unknown): QuorumliteError {
+  if (error instanceof QuorumliteError) return error
+  return new QuorumliteError('CLOSED', 'the transaction has ended: its function failed', {
+    cause: error,
+  })
+}

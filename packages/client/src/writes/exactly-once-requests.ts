@@ -1,0 +1,296 @@
+import {
+  type BatchResult,
+  type ErrorCode,
+  failureToError,
+  type LogPosition,
+  QuorumliteError,
+  type RequestKey,
+  type WriteOperation,
+} from '@quorumlite/wire'
+import { WriteError } from '../api/write-error.ts'
+import type { NodeConnection, RecordedOutcome } from '../connections/node-connection.ts'
+import type { PositionTracker } from '../connections/position-tracker.ts'
+import type { Router } from '../connections/router.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { endedWrite, type OutcomeResolver } from './outcome-resolver.ts'
+import type { SequenceNumber, WriteSessions } from './write-sessions.ts'
+
+export interface ExecutedWrite extends BatchResult {
+  readonly position: LogPosition
+}
+
+/** Sends a write once. Calls `onSent` as soon as it may be executed. */
+export type SendWrite = (
+  connection: NodeConnection,
+  key: RequestKey,
+  deadline: Deadline,
+  onSent: () => void,
+) => Promise<RecordedOutcome>
+
+export interface ExactlyOnceRequestsOptions {
+  readonly router: Router
+  readonly sessions: WriteSessions
+  readonly outcomes: OutcomeResolver
+  readonly positions: PositionTracker
+}
+
+/**
+ * Executes writes exactly once or not at all. A write is sent again with the same sequence number until it is answered, and the
+ * cluster executes only one of the copies. After its deadline the outcome is looked up.
+ */
+export class ExactlyOnceRequests {
+  readonly #router: Router
+  readonly #sessions: WriteSessions
+  readonly #outcomes: OutcomeResolver
+  readonly #positions: PositionTracker
+  #running = 0
+  readonly #idleListeners: (() => void)[] = []
+
+  constructor({ router, sessions, outcomes, positions }: ExactlyOnceRequestsOptions) {
+    this.#router = router
+    this.#sessions = sessions
+    this.#outcomes = outcomes
+    this.#positions = positions
+  }
+
+  /** Executes an operation on the leader. @throws as `run` */
+  write(operation: WriteOperation, deadline: Deadline): Promise<ExecutedWrite> {
+    return this.run(
+      (connection, request, until, onSent) =>
+        connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent),
+      deadline,
+    )
+  }
+
+  /**
+   * Calls `send` for each attempt.
+   *
+   * @throws the error of the write itself; WriteError if the deadline ended
+   */
+  async run(send: SendWrite, deadline: Deadline): Promise<ExecutedWrite> {
+    this.#running++
+    try {
+      for (;;) {
+        const number = this.#sessions.acquireNow(deadline) ?? (await this.#acquire(deadline))
+        const outcome = await this.#sendUntilAnswered(number, send, deadline)
+        if (outcome) return toExecuted(outcome)
+      }
+    } finally {
+      this.#onEnd()
+    }
+  }
+
+  /**
+   * For a request that only one connection can carry, such as a COMMIT. If that connection is lost, the outcome is looked up.
+   *
+   * @throws WriteError NOT_EXECUTED if it certainly was not executed; otherwise as `run`
+   */
+  async runOnce(
+    connection: NodeConnection,
+    send: SendWrite,
+    deadline: Deadline,
+  ): Promise<ExecutedWrite> {
+    this.#running++
+    try {
+      return toExecuted(await this.#sendOnce(connection, send, deadline))
+    } finally {
+      this.#onEnd()
+    }
+  }
+
+  /** Resolves when no request is running. */
+  whenIdle(): Promise<void> {
+    if (this.#running === 0) return Promise.resolve()
+    return new Promise((resolve) => this.#idleListeners.push(resolve))
+  }
+
+  #onEnd(): void {
+    if (--this.#running > 0) return
+    for (const listener of this.#idleListeners.splice(0)) listener()
+  }
+
+  async #acquire(deadline: Deadline): Promise<SequenceNumber> {
+    try {
+      return await this.#sessions.acquire(deadline)
+    } catch (error) {
+      if (deadline.reason) throw endedWrite(deadline.reason, 'not-executed', (error as Error).cause)
+      throw error
+    }
+  }
+
+  /** Returns undefined if the session had expired before the first attempt: the write needs a number of another session. */
+  async #sendUntilAnswered(
+    number: SequenceNumber,
+    send: SendWrite,
+    deadline: Deadline,
+  ): Promise<RecordedOutcome | undefined> {
+    /** An attempt was executed, or may still be. */
+    let mayExecute = false
+    let lastError: QuorumliteError | undefined
+    for (let attempt = 0; ; attempt++) {
+      const open = attempt === 0 ? this.#router.openLeader(deadline) : undefined
+      const connection = open ?? (await this.#nextLeader(attempt, deadline, lastError))
+      if (connection instanceof QuorumliteError) {
+        const cause = lastError ?? causeOf(connection)
+        return this.#stop(number, deadline, mayExecute, cause, connection)
+      }
+      let isSent = false
+      let error: QuorumliteError
+      try {
+        const outcome = await send(connection, number.key(), deadline, () => {
+          isSent = true
+        })
+        return this.#complete(number, outcome)
+      } catch (cause) {
+        error = mayExecute ? toResendError(cause) : toSendError(cause, number)
+      }
+      const mightHaveExecuted = mayExecute
+      mayExecute ||= isSent && !isRejected(error)
+      if (deadline.reason) {
+        return this.#stop(number, deadline, mayExecute, lastError, deadline.reason)
+      }
+      if (error.code === 'SESSION_EXPIRED') {
+        this.#sessions.removeExpired(number.session)
+        number.release()
+        if (!mightHaveExecuted) return undefined
+        throw this.#outcomes.unknown(number, 'OUTCOME_UNKNOWN', error)
+      }
+      if (!this.#router.noteFailure(connection, error)) {
+        return this.#stop(number, deadline, mayExecute, error, error)
+      }
+      lastError = error
+    }
+  }
+
+  async #nextLeader(
+    attempt: number,
+    deadline: Deadline,
+    lastError: QuorumliteError | undefined,
+  ): Promise<NodeConnection | QuorumliteError> {
+    try {
+      // The first retry is not delayed: usually another node leads already.
+      if (attempt > 1) await this.#router.pause(attempt - 1, deadline, lastError)
+      return await this.#router.leader(deadline)
+    } catch (error) {
+      if (error instanceof QuorumliteError) return error
+      throw error
+    }
+  }
+
+  /** Ends the attempts: returns the outcome of the write, or throws an error that states it. */
+  async #stop(
+    number: SequenceNumber,
+    deadline: Deadline,
+    mayExecute: boolean,
+    cause: QuorumliteError | undefined,
+    error: QuorumliteError,
+  ): Promise<RecordedOutcome> {
+    const { reason } = deadline
+    if (!mayExecute) {
+      number.release()
+      throw reason ? endedWrite(reason, 'not-executed', cause) : error
+    }
+    if (reason) return this.#outcomes.resolveEnded(number, reason, cause)
+    const outcome = await this.#outcomes.resolve(number, deadline, error)
+    if (outcome.result.kind === 'notExecuted') throw error
+    return outcome
+  }
+
+  async #sendOnce(
+    connection: NodeConnection,
+    send: SendWrite,
+    deadline: Deadline,
+  ): Promise<RecordedOutcome> {
+    const number = await this.#acquire(deadline)
+    let isSent = false
+    let error: QuorumliteError
+    try {
+      const outcome = await send(connection, number.key(), deadline, () => {
+        isSent = true
+      })
+      return this.#complete(number, outcome)
+    } catch (cause) {
+      error = toSendError(cause, number)
+    }
+    if (!isSent || isRejected(error)) {
+      number.release()
+      if (error.code === 'SESSION_EXPIRED') this.#sessions.removeExpired(number.session)
+      throw deadline.reason
+        ? endedWrite(deadline.reason, 'not-executed', error)
+        : notExecuted(error)
+    }
+    this.#router.noteFailure(connection, error)
+    if (deadline.reason) return this.#outcomes.resolveEnded(number, deadline.reason, error)
+    const outcome = await this.#outcomes.resolve(number, deadline, error)
+    if (outcome.result.kind === 'notExecuted') throw notExecuted(error)
+    return outcome
+  }
+
+  #complete(number: SequenceNumber, { position, result }: RecordedOutcome): RecordedOutcome {
+    number.release()
+    return { position: this.#positions.observe(position), result }
+  }
+}
+
+/**
+ * Whether this answer means that the attempt was not executed and will not be. NOT_LEADER does not mean that: a leader that loses
+ * its role also answers requests with it whose log entries may still be committed.
+ */
+function isRejected(error: QuorumliteError): boolean {
+  if (REJECTION_CODES.has(error.code)) return true
+  return !error.retryable && !UNCERTAIN_CODES.has(error.code)
+}
+
+const REJECTION_CODES: ReadonlySet<ErrorCode> = new Set([
+  'DISK_LOW',
+  'TOO_MANY_REQUESTS',
+  'TRANSACTION_LOST',
+  'TRANSACTION_TIMEOUT',
+])
+
+const UNCERTAIN_CODES: ReadonlySet<ErrorCode> = new Set([
+  'ABORTED',
+  'CLOSED',
+  'REMOVED',
+  'INTERNAL',
+  'DISK_FULL',
+  'STORAGE_DAMAGED',
+  'FORMAT_VERSION',
+  'NUMBER_TOO_OLD',
+])
+
+function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
+  switch (result.kind) {
+    case 'ok':
+      return { position, results: result.value.results }
+    case 'failure':
+      throw failureToError(result.value)
+    case 'notExecuted': {
+      const message = 'the cluster has recorded that the request was not executed'
+      throw new WriteError('NOT_EXECUTED', 'not-executed', message)
+    }
+  }
+}
+
+function causeOf(error: QuorumliteError): QuorumliteError {
+  return error.cause instanceof QuorumliteError ? error.cause : error
+}
+
+/** @throws errors that are not ours: they come from the caller's data source, before anything was sent */
+function toSendError(error: unknown, number: SequenceNumber): QuorumliteError {
+  if (error instanceof QuorumliteError) return error
+  number.release()
+  throw error
+}
+
+/** An earlier attempt may have been executed: an error of the caller's data source must not hide that. */
+function toResendError(error: unknown): QuorumliteError {
+  if (error instanceof QuorumliteError) return error
+  const why = error instanceof Error ? error.message : String(error)
+  const message = `the request cannot be sent again: ${why}`
+  return new QuorumliteError('INVALID_ARGUMENT', message, { cause: error })
+}
+
+function notExecuted(cause: QuorumliteError): WriteError {
+  return new WriteError('NOT_EXECUTED', 'not-executed', cause.message, { cause })
+}

@@ -1,0 +1,193 @@
+import type { Clock } from '@quorumlite/runtime'
+import { type ErrorCode, QuorumliteError, type RequestKey } from '@quorumlite/wire'
+import type { OperationOptions } from '../api/options.ts'
+import type { WriteHandle, WriteOutcome } from '../api/result.ts'
+import { OutcomeUnknownError, WriteError } from '../api/write-error.ts'
+import type { RecordedOutcome } from '../connections/node-connection.ts'
+import type { PositionTracker } from '../connections/position-tracker.ts'
+import type { Router } from '../connections/router.ts'
+import { toWriteOutcome } from '../encoding/decode-result.ts'
+import { CLOSE_OUTCOMES_MS, OUTCOME_ATTEMPT_MS } from '../limits.ts'
+import { Deadline, withCause } from '../timing/deadline.ts'
+import type { SequenceNumber, WriteSessions } from './write-sessions.ts'
+
+export interface OutcomeResolverOptions {
+  readonly router: Router
+  readonly sessions: WriteSessions
+  readonly positions: PositionTracker
+  readonly clock: Clock
+  /** Ends when the client is closed. */
+  readonly lifetime: Deadline
+  /** How long to wait for an outcome after the caller's deadline. */
+  readonly graceMs: number
+}
+
+/**
+ * Finds out what happened to writes whose answer was lost. The leader looks the sequence number up in the session table. If it
+ * has no result, it records that the write was not executed, so that a delayed copy of the request has no effect.
+ */
+export class OutcomeResolver {
+  readonly #router: Router
+  readonly #sessions: WriteSessions
+  readonly #positions: PositionTracker
+  readonly #clock: Clock
+  readonly #lifetime: Deadline
+  readonly #graceMs: number
+  /** Requested or received outcomes. They are kept, because the cluster may forget an outcome that the client has received. */
+  readonly #outcomes = new WeakMap<SequenceNumber, Promise<RecordedOutcome>>()
+
+  constructor(options: OutcomeResolverOptions) {
+    this.#router = options.router
+    this.#sessions = options.sessions
+    this.#positions = options.positions
+    this.#clock = options.clock
+    this.#lifetime = options.lifetime
+    this.#graceMs = options.graceMs
+  }
+
+  /** Waits until the deadline, then for the grace period. @throws OutcomeUnknownError */
+  async resolve(
+    sequenceNumber: SequenceNumber,
+    deadline: Deadline,
+    cause: QuorumliteError,
+  ): Promise<RecordedOutcome> {
+    try {
+      return await deadline.race(this.#request(sequenceNumber))
+    } catch (error) {
+      if (deadline.reason) return this.#resolveInGrace(sequenceNumber, deadline.reason, cause)
+      throw this.unknown(sequenceNumber, 'OUTCOME_UNKNOWN', error)
+    }
+  }
+
+  /**
+   * For a write whose deadline has ended for `reason`. After a timeout, a late result is returned as if it had been in time.
+   *
+   * @throws WriteError with the outcome; OutcomeUnknownError
+   */
+  async resolveEnded(
+    sequenceNumber: SequenceNumber,
+    reason: QuorumliteError,
+    cause: QuorumliteError | undefined,
+  ): Promise<RecordedOutcome> {
+    const outcome = await this.#resolveInGrace(sequenceNumber, reason, cause)
+    const { kind } = outcome.result
+    if (kind === 'notExecuted') throw endedWrite(reason, 'not-executed', cause)
+    if (TIME_LIMIT_CODES.has(reason.code)) return outcome
+    throw endedWrite(reason, kind === 'ok' ? 'executed' : 'not-executed', cause)
+  }
+
+  /** The outcome of a write of any session, which may be another client's. */
+  async outcomeOf(handle: WriteHandle, deadline: Deadline): Promise<RecordedOutcome> {
+    const key = { ...handle, lowWatermark: 0 }
+    return this.#observe(await this.#ask(() => key, deadline))
+  }
+
+  /** The error for a write whose outcome could not be found out. It can ask again later. */
+  unknown(sequenceNumber: SequenceNumber, code: UnknownCode, cause: unknown): OutcomeUnknownError {
+    const { session, number } = sequenceNumber
+    const handle = { session, sequenceNumber: number }
+    sequenceNumber.keepOutcome()
+    const why = cause instanceof Error ? `: ${cause.message}` : ''
+    const message = `it is not known whether request ${number} of session ${session} was executed${why}`
+    const isForgotten = cause instanceof QuorumliteError && FORGOTTEN_CODES.has(cause.code)
+    const ask = async (options?: OperationOptions): Promise<WriteOutcome> => {
+      if (isForgotten) throw cause
+      using deadline = new Deadline({ clock: this.#clock, ...options, parent: this.#lifetime })
+      const { result, position } = await deadline.race(this.#request(sequenceNumber))
+      return toWriteOutcome(result, position)
+    }
+    return new OutcomeUnknownError(code, message, handle, ask, { cause })
+  }
+
+  async #resolveInGrace(
+    sequenceNumber: SequenceNumber,
+    reason: QuorumliteError,
+    cause: QuorumliteError | undefined,
+  ): Promise<RecordedOutcome> {
+    const graceMs = Math.min(this.#graceMs, GRACE_MS_MAX[reason.code] ?? Infinity)
+    using grace = new Deadline({ clock: this.#clock, timeoutMs: graceMs, parent: this.#lifetime })
+    try {
+      return await grace.race(this.#request(sequenceNumber))
+    } catch (error) {
+      const code = TIME_LIMIT_CODES.has(reason.code) ? 'OUTCOME_UNKNOWN' : reason.code
+      const late = reason.code === 'NO_LEADER' ? reason : (cause ?? this.#router.connectionErrors)
+      const why = error === grace.reason ? late : error
+      throw this.unknown(sequenceNumber, code as UnknownCode, why)
+    }
+  }
+
+  /** Asks until the outcome is known or the client is closed, also after all callers have stopped waiting. */
+  #request(sequenceNumber: SequenceNumber): Promise<RecordedOutcome> {
+    let outcome = this.#outcomes.get(sequenceNumber)
+    if (!outcome) {
+      outcome = this.#requestOnce(sequenceNumber)
+      // Callers handle the rejection. Without any it must not end the process.
+      outcome.catch(() => undefined)
+      this.#outcomes.set(sequenceNumber, outcome)
+    }
+    return outcome
+  }
+
+  async #requestOnce(sequenceNumber: SequenceNumber): Promise<RecordedOutcome> {
+    try {
+      const outcome = await this.#ask(() => sequenceNumber.key(), this.#lifetime)
+      sequenceNumber.release()
+      return this.#observe(outcome)
+    } catch (error) {
+      const { code } = error as QuorumliteError
+      if (code === 'SESSION_EXPIRED') this.#sessions.removeExpired(sequenceNumber.session)
+      if (FORGOTTEN_CODES.has(code)) sequenceNumber.release()
+      this.#outcomes.delete(sequenceNumber)
+      throw error
+    }
+  }
+
+  async #ask(key: () => RequestKey, deadline: Deadline): Promise<RecordedOutcome> {
+    for (let attempt = 1; ; attempt++) {
+      const connection = await this.#router.leader(deadline)
+      using attemptDeadline = new Deadline({
+        clock: this.#clock,
+        timeoutMs: OUTCOME_ATTEMPT_MS,
+        parent: deadline,
+      })
+      try {
+        const body = { kind: 'outcome' as const, value: { request: key() } }
+        return await connection.requestOutcome(body, attemptDeadline)
+      } catch (error) {
+        deadline.throwIfEnded(error)
+        // Any other error ends the copy of the write that was still running. The next attempt records an outcome.
+        if (FORGOTTEN_CODES.has((error as QuorumliteError).code)) throw error
+        this.#router.noteFailure(connection, error)
+        await this.#router.pause(attempt, deadline, error)
+      }
+    }
+  }
+
+  #observe({ position, result }: RecordedOutcome): RecordedOutcome {
+    return { position: this.#positions.observe(position), result }
+  }
+}
+
+type UnknownCode = 'OUTCOME_UNKNOWN' | 'ABORTED' | 'CLOSED'
+
+/** Why a deadline ends if neither the caller nor the client ends it. NO_LEADER: see `MajorityWatch`. */
+const TIME_LIMIT_CODES: ReadonlySet<ErrorCode> = new Set(['TIMEOUT', 'NO_LEADER'])
+
+/** Without a majority, no node can report the outcome. */
+const GRACE_MS_MAX: Partial<Record<ErrorCode, number>> = { CLOSED: CLOSE_OUTCOMES_MS, NO_LEADER: 0 }
+
+/** The cluster has deleted the result. */
+const FORGOTTEN_CODES: ReadonlySet<ErrorCode> = new Set(['SESSION_EXPIRED', 'NUMBER_TOO_OLD'])
+
+/** The error of a write whose deadline ended for `reason`, and whose outcome is known. */
+export function endedWrite(
+  reason: QuorumliteError,
+  outcome: 'executed' | 'not-executed',
+  error: unknown,
+): WriteError {
+  const { message, cause } = withCause(reason, error)
+  const explanation =
+    outcome === 'executed' ? 'it was executed' : 'it was not executed, and never will be'
+  const code = TIME_LIMIT_CODES.has(reason.code) ? 'NOT_EXECUTED' : reason.code
+  return new WriteError(code, outcome, `${message} (${explanation})`, { cause })
+}

@@ -1,0 +1,292 @@
+import type { Clock, Timer } from '@quorumlite/runtime'
+import { OUTSTANDING_REQUESTS_MAX, QuorumliteError, type RequestKey } from '@quorumlite/wire'
+import assert from 'node:assert'
+import type { Router } from '../connections/router.ts'
+import { SESSION_DOUBT_RATIO, SESSION_TTL_MS } from '../limits.ts'
+import { Deadline, withCause } from '../timing/deadline.ts'
+
+/** A session that is open in the cluster. */
+class Session {
+  readonly id: number
+  readonly ttlMs: number
+  /** When the last request was sent that has certainly renewed the session. */
+  renewedAtMs: number
+  renewalTimer: Timer | undefined
+  /** An error with an unknown outcome was thrown since the last write: the caller may ask for that outcome later. */
+  hasUnknownOutcome = false
+  #nextNumber = 1
+  /** In ascending order, because sequence numbers are added in that order. */
+  readonly #incomplete = new Set<number>()
+
+  constructor(id: number, ttlMs: number, renewedAtMs: number) {
+    this.id = id
+    this.ttlMs = ttlMs
+    this.renewedAtMs = renewedAtMs
+  }
+
+  /** The lowest sequence number whose result has not been received. The cluster forgets the results below it. */
+  get lowWatermark(): number {
+    for (const lowest of this.#incomplete) return lowest
+    return this.#nextNumber
+  }
+
+  get hasCapacity(): boolean {
+    return this.#nextNumber < this.lowWatermark + OUTSTANDING_REQUESTS_MAX
+  }
+
+  get isComplete(): boolean {
+    return this.#incomplete.size === 0
+  }
+
+  acquire(): number {
+    assert(this.hasCapacity)
+    this.hasUnknownOutcome = false
+    const number = this.#nextNumber++
+    this.#incomplete.add(number)
+    return number
+  }
+
+  /** Returns false if it was released before. */
+  release(number: number): boolean {
+    return this.#incomplete.delete(number)
+  }
+}
+
+/** Identifies a write within its session. */
+export class SequenceNumber {
+  readonly number: number
+  readonly #session: Session
+  readonly #onRelease: (isFirst: boolean) => void
+
+  constructor(session: Session, onRelease: (isFirst: boolean) => void) {
+    this.number = session.acquire()
+    this.#session = session
+    this.#onRelease = onRelease
+  }
+
+  get session(): number {
+    return this.#session.id
+  }
+
+  /** Must be created for each attempt: the low watermark rises while a write is retried. */
+  key(): RequestKey {
+    const { id, lowWatermark } = this.#session
+    return { session: id, sequenceNumber: this.number, lowWatermark }
+  }
+
+  /** To be called when the result was received, or the write was never sent: the low watermark may pass this number. */
+  release(): void {
+    this.#onRelease(this.#session.release(this.number))
+  }
+
+  /** Makes the cluster keep the outcome at least until the session's next write. */
+  keepOutcome(): void {
+    this.#session.hasUnknownOutcome = true
+  }
+}
+
+interface Waiter {
+  resolve(sequenceNumber: SequenceNumber): void
+  reject(error: Error): void
+}
+
+export interface WriteSessionsOptions {
+  readonly router: Router
+  readonly clock: Clock
+  /** Ends when the client is closed. */
+  readonly lifetime: Deadline
+  /** For one attempt to open a session. */
+  readonly timeoutMs: number
+}
+
+/**
+ * Assigns sequence numbers to writes. The first write opens a session, which is renewed, and replaced after it has expired. A
+ * second one is opened while the window of the first is full: a slow write (its database is busy, or it is a large import) must
+ * not delay the ones after it.
+ */
+export class WriteSessions {
+  readonly #router: Router
+  readonly #clock: Clock
+  readonly #lifetime: Deadline
+  readonly #timeoutMs: number
+  readonly #waiters = new Set<Waiter>()
+  readonly #sessions = new Set<Session>()
+  /** Sequence numbers of all sessions that are not released. */
+  #incompleteCount = 0
+  #isOpening = false
+
+  constructor({ router, clock, lifetime, timeoutMs }: WriteSessionsOptions) {
+    this.#router = router
+    this.#clock = clock
+    this.#lifetime = lifetime
+    this.#timeoutMs = timeoutMs
+    // A session may still be opened while `close` runs.
+    lifetime.onEnd(() => this.#removeAll())
+  }
+
+  /** The next sequence number, unless it takes waiting. */
+  acquireNow(deadline: Deadline): SequenceNumber | undefined {
+    if (deadline.reason || this.#waiters.size > 0 || this.#isFull) return undefined
+    const session = this.#findUsable()
+    return session && this.#createNumber(session)
+  }
+
+  /** The next sequence number; first come, first served. @throws the deadline's reason, with the cause of the delay */
+  acquire(deadline: Deadline): Promise<SequenceNumber> {
+    return new Promise((resolve, reject) => {
+      if (deadline.reason) return reject(deadline.reason)
+      const waiter: Waiter = {
+        resolve: (sequenceNumber) => {
+          unsubscribe()
+          resolve(sequenceNumber)
+        },
+        reject: (error) => {
+          unsubscribe()
+          reject(error)
+        },
+      }
+      const unsubscribe = deadline.onEnd(() => {
+        this.#waiters.delete(waiter)
+        const cause = this.#isFull ? tooManyIncomplete() : this.#router.connectionErrors
+        reject(withCause(deadline.reason!, cause))
+      })
+      this.#waiters.add(waiter)
+      this.#serveWaiters()
+    })
+  }
+
+  /** Opens a session if there is none, so that the next `acquire` does not wait for one. */
+  async prepare(deadline: Deadline): Promise<void> {
+    if (!this.#findUsable()) (await this.acquire(deadline)).release()
+  }
+
+  /** To be called when a node reports that this session has expired. */
+  removeExpired(id: number): void {
+    for (const session of this.#sessions) {
+      if (session.id !== id) continue
+      this.#remove(session)
+      this.#serveWaiters()
+    }
+  }
+
+  /**
+   * Closes the sessions in the cluster. Those with unknown outcomes are left to expire, so that callers can still ask for them.
+   */
+  async close(deadline: Deadline): Promise<void> {
+    const complete = [...this.#sessions].filter(({ isComplete }) => isComplete)
+    this.#removeAll()
+    const closing = complete.map(({ id }) => {
+      const body = { kind: 'closeSession' as const, value: { session: id } }
+      return this.#router.requestLeader(body, 'done', deadline)
+    })
+    await Promise.all(closing)
+  }
+
+  #remove(session: Session): void {
+    this.#sessions.delete(session)
+    session.renewalTimer?.cancel()
+  }
+
+  #removeAll(): void {
+    for (const session of this.#sessions) this.#remove(session)
+  }
+
+  get #isFull(): boolean {
+    return this.#incompleteCount >= OUTSTANDING_REQUESTS_MAX
+  }
+
+  /** The first session that has capacity and cannot have expired. */
+  #findUsable(): Session | undefined {
+    for (const session of this.#sessions) {
+      const { hasCapacity, renewedAtMs, ttlMs } = session
+      const isAlive = this.#clock.nowMs() - renewedAtMs < ttlMs * SESSION_DOUBT_RATIO
+      if (hasCapacity && isAlive) return session
+    }
+    return undefined
+  }
+
+  #serveWaiters(): void {
+    for (const waiter of this.#waiters) {
+      if (this.#isFull) return
+      const session = this.#findUsable()
+      if (!session) {
+        if (!this.#isOpening) void this.#open()
+        return
+      }
+      this.#waiters.delete(waiter)
+      waiter.resolve(this.#createNumber(session))
+    }
+  }
+
+  #createNumber(session: Session): SequenceNumber {
+    this.#incompleteCount++
+    return new SequenceNumber(session, this.#onRelease)
+  }
+
+  readonly #onRelease = (isFirst: boolean): void => {
+    if (isFirst) this.#incompleteCount--
+    if (this.#waiters.size > 0) this.#serveWaiters()
+  }
+
+  /** Never rejects. A permanent error rejects the waiters; after others they wait until their own deadlines. */
+  async #open(): Promise<void> {
+    this.#isOpening = true
+    try {
+      while (this.#waiters.size > 0 && !this.#findUsable()) await this.#openOnce()
+    } catch (error) {
+      for (const waiter of this.#waiters) waiter.reject(error as Error)
+      this.#waiters.clear()
+    } finally {
+      this.#isOpening = false
+    }
+    this.#serveWaiters()
+  }
+
+  async #openOnce(): Promise<void> {
+    using deadline = this.#deadline(this.#timeoutMs)
+    const sentAtMs = this.#clock.nowMs()
+    try {
+      const body = { kind: 'openSession' as const, value: { ttlMs: SESSION_TTL_MS } }
+      const opened = await this.#router.requestLeader(body, 'sessionOpened', deadline)
+      const session = new Session(opened.session, opened.ttlMs, sentAtMs)
+      this.#sessions.add(session)
+      this.#scheduleRenewal(session)
+    } catch (error) {
+      if (deadline.reason?.code !== 'TIMEOUT') throw error
+    }
+  }
+
+  #scheduleRenewal(session: Session): void {
+    const intervalMs = session.ttlMs / 3
+    session.renewalTimer = this.#clock.setTimer(intervalMs, () => {
+      void this.#renew(session, intervalMs).then(() => {
+        if (this.#sessions.has(session)) this.#scheduleRenewal(session)
+      })
+    })
+  }
+
+  async #renew(session: Session, timeoutMs: number): Promise<void> {
+    using deadline = this.#deadline(timeoutMs)
+    const sentAtMs = this.#clock.nowMs()
+    try {
+      const lowWatermarks = session.hasUnknownOutcome ? [] : [session.lowWatermark]
+      const value = { sessions: [session.id], lowWatermarks }
+      await this.#router.requestLeader({ kind: 'keepSessions', value }, 'done', deadline)
+      session.renewedAtMs = sentAtMs
+    } catch (error) {
+      // After any other error the session stays in use until `#findUsable` excludes it.
+      if ((error as QuorumliteError).code === 'SESSION_EXPIRED') this.removeExpired(session.id)
+    }
+  }
+
+  #deadline(timeoutMs: number): Deadline {
+    return new Deadline({ clock: this.#clock, timeoutMs, parent: this.#lifetime })
+  }
+}
+
+function tooManyIncomplete(): QuorumliteError {
+  return new QuorumliteError(
+    'TOO_MANY_REQUESTS',
+    `${OUTSTANDING_REQUESTS_MAX} earlier writes of this client have not been answered`,
+  )
+}

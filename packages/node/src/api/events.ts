@@ -1,0 +1,51 @@
+/** A page of a database, by names that an operator knows. */
+export interface NamedPage {
+  readonly database: string
+  readonly pgno: number
+}
+
+/** Reported to the application as it happens, for its operator. */
+export type NodeEvent = DamagedEvent | RepairedEvent | RepairFailedEvent | SnapshotFailedEvent
+
+/**
+ * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired. On disk: it continues, and writes
+ * the pages again from memory.
+ */
+export interface DamagedEvent {
+  readonly kind: 'damaged'
+  readonly where: 'memory' | 'disk'
+  readonly message: string
+  /** At most 64 pages that do not match their hashes. None: an entry of the log gave another result than on the leader. */
+  readonly pages: readonly NamedPage[]
+}
+
+/** The corrupt pages are repaired. */
+export interface RepairedEvent {
+  readonly kind: 'repaired'
+  /** The source of the intact pages: `peer` if this node had none. */
+  readonly from: RepairSource
+  /** Node id of the peer. */
+  readonly nodeId?: number
+  readonly tookMs: number
+}
+
+/** No source had intact pages. The node tries again. The message has the reason, and what an operator can do. */
+export interface RepairFailedEvent {
+  readonly kind: 'repairFailed'
+  readonly message: string
+}
+
+/** A snapshot could not be sent to a peer. It is sent again, from where the transfer ended. Reported at most once a minute for each peer. */
+export interface SnapshotFailedEvent {
+  readonly kind: 'snapshotFailed'
+  /** Node id of the peer. */
+  readonly nodeId: number
+  /** Why the last attempt failed. */
+  readonly message: string
+  /** Failed attempts since the last successful one, or since this node started. */
+  readonly attempts: number
+}
+
+export type RepairSource = 'disk' | 'memory' | 'peer'
+
+export type NodeEventListener = (event: NodeEvent) => void

@@ -1,0 +1,148 @@
+import {
+  ENTRY_PAGES_BYTES_MAX,
+  OUTSTANDING_REQUESTS_MAX,
+  TRANSACTION_BYTES_MAX,
+  UPLOADS_PER_STREAM_MAX,
+} from '@quorumlite/wire'
+import { assert } from '@quorumlite/runtime'
+
+/** All limits of a node. */
+export interface NodeLimits {
+  /** Requests that a session may have in flight. `packages/wire/src/limits.ts` has the limit of the driver. */
+  readonly outstandingRequestsMax: number
+  /** Writes that wait at the leader, of all sessions together. */
+  readonly pendingWritesMax: number
+  /** Page records in one log entry. Larger commits are fragmented. */
+  readonly fragmentBytesMax: number
+  /** Fragments of a commit that may be in the log without being applied. Other writes wait behind them, and every node has them in memory. */
+  readonly partsInFlightMax: number
+  /** Log bytes that a leader appends ahead of the commit index. */
+  readonly uncommittedBytesMax: number
+  /** Applied page bytes that the SQL worker has not published yet. Above this, applying pauses. */
+  readonly appliedAheadBytesMax: number
+  /** Log bytes after which a checkpoint starts. */
+  readonly checkpointLogBytes: number
+  /** A checkpoint also starts when the oldest entry since the last one has this age. Limits what a restart has to replay. */
+  readonly checkpointIntervalMs: number
+  /** Entries kept before a checkpoint, so that a follower that lags a little needs no snapshot. */
+  readonly trailingEntries: number
+  /** Bytes of these entries. If they are large, fewer are kept. */
+  readonly trailingBytes: number
+  /** With less free disk space than this, the leader accepts no writes. 0: disk space is not monitored. */
+  readonly diskReserveBytes: number
+  /**
+   * WebAssembly memory of the SQL worker, for all databases. The leader refuses writes above 7/8 of it. Should be the same on all
+   * nodes: a follower with less fails when its memory is used up.
+   */
+  readonly memoryBytesMax: number
+  /** Interval at which the free disk space is checked. */
+  readonly diskCheckMs: number
+  /** Entries kept at most for a peer that receives a snapshot, and then continues from the log. */
+  readonly keptEntriesMax: number
+  /** Rate of all snapshots that this node sends, in compressed bytes. */
+  readonly snapshotBytesPerSecond: number
+  /** Rate at which pages are checked against their hashes, in memory and again on disk. 0: they are not checked. */
+  readonly scrubBytesPerSecond: number
+  /** Pages that a checkpoint reads and writes at a time. */
+  readonly checkpointPagesPerBatch: number
+  /**
+   * A database is evicted from memory after it was idle for this time, and as long again for each MiB of its size. The next use loads it
+   * from disk. Infinity: databases are evicted only if memory is short.
+   */
+  readonly evictIdleMs: number
+  /** Size of an imported database file. It becomes one transaction. */
+  readonly importBytesMax: number
+  /** Bytes of files that are being uploaded to this node, on all client streams. */
+  readonly uploadBytesMax: number
+  /** Files that are being uploaded on one client stream. */
+  readonly uploadsPerStreamMax: number
+  /** Bytes of the writes that wait at the leader. A single write of any size is accepted. */
+  readonly pendingBytesMax: number
+  /** Open sessions of the cluster. */
+  readonly sessionsMax: number
+  /** Sessions that one request may keep alive. */
+  readonly keptSessionsMax: number
+  /** How long a leadership transfer waits for writes in flight. */
+  readonly transferDrainMs: number
+  /** Timeout of reads and administrative requests that have none of their own. */
+  readonly requestTimeoutMs: number
+}
+
+/** The address space of WebAssembly. */
+const WASM_BYTES_MAX = 2 ** 32
+/** Static data and stack take 16 MiB of it. */
+const WASM_BYTES_MIN = 32 << 20
+
+export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
+  outstandingRequestsMax: OUTSTANDING_REQUESTS_MAX,
+  pendingWritesMax: 16_384,
+  fragmentBytesMax: ENTRY_PAGES_BYTES_MAX,
+  partsInFlightMax: 4,
+  uncommittedBytesMax: 64 << 20,
+  appliedAheadBytesMax: 64 << 20,
+  checkpointLogBytes: 16 << 20,
+  checkpointIntervalMs: 300_000,
+  trailingEntries: 8_192,
+  trailingBytes: 64 << 20,
+  diskReserveBytes: 256 << 20,
+  memoryBytesMax: WASM_BYTES_MAX,
+  diskCheckMs: 1_000,
+  keptEntriesMax: 131_072,
+  snapshotBytesPerSecond: 128 << 20,
+  scrubBytesPerSecond: 1 << 20,
+  checkpointPagesPerBatch: 64,
+  evictIdleMs: 60_000,
+  importBytesMax: TRANSACTION_BYTES_MAX,
+  uploadBytesMax: 2 * TRANSACTION_BYTES_MAX,
+  uploadsPerStreamMax: UPLOADS_PER_STREAM_MAX,
+  pendingBytesMax: 2 * TRANSACTION_BYTES_MAX,
+  sessionsMax: 65_536,
+  keptSessionsMax: 1_024,
+  transferDrainMs: 1_000,
+  requestTimeoutMs: 10_000,
+})
+
+/** Checks that the limits fit together. */
+export function checked(limits: NodeLimits): NodeLimits {
+  assert(
+    limits.pendingWritesMax >= limits.outstandingRequestsMax,
+    'the queue has space for all requests of one session',
+  )
+  assert(
+    limits.fragmentBytesMax <= ENTRY_PAGES_BYTES_MAX,
+    'a fragment fits into a message to peers',
+  )
+  const fragmentsBytes = limits.partsInFlightMax * limits.fragmentBytesMax
+  assert(
+    fragmentsBytes <= limits.uncommittedBytesMax / 2,
+    'fragments leave space for other entries',
+  )
+  assert(limits.partsInFlightMax > 0, 'at least one fragment may be in flight')
+  assert(limits.uploadBytesMax >= limits.importBytesMax, 'an import fits into the uploads')
+  assert(
+    limits.pendingBytesMax > limits.importBytesMax,
+    'other writes are accepted beside an import',
+  )
+  assert(
+    limits.keptEntriesMax >= limits.trailingEntries,
+    'the log for a peer has at least the trailing entries',
+  )
+  // Otherwise a chunk of 64 pages would take so long that the receiver gives up.
+  assert(limits.snapshotBytesPerSecond >= 32 << 10, 'a snapshot makes progress')
+  assert(limits.scrubBytesPerSecond >= 0, 'the rate of scrubbing is not negative')
+  assert(limits.appliedAheadBytesMax >= 0, 'the apply queue has a limit')
+  assert(limits.checkpointPagesPerBatch > 0, 'a checkpoint writes pages')
+  assert(
+    limits.checkpointIntervalMs > 0 && limits.checkpointLogBytes > 0,
+    'checkpoints have an interval',
+  )
+  assert(limits.evictIdleMs > 0, 'databases in use are not evicted')
+  assert(limits.trailingEntries >= 0 && limits.trailingBytes >= 0, 'the trailing log has a size')
+  const { memoryBytesMax } = limits
+  assert(
+    memoryBytesMax >= WASM_BYTES_MIN && memoryBytesMax <= WASM_BYTES_MAX,
+    'the memory fits into the address space and is enough for SQLite',
+  )
+  assert(limits.diskReserveBytes >= 0 && limits.diskCheckMs > 0, 'the disk check has an interval')
+  return limits
+}

@@ -1,0 +1,63 @@
+import type { Connection } from '@quorumlite/sqlite'
+import type { PointRows } from '@quorumlite/sql'
+import type { Channel } from '@quorumlite/transport'
+import type { LogPosition, Member, Statement } from '@quorumlite/wire'
+
+/** A running node of a cluster. Disposing stops it. */
+export interface Node extends AsyncDisposable {
+  readonly info: NodeInfo
+  /** Resolves with the cause if the node fails. It then answers no requests, and has to be stopped and opened again. */
+  readonly failed: Promise<Error>
+  /**
+   * Opens a client stream to this node within the process. The driver at its other end, which calls itself `peerId`, proves the
+   * cluster secret like any other client.
+   */
+  connect(peerId: string): Channel
+  /**
+   * Opens the databases of this node for reads in the calling thread. May be called once.
+   *
+   * @throws QuorumliteError UNAVAILABLE if the system provides no shared memory
+   */
+  openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalDatabases>
+  /** Closes all streams, finishes what is being written and releases the data directory. Idempotent. */
+  stop(): Promise<void>
+}
+
+export interface NodeInfo {
+  readonly nodeId: number
+  readonly peerId: string
+  /** Multiaddrs with `/p2p/`. */
+  readonly addresses: readonly string[]
+  /** Hexadecimal. */
+  readonly clusterId: string
+  /** The members when the node started. */
+  readonly members: readonly Member[]
+  /** The cluster secret, as it is in the file. */
+  readonly secret: Uint8Array
+}
+
+export interface LocalDatabasesOptions {
+  /** How long one call of SQLite may block the calling thread. Default: 1,000 ms. */
+  readonly timeLimitMs?: number
+}
+
+/** The databases of a node, for reads in the calling thread. */
+export interface LocalDatabases {
+  /**
+   * Opens a connection. Each read sees what this node has published at that time.
+   *
+   * @throws QuorumliteError DATABASE_NOT_FOUND; UNAVAILABLE if the database was dropped or is being replaced by a snapshot; CLOSED
+   */
+  connect(database: string): Connection
+  /** All rows of a query that takes microseconds. Undefined: the query has to be sent to the node, which has the rows or the error. */
+  pointRead(database: string, statement: Statement): LocalPointRows | undefined
+  close(): void
+}
+
+export interface LocalPointRows extends PointRows {
+  /** A log position that is not older than the rows. */
+  readonly place: LocalLogPosition
+}
+
+/** A position in the log of the node's group. */
+export type LocalLogPosition = Omit<LogPosition, 'group'>

@@ -1,0 +1,89 @@
+import type { Engine } from '@quorumlite/sqlite'
+import { createInlinePorts, type PortDelay } from '@quorumlite/runtime'
+import type { SqlCommand, SqlReport } from '@quorumlite/sql'
+import { createNodeEngine, serveSql, type SqlService } from '@quorumlite/sql/service'
+import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
+import type { LocalDatabases, Node, NodeInfo } from '../api/node.ts'
+import type { ResolvedNodeOptions } from '../api/options.ts'
+import { NodeServer, type NodeServerEvents } from '../startup/node-server.ts'
+import { systemPlatform, type Platform } from '../startup/platform.ts'
+import { InlineDatabases } from './local-databases.ts'
+import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
+
+export interface InlinePlatform extends Platform {
+  /** Delays messages between replica and SQL worker, in both directions. */
+  readonly portDelayMs?: PortDelay
+  /** For simulations with a virtual clock, which cannot wait until an engine is loaded. */
+  readonly engine?: Engine
+}
+
+/** Opens a node whose replica and SQL worker run in the calling thread. For tests and simulations. */
+export async function openInlineNode(
+  options: ResolvedNodeOptions,
+  platform: InlinePlatform = systemPlatform,
+  listeners: Omit<NodeServerEvents, 'onFailure'> = {},
+): Promise<InlineNode> {
+  const { clock, random, portDelayMs } = platform
+  const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(clock, portDelayMs)
+  const engine = platform.engine ?? (await createNodeEngine(clock, random))
+  const databases: InlineDatabases = new InlineDatabases((id) => sql.loadDatabase(id))
+  const sqlOptions = { port: sqlPort, options, clock, random, storeListener: databases }
+  const sql: SqlService = serveSql(sqlOptions, engine)
+  let fail: (cause: Error) => void = () => undefined
+  const failed = new Promise<Error>((resolve) => (fail = resolve))
+  try {
+    const events = { onFailure: fail, ...listeners }
+    const server = await NodeServer.start(options, replicaPort, events, platform)
+    return new InlineNode(server, sql, databases, failed, platform)
+  } catch (cause) {
+    sql.close()
+    throw cause
+  }
+}
+
+export class InlineNode implements Node {
+  readonly info: NodeInfo
+  readonly failed: Promise<Error>
+  readonly server: NodeServer
+  readonly #sql: SqlService
+  readonly #databases: InlineDatabases
+  readonly #platform: InlinePlatform
+
+  constructor(
+    server: NodeServer,
+    sql: SqlService,
+    databases: InlineDatabases,
+    failed: Promise<Error>,
+    platform: InlinePlatform,
+  ) {
+    this.info = server.info
+    this.failed = failed
+    this.server = server
+    this.#sql = sql
+    this.#databases = databases
+    this.#platform = platform
+  }
+
+  connect(peerId: string): Channel {
+    const { clock } = this.#platform
+    const [clientPort, serverPort] = createInlinePorts<ThreadFrame, ThreadFrame>(clock)
+    // If the handshake fails, the client gets the reason on its channel.
+    this.server
+      .serveLocal(createThreadChannel(serverPort, peerId, CLIENT_PROTOCOL))
+      .catch(() => undefined)
+    return createThreadChannel(clientPort, this.info.peerId, CLIENT_PROTOCOL)
+  }
+
+  openLocalDatabases(): Promise<LocalDatabases> {
+    return Promise.resolve(this.#databases)
+  }
+
+  async stop(): Promise<void> {
+    await this.server.stop()
+    this.#sql.close()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop()
+  }
+}

@@ -1,0 +1,102 @@
+import type { MessagePort } from 'node:worker_threads'
+import { createThreadPort, startBufferCollector, systemClock } from '@quorumlite/runtime'
+import {
+  openReader,
+  SQL_COMMAND_PACKING,
+  SQL_REPORT_PACKING,
+  type SqlCommand,
+  type SqlReport,
+} from '@quorumlite/sql'
+import type { NodeStorage } from '@quorumlite/storage'
+import { CLIENT_PROTOCOL } from '@quorumlite/transport'
+import { errorToFailure, type Failure } from '@quorumlite/wire'
+import type { NodeEvent } from '../api/events.ts'
+import type { NodeInfo } from '../api/node.ts'
+import type { ResolvedNodeOptions } from '../api/options.ts'
+import { NodeServer } from '../startup/node-server.ts'
+import { systemPlatform } from '../startup/platform.ts'
+import { AppliedPosition } from './applied-position.ts'
+import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
+
+/** Messages from the host thread to the replica worker. */
+export type HostCommand =
+  /** Opens a client stream. Its frames travel on `port`, which is transferred. */
+  | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
+  | { readonly kind: 'stop' }
+
+/** Messages from the replica worker to the host thread. */
+export type HostReport =
+  | { readonly kind: 'ready'; readonly info: NodeInfo }
+  | { readonly kind: 'progress'; readonly pages: number; readonly pagesTotal: number }
+  | { readonly kind: 'event'; readonly event: NodeEvent }
+  /** The node did not start, or has failed since. No other report follows. */
+  | { readonly kind: 'failed'; readonly failure: Failure }
+  | { readonly kind: 'stopped' }
+
+/** The `workerData` of the replica worker. */
+export interface ReplicaWorkerData {
+  readonly options: ResolvedNodeOptions
+  readonly sqlPort: MessagePort
+  readonly hostPort: MessagePort
+  /** Memory of an `AppliedPosition`. */
+  readonly appliedMemory: SharedArrayBuffer
+}
+
+/** Runs the node in this thread. `storage` is being opened already. */
+export function startReplicaWorker(
+  { options, sqlPort, hostPort, appliedMemory }: ReplicaWorkerData,
+  storage: Promise<NodeStorage>,
+): void {
+  startBufferCollector(systemClock)
+  const host = createThreadPort<HostReport, HostCommand>(hostPort, systemClock)
+  const fail = (cause: unknown): void =>
+    host.post({ kind: 'failed', failure: errorToFailure(cause) })
+
+  // An uncaught exception is a bug of this package. It ends the node, but not the process of the application.
+  process.on('uncaughtException', (cause) => {
+    fail(cause)
+    void started.then((server) => server?.stop())
+  })
+
+  const port = createThreadPort<SqlCommand, SqlReport>(sqlPort, systemClock, {
+    out: SQL_COMMAND_PACKING,
+    in: SQL_REPORT_PACKING,
+  })
+  const applied = new AppliedPosition(appliedMemory)
+  const platform = { ...systemPlatform, openStorage: () => storage, openReader }
+  const started = NodeServer.start(
+    options,
+    port,
+    {
+      onFailure: fail,
+      onProgress: (progress) => host.post({ kind: 'progress', ...progress }),
+      onApplied: (state) => applied.update(state),
+      onEvent: (event) => host.post({ kind: 'event', event }),
+    },
+    platform,
+  ).catch((cause: unknown) => {
+    fail(cause)
+    return undefined
+  })
+
+  host.onBatch((batch) => {
+    for (const command of batch) void handle(command)
+  })
+  void started.then((server) => server && host.post({ kind: 'ready', info: server.info }))
+
+  async function handle(command: HostCommand): Promise<void> {
+    const server = await started
+    if (command.kind === 'stop') {
+      await server?.stop()
+      sqlPort.close()
+      host.post({ kind: 'stopped' })
+      host.close()
+      return
+    }
+    const client = createThreadPort(command.port, systemClock, THREAD_FRAME_PACKING)
+    const channel = createThreadChannel(client, command.peerId, CLIENT_PROTOCOL)
+    // If the handshake fails, the client gets the reason on its channel.
+    if (server) await server.serveLocal(channel).catch(() => undefined)
+    else channel.abort(new Error('the node did not start'))
+  }
+}

@@ -1,0 +1,174 @@
+import type { Channel } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { MessageCodec, Port, PortCodecs } from '@quorumlite/runtime'
+
+/** Messages on a port that replaces a network stream. `taken` acknowledges a frame, so that the sender can limit what it sends. */
+export type ThreadFrame =
+  | { readonly kind: 'frame'; readonly bytes: Uint8Array }
+  | { readonly kind: 'taken'; readonly bytes: number }
+  | { readonly kind: 'end'; readonly reason: string | undefined }
+
+/** Longer frames are transferred to the other thread instead of being copied into a buffer with others. */
+const PACKED_BYTES_MAX = 16 * 1024
+
+const Tag = { frame: 1, taken: 2 } as const
+
+const packing: MessageCodec<ThreadFrame> = {
+  encode(frame, writer) {
+    if (frame.kind === 'frame' && frame.bytes.length <= PACKED_BYTES_MAX) {
+      writer.u8(Tag.frame)
+      writer.bytes(frame.bytes)
+      return true
+    }
+    if (frame.kind !== 'taken') return false
+    writer.u8(Tag.taken)
+    writer.number(frame.bytes)
+    return true
+  },
+  decode(reader) {
+    if (reader.u8() === Tag.frame) return { kind: 'frame', bytes: reader.bytes() }
+    return { kind: 'taken', bytes: reader.number() }
+  },
+}
+
+/** For ports between threads: to transfer each short frame separately costs more than to process it. */
+export const THREAD_FRAME_PACKING: PortCodecs<ThreadFrame, ThreadFrame> = {
+  out: packing,
+  in: packing,
+}
+
+/** Unacknowledged bytes at which `send` returns false. */
+const HIGH_WATER_BYTES = 4 << 20
+
+/**
+ * Creates a channel between two threads of one process. The driver of an application uses it to reach the embedded node, with the same
+ * frames as over the network.
+ */
+export function createThreadChannel(
+  port: Port<ThreadFrame, ThreadFrame>,
+  remotePeer: string,
+  protocol: string,
+): Channel {
+  return new ThreadChannel(port, remotePeer, protocol)
+}
+
+class ThreadChannel implements Channel {
+  readonly remotePeer: string
+  readonly protocol: string
+  readonly closed: Promise<Error | undefined>
+  readonly #port: Port<ThreadFrame, ThreadFrame>
+  #resolveClosed: (reason: Error | undefined) => void = () => undefined
+  #listener: ((frame: Uint8Array) => void) | undefined
+  #waiting: Uint8Array[] = []
+  #paused = false
+  #ended = false
+  #unacknowledgedBytes = 0
+  #drained: { resolve: () => void; reject: (cause: Error) => void }[] = []
+
+  constructor(port: Port<ThreadFrame, ThreadFrame>, remotePeer: string, protocol: string) {
+    this.#port = port
+    this.remotePeer = remotePeer
+    this.protocol = protocol
+    this.closed = new Promise((resolve) => (this.#resolveClosed = resolve))
+    port.onBatch((batch) => {
+      for (const frame of batch) this.#onFrame(frame)
+    })
+    port.onClosed((cause) => this.#end(cause))
+  }
+
+  send(frame: Uint8Array): boolean {
+    if (this.#ended) return false
+    this.#unacknowledgedBytes += frame.length
+    this.#post(frame)
+    return this.#unacknowledgedBytes < HIGH_WATER_BYTES
+  }
+
+  /** Does nothing: messages are posted once a tick anyway. */
+  flush(): void {}
+
+  drained(): Promise<void> {
+    if (this.#ended) return Promise.reject(closedError())
+    if (this.#unacknowledgedBytes < HIGH_WATER_BYTES) return Promise.resolve()
+    return new Promise((resolve, reject) => this.#drained.push({ resolve, reject }))
+  }
+
+  onFrame(listener: ((frame: Uint8Array) => void) | undefined): void {
+    this.#listener = listener
+    if (listener && this.#waiting.length > 0) queueMicrotask(() => this.#deliver())
+  }
+
+  /** Does nothing: both ends are in the same process and trust each other. */
+  limitFrames(_bytesMax: number): void {}
+
+  pause(): void {
+    this.#paused = true
+  }
+
+  resume(): void {
+    this.#paused = false
+    if (this.#waiting.length > 0) queueMicrotask(() => this.#deliver())
+  }
+
+  close(): Promise<void> {
+    if (!this.#ended) {
+      this.#port.post({ kind: 'end', reason: undefined })
+      this.#end(undefined)
+    }
+    return Promise.resolve()
+  }
+
+  abort(reason: Error): void {
+    if (this.#ended) return
+    this.#port.post({ kind: 'end', reason: reason.message })
+    this.#end(reason)
+  }
+
+  #post(frame: Uint8Array): void {
+    if (frame.length <= PACKED_BYTES_MAX) return this.#port.post({ kind: 'frame', bytes: frame })
+    // To post a view of a larger buffer would copy all of that buffer.
+    const bytes = frame.byteLength === frame.buffer.byteLength ? frame : new Uint8Array(frame)
+    this.#port.post({ kind: 'frame', bytes }, [bytes.buffer as ArrayBuffer])
+  }
+
+  #onFrame(frame: ThreadFrame): void {
+    switch (frame.kind) {
+      case 'frame':
+        this.#waiting.push(frame.bytes)
+        return this.#deliver()
+      case 'taken':
+        this.#unacknowledgedBytes -= frame.bytes
+        if (this.#unacknowledgedBytes < HIGH_WATER_BYTES) this.#release()
+        return
+      case 'end':
+        return this.#end(frame.reason === undefined ? undefined : new Error(frame.reason))
+    }
+  }
+
+  #deliver(): void {
+    while (this.#listener && !this.#paused && !this.#ended) {
+      const frame = this.#waiting.shift()
+      if (!frame) return
+      this.#port.post({ kind: 'taken', bytes: frame.length })
+      this.#listener(frame)
+    }
+  }
+
+  #release(): void {
+    const waiting = this.#drained
+    this.#drained = []
+    for (const { resolve } of waiting) resolve()
+  }
+
+  #end(reason: Error | undefined): void {
+    if (this.#ended) return
+    this.#ended = true
+    for (const { reject } of this.#drained) reject(closedError())
+    this.#drained = []
+    this.#port.close()
+    this.#resolveClosed(reason)
+  }
+}
+
+function closedError(): QuorumliteError {
+  return new QuorumliteError('CLOSED', 'the channel between the threads is closed')
+}

@@ -1,0 +1,153 @@
+import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
+import { createThreadPort, systemClock } from '@quorumlite/runtime'
+import { startSqlWorker } from '@quorumlite/sql'
+import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
+import { QuorumliteError, failureToError } from '@quorumlite/wire'
+import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
+import type { ResolvedNodeOptions } from '../api/options.ts'
+import type { NodeServerEvents } from '../startup/node-server.ts'
+import { AppliedPosition } from './applied-position.ts'
+import { openSharedMemoryDatabases } from './local-databases.ts'
+import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
+import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
+
+type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent'>
+
+/**
+ * Opens a node in two worker threads, one for the replica and one for SQL. So neither a busy application nor a long query delays
+ * heartbeats.
+ */
+export async function openWorkerNode(
+  options: ResolvedNodeOptions,
+  listeners: Listeners = {},
+): Promise<Node> {
+  const node = new WorkerNode(options, listeners)
+  try {
+    await node.ready
+  } catch (cause) {
+    await node.stop()
+    throw cause
+  }
+  return node
+}
+
+class WorkerNode implements Node {
+  readonly ready: Promise<void>
+  readonly failed: Promise<Error>
+  readonly #listeners: Listeners
+  #info: NodeInfo | undefined
+  readonly #hostPort: MessagePort
+  /** To the SQL worker, for reads in this thread. */
+  readonly #localPort: MessagePort
+  readonly #applied = new AppliedPosition()
+  readonly #sqlWorker: Worker
+  readonly #replicaWorker: Worker
+  #fail: (cause: Error) => void = () => undefined
+  #onStopped: () => void = () => undefined
+  #stopping: Promise<void> | undefined
+
+  constructor(options: ResolvedNodeOptions, listeners: Listeners) {
+    this.#listeners = listeners
+    const sql = new MessageChannel()
+    const host = new MessageChannel()
+    const local = new MessageChannel()
+    this.#hostPort = host.port1
+    this.#localPort = local.port2
+    this.#sqlWorker = startSqlWorker(
+      { options, port: sql.port1, localPort: local.port1 },
+      RESOURCE_LIMITS,
+    )
+    const { memory: appliedMemory } = this.#applied
+    const data = { options, sqlPort: sql.port2, hostPort: host.port2, appliedMemory }
+    this.#replicaWorker = startReplicaWorker(data)
+    this.failed = new Promise((resolve) => (this.#fail = resolve))
+    this.ready = new Promise((resolve, reject) => {
+      createThreadPort<HostCommand, HostReport>(this.#hostPort, systemClock).onBatch((batch) => {
+        for (const report of batch) this.#onReport(report, resolve)
+      })
+      void this.failed.then(reject)
+    })
+    for (const worker of [this.#sqlWorker, this.#replicaWorker]) this.#watch(worker)
+  }
+
+  get info(): NodeInfo {
+    if (!this.#info) throw new QuorumliteError('CLOSED', 'the node has not started')
+    return this.#info
+  }
+
+  connect(peerId: string): Channel {
+    const { port1, port2 } = new MessageChannel()
+    const command: HostCommand = { kind: 'connect', port: port2, peerId }
+    this.#hostPort.postMessage([command], [port2])
+    const port = createThreadPort(port1, systemClock, THREAD_FRAME_PACKING)
+    return createThreadChannel(port, this.info.peerId, CLIENT_PROTOCOL)
+  }
+
+  openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
+    return openSharedMemoryDatabases(this.#localPort, options, this.#applied)
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop()
+    return this.#stopping
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop()
+  }
+
+  async #stop(): Promise<void> {
+    const stopped = new Promise<void>((resolve) => (this.#onStopped = resolve))
+    this.#hostPort.postMessage([{ kind: 'stop' } satisfies HostCommand])
+    await stopped
+    await Promise.all([this.#sqlWorker.terminate(), this.#replicaWorker.terminate()])
+    this.#hostPort.close()
+    this.#localPort.close()
+  }
+
+  #onReport(report: HostReport, onReady: () => void): void {
+    switch (report.kind) {
+      case 'ready':
+        this.#info = report.info
+        return onReady()
+      case 'failed':
+        return this.#fail(failureToError(report.failure))
+      case 'stopped':
+        return this.#onStopped()
+      case 'progress':
+        return this.#listeners.onProgress?.({ pages: report.pages, pagesTotal: report.pagesTotal })
+      case 'event':
+        return this.#listeners.onEvent?.(report.event)
+    }
+  }
+
+  /** The node fails if one of its workers exits. The process of the application continues. */
+  #watch(worker: Worker): void {
+    const onExit = (cause: Error): void => {
+      if (this.#stopping) return this.#onStopped()
+      this.#fail(new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, { cause }))
+    }
+    worker.on('error', onExit)
+    worker.on('exit', (code) => onExit(new Error(`its exit code is ${code}`)))
+  }
+}
+
+const RESOURCE_LIMITS = {
+  /** SQLite's recursion on deeply nested SQL needs up to a megabyte of stack. */
+  stackSizeMb: 32,
+  /**
+   * V8 collects the whole heap as soon as less than the young generation is left of its limit, and buffers count towards that. With
+   * its default semi-spaces of 16 MiB, a busy follower did so every second, which took a tenth of its time.
+   */
+  maxYoungGenerationSizeMb: 24,
+}
+
+/** Workers run built files, also if a test runs this file from its source. */
+function startReplicaWorker(data: ReplicaWorkerData): Worker {
+  const folder = import.meta.url.endsWith('.ts') ? '../../dist/host' : '.'
+  return new Worker(new URL(`${folder}/replica-worker-entry.js`, import.meta.url), {
+    workerData: data,
+    transferList: [data.sqlPort, data.hostPort],
+    resourceLimits: RESOURCE_LIMITS,
+  })
+}

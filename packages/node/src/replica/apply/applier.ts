@@ -1,0 +1,134 @@
+import type { Entry, RawNode } from '@quorumlite/raft'
+import type { SqlClient } from '@quorumlite/sql'
+import type { EntryPayload } from '@quorumlite/wire'
+import type { Checkpointer } from '../checkpoint/checkpointer.ts'
+import type { Recovery } from '../checkpoint/recovery.ts'
+import type { LeaderActivation } from '../leadership/leader-activation.ts'
+import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
+import type { ApplyQueue } from './apply-queue.ts'
+import type { MemoryAdmission } from './memory-admission.ts'
+import type { PageApplier } from './page-applier.ts'
+
+export interface ApplierOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly sql: SqlClient
+  readonly pages: PageApplier
+  readonly queue: ApplyQueue
+  readonly memory: MemoryAdmission
+  readonly leader: LeaderActivation
+  readonly recovery: Recovery
+  readonly checkpointer: Checkpointer
+  /** Called after entries were applied and before any of them is published. */
+  readonly onApplied: (membersChanged: boolean) => void
+  readonly onFailure: (cause: unknown) => void
+}
+
+const NONE: readonly Entry[] = []
+
+/** Applies committed entries in log order: to the state machine, then to the pages of the SQL worker. */
+export class Applier {
+  readonly #options: ApplierOptions
+  /** Received and not applied. */
+  #entries: readonly Entry[] = NONE
+  /** Set while the first entry waits for memory. A new object for each wait, so that `clear` can cancel it. */
+  #wait: object | undefined
+  #onAllApplied: (() => void) | undefined
+  #atCommitBoundary: (() => void)[] = []
+
+  constructor(options: ApplierOptions) {
+    this.#options = options
+    options.sql.on('checkpointRequested', () => void this.#freeMemory())
+  }
+
+  apply(entries: readonly Entry[]): void {
+    this.#entries = this.#entries.length > 0 ? this.#entries.concat(entries) : entries
+    if (!this.#wait) this.#run()
+  }
+
+  /** Calls `run` when all received entries are applied and the SQL worker is not too far behind. Replaces an earlier call. */
+  whenApplied(run: () => void): void {
+    this.#onAllApplied = run
+    this.#checkAllApplied()
+  }
+
+  /**
+   * Calls `run` at a log position where no fragmented commit is open, and before anything else is applied. A snapshot taken
+   * inside such a commit would lack its first fragments.
+   */
+  atCommitBoundary(run: () => void): void {
+    this.#atCommitBoundary.push(run)
+    this.#checkCommitBoundary()
+  }
+
+  /** Drops entries that are not applied: a snapshot replaces them. */
+  clear(): void {
+    this.#entries = NONE
+    this.#wait = undefined
+    this.#onAllApplied = undefined
+  }
+
+  #run(): void {
+    const { raft, state, pages, queue, leader, recovery, checkpointer, onApplied } = this.#options
+    leader.endIfLost()
+    let membersChanged = false
+    let count = 0
+    for (const entry of this.#entries) {
+      const payload = decodePayload(entry)
+      if (!this.#admits(payload)) break
+      const result = state.apply(entry, (change) => raft.applyConfChange(change), payload)
+      pages.apply(entry, result, recovery.isVerifiable(entry.index))
+      if (result.kind === 'configured') membersChanged = true
+      recovery.onApplied(state)
+      // After each entry: batches could always end inside a fragmented commit.
+      this.#checkCommitBoundary()
+      if (recovery.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
+      count++
+    }
+    if (count === 0) return
+    this.#entries = count < this.#entries.length ? this.#entries.slice(count) : NONE
+    onApplied(membersChanged)
+    queue.markApplied(state.appliedIndex)
+    leader.activate()
+    recovery.checkFinished(state)
+  }
+
+  #admits(payload: EntryPayload | undefined): boolean {
+    const wait = {}
+    const isAdmitted = this.#options.memory.admits(payload, () => {
+      if (this.#wait === wait) this.#resume()
+    })
+    this.#wait = isAdmitted ? undefined : wait
+    return isAdmitted
+  }
+
+  #resume(): void {
+    try {
+      this.#run()
+      this.#checkAllApplied()
+    } catch (cause) {
+      this.#options.onFailure(cause)
+    }
+  }
+
+  #checkAllApplied(): void {
+    const run = this.#onAllApplied
+    if (this.#entries.length > 0 || !run) return
+    this.#onAllApplied = undefined
+    this.#options.queue.whenDrained(run)
+  }
+
+  #checkCommitBoundary(): void {
+    if (this.#atCommitBoundary.length === 0 || !this.#options.state.isAtCommitBoundary) return
+    const waiting = this.#atCommitBoundary
+    this.#atCommitBoundary = []
+    for (const run of waiting) run()
+  }
+
+  /** The SQL worker needs a checkpoint to evict databases. It gets an answer even if no checkpoint can be made. */
+  async #freeMemory(): Promise<void> {
+    const { recovery, checkpointer, state, sql } = this.#options
+    if (recovery.isConsistentAt(state.appliedIndex)) await checkpointer.checkpoint()
+    sql.send({ kind: 'checkpointFinished' })
+  }
+}

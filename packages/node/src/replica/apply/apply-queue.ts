@@ -1,0 +1,171 @@
+import type { GroupStorage } from '@quorumlite/storage'
+import {
+  PACKED_BYTES_MAX,
+  type CopyDatabaseCommand,
+  type CreateDatabaseCommand,
+  type DropDatabaseCommand,
+  type SqlClient,
+} from '@quorumlite/sql'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { ApplyResult } from '../state-machine/state-machine.ts'
+import { FragmentStaging } from './fragment-staging.ts'
+
+/** A result that the SQL worker has to follow: changed pages, or a database that came, went or got another limit. */
+export type DatabaseChange = Extract<
+  ApplyResult,
+  { kind: 'committed' | 'fragment' | 'created' | 'copied' | 'dropped' | 'limited' }
+>
+
+/** Changes up to a log index that were posted to the SQL worker and are not published yet. */
+interface PostedChanges {
+  readonly index: number
+  readonly bytes: number
+}
+
+/**
+ * Brings page changes of applied entries to the SQL worker, in log order. If more than `appliedAheadBytesMax` of them are not
+ * published yet, the Raft node hands out no further entries: they wait in the log, where they need no memory.
+ */
+export class ApplyQueue {
+  readonly #sql: SqlClient
+  readonly #staging: FragmentStaging
+  readonly #bytesMax: number
+  /** Page bytes posted since the last `markApplied`. */
+  #unmarkedBytes = 0
+  #posted: PostedChanges[] = []
+  #postedBytes = 0
+  #onDrained: (() => void) | undefined
+  #isOpen = true
+
+  constructor(
+    sql: SqlClient,
+    storage: Pick<GroupStorage, 'entries'>,
+    { appliedAheadBytesMax }: Pick<NodeLimits, 'appliedAheadBytesMax'>,
+  ) {
+    this.#sql = sql
+    this.#bytesMax = appliedAheadBytesMax
+    this.#staging = new FragmentStaging(sql, storage)
+    sql.on('applied', ({ index }) => this.#onPublished(index))
+  }
+
+  /** The databases of the SQL worker are corrupt. Changes are dropped until `open`. */
+  close(): void {
+    this.#isOpen = false
+    this.#staging.reset()
+    this.#posted = []
+    this.#postedBytes = 0
+    this.#resume()
+  }
+
+  /** The databases are restored as of this log index. */
+  open(index: number): void {
+    this.#isOpen = true
+    this.markApplied(index)
+  }
+
+  /** A snapshot has replaced the databases. */
+  reset(): void {
+    this.#staging.reset()
+  }
+
+  /** `verify`: the pages are exactly those before the change, so that the SQL worker can check the result. */
+  push(change: DatabaseChange, verify: boolean): void {
+    if (this.#isOpen) this.replay(change, verify)
+  }
+
+  /** Like `push`, also while the queue is closed: for the component that restores the databases. */
+  replay(change: DatabaseChange, verify: boolean): void {
+    switch (change.kind) {
+      case 'committed':
+        return this.#commit(change, verify)
+      case 'fragment':
+        this.#unmarkedBytes += change.pages.length
+        return this.#staging.add(change.fragmented, change.pages)
+      case 'limited':
+        return this.#setSizeLimit(change.database, change.pagesMax)
+      case 'copied': {
+        this.#sql.send(toCommand(change, verify))
+        const { id, pagesMax } = change.database
+        if (pagesMax > 0) this.#setSizeLimit(id, pagesMax)
+        return
+      }
+      case 'created':
+      case 'dropped':
+        return this.#sql.send(toCommand(change, verify))
+    }
+  }
+
+  /** Drops staged fragments of commits that will never be completed. */
+  discardFragments(databases: readonly number[]): void {
+    if (databases.length > 0) this.#staging.discard(databases)
+  }
+
+  /** All changes up to this log index were pushed: the SQL worker publishes them. */
+  markApplied(index: number): void {
+    if (!this.#isOpen) return
+    this.#posted.push({ index, bytes: this.#unmarkedBytes })
+    this.#postedBytes += this.#unmarkedBytes
+    this.#unmarkedBytes = 0
+    this.#sql.send({ kind: 'markApplied', index })
+  }
+
+  /** Calls `run` as soon as the SQL worker is not too far behind. A later call replaces an earlier one that still waits. */
+  whenDrained(run: () => void): void {
+    if (this.#postedBytes <= this.#bytesMax) return run()
+    this.#onDrained = run
+  }
+
+  #commit(
+    {
+      database: { id: database },
+      pages,
+      fragmented,
+    }: Extract<DatabaseChange, { kind: 'committed' }>,
+    verify: boolean,
+  ): void {
+    if (!pages) return
+    this.#unmarkedBytes += pages.length
+    if (fragmented) return this.#staging.complete(fragmented, pages.slice(), verify)
+    // Small commits are copied into the message anyway. The others must not be views of the log's memory.
+    const own = pages.length > PACKED_BYTES_MAX ? pages.slice() : pages
+    this.#sql.send({ kind: 'applyCommit', database, pages: own, verify })
+  }
+
+  #setSizeLimit(database: number, pagesMax: number): void {
+    this.#sql.send({ kind: 'setSizeLimit', database, pagesMax })
+  }
+
+  #onPublished(index: number): void {
+    let count = 0
+    for (const posted of this.#posted) {
+      if (posted.index > index) break
+      this.#postedBytes -= posted.bytes
+      count++
+    }
+    this.#posted.splice(0, count)
+    if (this.#postedBytes <= this.#bytesMax) this.#resume()
+  }
+
+  #resume(): void {
+    const run = this.#onDrained
+    this.#onDrained = undefined
+    run?.()
+  }
+}
+
+function toCommand(
+  change: Extract<DatabaseChange, { kind: 'created' | 'copied' | 'dropped' }>,
+  verify: boolean,
+): CreateDatabaseCommand | CopyDatabaseCommand | DropDatabaseCommand {
+  const { id: database, name, family, pageCount, checksum } = change.database
+  switch (change.kind) {
+    case 'created':
+      return { kind: 'createDatabase', database, name, family, page1: change.page1.slice() }
+    case 'copied': {
+      const source = change.source.id
+      return { kind: 'copyDatabase', database, name, family, source, pageCount, checksum, verify }
+    }
+    case 'dropped':
+      return { kind: 'dropDatabase', database }
+  }
+}

@@ -1,0 +1,74 @@
+import type { GroupStorage } from '@quorumlite/storage'
+import { decodeEntryPayload } from '@quorumlite/wire'
+import { assert } from '@quorumlite/runtime'
+import type { SqlClient } from '@quorumlite/sql'
+import type { FragmentedCommit } from '../state-machine/fragmented-commits.ts'
+
+/**
+ * Sends fragments of commits of other nodes to the SQL worker as they are applied, so that little work is left for the last entry.
+ * A leader does not stage its own commits. If it loses their speculative version meanwhile, it catches up from the log.
+ */
+export class FragmentStaging {
+  readonly #sql: SqlClient
+  readonly #storage: Pick<GroupStorage, 'entries'>
+  /** How many fragments of its open commit were sent, by database. */
+  readonly #staged = new Map<number, number>()
+
+  constructor(sql: SqlClient, storage: Pick<GroupStorage, 'entries'>) {
+    this.#sql = sql
+    this.#storage = storage
+  }
+
+  /** `pages` are those of the last fragment. */
+  add(commit: FragmentedCommit, pages: Uint8Array): void {
+    const { database, indexes } = commit
+    if (indexes.length === 1) this.#staged.delete(database)
+    this.#catchUp(commit, indexes.length - 1)
+    this.#send(database, pages)
+  }
+
+  complete(commit: FragmentedCommit, header: Uint8Array, verify: boolean): void {
+    const { database, indexes } = commit
+    this.#catchUp(commit, indexes.length)
+    this.#staged.delete(database)
+    this.#sql.send({ kind: 'applyStagedCommit', database, header, verify })
+  }
+
+  /** The open commits of these databases will not be completed. */
+  discard(databases: readonly number[]): void {
+    for (const database of databases) {
+      if (!this.#staged.delete(database)) continue
+      this.#sql.send({ kind: 'discardStagedCommit', database })
+    }
+  }
+
+  /** The SQL worker has new databases, without staged fragments. */
+  reset(): void {
+    this.#staged.clear()
+  }
+
+  #catchUp({ database, indexes }: FragmentedCommit, end: number): void {
+    for (let i = this.#staged.get(database) ?? 0; i < end; i++) {
+      this.#send(database, this.#readFragment(indexes[i]!))
+    }
+  }
+
+  /** No checkpoint is made while a fragmented commit is open, so the log still has the entry. */
+  #readFragment(index: number): Uint8Array {
+    const [entry] = this.#storage.entries(index, index + 1, Infinity)
+    assert(entry, 'the log has the fragments of an open commit')
+    const { body } = decodeEntryPayload(entry.data)
+    assert(body.kind === 'fragment', 'the log has a fragment where one was applied')
+    return body.value.pages
+  }
+
+  #send(database: number, pages: Uint8Array): void {
+    const staged = this.#staged.get(database) ?? 0
+    this.#staged.set(database, staged + 1)
+    // A copy, because the buffer is transferred to the other thread.
+    const own = new Uint8Array(pages)
+    this.#sql.send({ kind: 'stageFragment', database, first: staged === 0, pages: own }, [
+      own.buffer,
+    ])
+  }
+}

@@ -1,0 +1,72 @@
+import type { Entry } from '@quorumlite/raft'
+import type { Execution, SqlClient } from '@quorumlite/sql'
+import type { Proposals } from '../raft/proposals.ts'
+import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import type { WriterEpochs } from '../writes/writer-epochs.ts'
+import type { ApplyQueue } from './apply-queue.ts'
+
+export interface PageApplierOptions {
+  readonly state: StateMachine
+  readonly sql: SqlClient
+  readonly queue: ApplyQueue
+  readonly proposals: Proposals
+  readonly epochs: WriterEpochs
+}
+
+/** Brings the page changes of applied entries to the SQL worker: it publishes its own speculative commits and applies all others. */
+export class PageApplier {
+  readonly #options: PageApplierOptions
+
+  constructor(options: PageApplierOptions) {
+    this.#options = options
+  }
+
+  /** Called for every applied entry, in log order. Completes the proposal if this node made it. */
+  apply(entry: Entry, result: ApplyResult, verify: boolean): void {
+    const own = this.#options.proposals.take(entry)
+    this.#applyPages(result, own?.execution, verify)
+    own?.onApplied(entry, result)
+  }
+
+  #applyPages(result: ApplyResult, execution: Execution | undefined, verify: boolean): void {
+    const { sql, queue, state, epochs } = this.#options
+    const isOwn = execution !== undefined && epochs.isCurrent(execution)
+    queue.discardFragments(state.fragments.takeDiscarded())
+    switch (result.kind) {
+      case 'committed': {
+        if (!result.pages) return
+        const { id: database } = result.database
+        if (isOwn) {
+          const { speculation } = execution
+          return sql.send({ kind: 'publishCommit', database, speculation })
+        }
+        // Speculative commits of this leader are built on another version.
+        if (epochs.term > 0) this.#abort(database)
+        return queue.push(result, verify)
+      }
+      case 'fragment':
+        // The SQL worker has the pages of its own commits already.
+        if (!isOwn) queue.push(result, verify)
+        return
+      case 'created':
+      case 'copied':
+        queue.push(result, verify)
+        return epochs.setSequence(result.database.id, result.database.sequence)
+      case 'limited':
+        return queue.push(result, verify)
+      case 'dropped':
+        queue.push(result, verify)
+        return epochs.delete(result.database.id)
+      case 'rejected':
+        // Later commits of the same epoch build on the rejected one. They will be rejected, too, and belong to an old epoch then.
+        if (isOwn) this.#abort(execution.database)
+    }
+  }
+
+  #abort(database: number): void {
+    const { sql, state, epochs } = this.#options
+    const sequence = state.databases.get(database)?.sequence ?? 0
+    const epoch = epochs.abort(database, sequence)
+    sql.send({ kind: 'abortSpeculation', database, epoch })
+  }
+}

@@ -1,0 +1,72 @@
+import type { PageWrite } from '@quorumlite/storage'
+import type { Clock } from '@quorumlite/runtime'
+import type { PinnedDatabase, PinnedPage, PinnedPages, SqlClient } from '@quorumlite/sql'
+
+export interface ChangedPageSource {
+  readonly sql: Pick<SqlClient, 'request'>
+  readonly clock: Clock
+  readonly pagesPerBatch: number
+  /** Called after each answer of the SQL worker. Throws if the pages are not needed any more. */
+  readonly assertWanted: () => void
+}
+
+export interface ChangedDatabase extends PinnedDatabase {
+  /** The version that the disk has. */
+  readonly sinceVersion: number
+}
+
+/** An answer that takes longer came after a long statement. */
+const LATE_ANSWER_MS = 20
+const LATE_ANSWER_BATCHES = 4
+
+/**
+ * Reads the changed pages of pinned versions, in batches for the disk. A batch may have pages of many databases: each is synced once,
+ * which matters when thousands of databases have one changed page.
+ */
+export async function* readChangedPages(
+  source: ChangedPageSource,
+  pin: number,
+  databases: readonly ChangedDatabase[],
+): AsyncGenerator<readonly PageWrite[]> {
+  let batch: PageWrite[] = []
+  for await (const pages of readAnswers(source, pin, databases)) {
+    batch.push(...pages)
+    if (batch.length < source.pagesPerBatch) continue
+    yield batch
+    batch = []
+  }
+  if (batch.length > 0) yield batch
+}
+
+async function* readAnswers(
+  { sql, clock, pagesPerBatch, assertWanted }: ChangedPageSource,
+  pin: number,
+  databases: readonly ChangedDatabase[],
+): AsyncGenerator<readonly PageWrite[]> {
+  let pagesMax = pagesPerBatch
+  const read = async (position: number, fromPgno: number): Promise<PinnedPages> => {
+    const { database, sinceVersion } = databases[position]!
+    const startMs = clock.nowMs()
+    const range = { pin, database, sinceVersion, fromPgno, pagesMax }
+    const pages = await sql.request({ kind: 'readPinnedPages', ...range }, 'pinnedPages')
+    // When the SQL worker is busy, there are few answers. Larger ones keep the checkpoint ahead of the writes.
+    pagesMax = pagesPerBatch * (clock.nowMs() - startMs > LATE_ANSWER_MS ? LATE_ANSWER_BATCHES : 1)
+    return pages
+  }
+  let position = 0
+  let reading = databases.length > 0 ? read(position, 1) : undefined
+  while (reading) {
+    const { database } = databases[position]!
+    const { pages, next }: PinnedPages = await reading
+    assertWanted()
+    if (next === 0) position++
+    // Requests the next pages before these are written, since the SQL worker may be busy for a while.
+    reading = position < databases.length ? read(position, Math.max(1, next)) : undefined
+    reading?.catch(() => undefined)
+    yield pages.map((page) => toPageWrite(database, page))
+  }
+}
+
+export function toPageWrite(database: number, { pgno, data, hash }: PinnedPage): PageWrite {
+  return { database, pgno, data, hash }
+}

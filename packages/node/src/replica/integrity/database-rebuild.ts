@@ -1,0 +1,108 @@
+import type { GroupStorage } from '@quorumlite/storage'
+import type { Clock } from '@quorumlite/runtime'
+import type { SqlClient } from '@quorumlite/sql'
+import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
+import type { Checkpointer } from '../checkpoint/checkpointer.ts'
+import { Recovery } from '../checkpoint/recovery.ts'
+import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+
+export interface DatabaseRebuildOptions {
+  readonly storage: GroupStorage
+  readonly sql: SqlClient
+  /** Continues to apply entries during the rebuild. */
+  readonly state: StateMachine
+  readonly queue: ApplyQueue
+  readonly checkpointer: Checkpointer
+  readonly clock: Clock
+}
+
+/** Log bytes replayed without interruption, so that heartbeats are not delayed. */
+const REPLAYED_BYTES = 1 << 20
+
+/**
+ * Rebuilds the databases of the SQL worker while the node runs, as a start does: from the pages of the last checkpoint and the log
+ * after it. The SQL worker verifies the result against the checksums in the log.
+ */
+export class DatabaseRebuild {
+  readonly #options: DatabaseRebuildOptions
+  #stop: ((cause: Error) => void) | undefined
+
+  constructor(options: DatabaseRebuildOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Resolves when the databases are verified and published, and the apply queue is open again. No checkpoint may run meanwhile.
+   * @throws QuorumliteError STORAGE_DAMAGED or DIVERGED if the data on disk is corrupt; the error that `stop` was called with
+   */
+  async run(): Promise<void> {
+    const { state, queue } = this.#options
+    let stopped: Error | undefined
+    const whenStopped = new Promise<never>((_resolve, reject) => {
+      this.#stop = (cause) => {
+        stopped = cause
+        reject(cause)
+      }
+    })
+    whenStopped.catch(() => undefined)
+    const assertRunning = (): void => {
+      if (stopped) throw stopped
+    }
+    try {
+      await this.#load(assertRunning)
+      queue.open(state.appliedIndex)
+      await Promise.race([whenStopped, this.#verify()])
+      assertRunning()
+    } catch (cause) {
+      queue.close()
+      throw cause
+    } finally {
+      this.#stop = undefined
+    }
+  }
+
+  /** Called if the SQL worker finds corruption again, or if a snapshot replaces the databases. */
+  stop(cause: Error): void {
+    this.#stop?.(cause)
+  }
+
+  /** The last replay step and the end of this function are in one tick, so that no entry is applied in between. */
+  async #load(assertRunning: () => void): Promise<void> {
+    const { storage, sql, state, queue, checkpointer, clock } = this.#options
+    const recovery = new Recovery(storage, sql)
+    const replayed = recovery.readState(state.clusterId)
+    queue.close()
+    const unfinished = await recovery.loadPages(replayed)
+    assertRunning()
+    await checkpointer.adopt(unfinished)
+    assertRunning()
+    while (replayed.appliedIndex < state.appliedIndex) {
+      this.#replay(recovery, replayed)
+      await new Promise<void>((resolve) => clock.setImmediate(resolve))
+      assertRunning()
+    }
+  }
+
+  #replay(recovery: Recovery, replayed: StateMachine): void {
+    const { storage, state, queue, checkpointer } = this.#options
+    const { appliedIndex, confState } = state
+    const next = replayed.appliedIndex + 1
+    for (const entry of storage.entries(next, appliedIndex + 1, REPLAYED_BYTES)) {
+      // The Raft node has applied the configuration changes already.
+      const result = replayed.apply(entry, () => confState)
+      queue.discardFragments(replayed.fragments.takeDiscarded())
+      if (isDatabaseChange(result)) queue.replay(result, recovery.isVerifiable(entry.index))
+      recovery.onApplied(replayed)
+      if (recovery.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
+    }
+  }
+
+  /** The SQL worker processes commands in order: it answers this one when everything before it has succeeded. */
+  async #verify(): Promise<void> {
+    await this.#options.sql.request({ kind: 'scrubMemory', pagesMax: 0 }, 'scrubbed')
+  }
+}
+
+function isDatabaseChange(result: ApplyResult): result is DatabaseChange {
+  return result.kind !== 'none' && result.kind !== 'rejected' && result.kind !== 'configured'
+}

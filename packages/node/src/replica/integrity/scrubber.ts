@@ -1,0 +1,112 @@
+import type { GroupStorage, PagePosition } from '@quorumlite/storage'
+import type { Clock, Timer } from '@quorumlite/runtime'
+import { packPages, type SqlClient } from '@quorumlite/sql'
+import { PAGE_BYTES, QuorumliteError, type IntegrityStatus } from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { Checkpointer } from '../checkpoint/checkpointer.ts'
+import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { Repair } from './repair.ts'
+
+export interface ScrubberOptions {
+  readonly storage: GroupStorage
+  readonly sql: SqlClient
+  readonly checkpointer: Checkpointer
+  readonly databases: DatabaseAvailability
+  readonly repair: Repair
+  readonly clock: Clock
+  readonly limits: Pick<NodeLimits, 'scrubBytesPerSecond'>
+  readonly onFailure: (cause: unknown) => void
+}
+
+/** Pages checked at a time, in memory and on disk. Takes half a millisecond in memory and some milliseconds on disk. */
+const SLICE_PAGES = 256
+
+/**
+ * Checks all pages in memory and on disk against their hashes, in a cycle and at a limited rate. So corruption of pages that are
+ * rarely read is found while other nodes still have intact ones.
+ */
+export class Scrubber {
+  readonly #options: ScrubberOptions
+  readonly #intervalMs: number
+  #timer: Timer | undefined
+  #isStopped = false
+  /** The last page on disk that was checked. */
+  #after: PagePosition | undefined
+  #isRewriting = false
+  readonly #scrubbed = { memoryPagesScrubbed: 0, diskPagesScrubbed: 0 }
+
+  constructor(options: ScrubberOptions) {
+    this.#options = options
+    this.#intervalMs = (SLICE_PAGES * PAGE_BYTES * 1_000) / options.limits.scrubBytesPerSecond
+  }
+
+  get status(): Pick<IntegrityStatus, 'memoryPagesScrubbed' | 'diskPagesScrubbed'> {
+    return this.#scrubbed
+  }
+
+  start(): void {
+    const { clock, limits } = this.#options
+    if (this.#isStopped || limits.scrubBytesPerSecond === 0) return
+    this.#timer = clock.setTimer(this.#intervalMs, () => void this.#checkSlice())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  async #checkSlice(): Promise<void> {
+    const { databases, onFailure } = this.#options
+    try {
+      if (!databases.corruption) await this.#checkMemory()
+      if (!databases.corruption && !this.#isRewriting) await this.#checkDisk()
+    } catch (cause) {
+      // `Repair` handles corruption in memory.
+      const code = cause instanceof QuorumliteError ? cause.code : undefined
+      if (code !== 'DIVERGED' && code !== 'CLOSED' && !this.#isStopped) onFailure(cause)
+    }
+    this.start()
+  }
+
+  async #checkMemory(): Promise<void> {
+    const command = { kind: 'scrubMemory', pagesMax: SLICE_PAGES } as const
+    const { pages } = await this.#options.sql.request(command, 'scrubbed')
+    this.#scrubbed.memoryPagesScrubbed += pages
+  }
+
+  async #checkDisk(): Promise<void> {
+    const { storage, sql } = this.#options
+    const {
+      pages,
+      corrupt: unreadable,
+      next,
+    } = await storage.inspectPages(this.#after, SLICE_PAGES)
+    this.#after = next
+    this.#scrubbed.diskPagesScrubbed += pages.length + unreadable.length
+    const corrupt = [...unreadable]
+    if (pages.length > 0) {
+      const packed = packPages(pages)
+      const command = { kind: 'checkPages', pages: packed } as const
+      const answer = await sql.request(command, 'checkedPages', [packed.bytes.buffer])
+      for (const position of answer.corrupt) {
+        const { database, pgno } = pages[position]!
+        corrupt.push({ database, pgno })
+      }
+    }
+    if (corrupt.length > 0) void this.#rewrite(corrupt)
+  }
+
+  /** Requests are answered from memory, where the page is intact: its hash is checked before it is written. */
+  async #rewrite(corrupt: readonly PagePosition[]): Promise<void> {
+    const { clock, repair, checkpointer } = this.#options
+    this.#isRewriting = true
+    const startMs = clock.nowMs()
+    const [{ database, pgno } = { database: 0, pgno: 0 }] = corrupt
+    const more = corrupt.length > 1 ? `, and ${corrupt.length - 1} more` : ''
+    const message = `page ${pgno} of database #${database} on disk does not match its hash${more}`
+    repair.reportCorruption('disk', message, corrupt)
+    await checkpointer.rewrite(corrupt)
+    this.#isRewriting = false
+    repair.reportRepair({ from: 'memory', tookMs: Math.round(clock.nowMs() - startMs) })
+  }
+}

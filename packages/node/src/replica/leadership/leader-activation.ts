@@ -1,0 +1,46 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { WriteService } from '../writes/write-service.ts'
+
+/** The first leader of a new cluster creates it, so that `connect()` needs no further setup. */
+const DEFAULT_DATABASE = 'main'
+
+/** Opens this node for writes when it leads and has applied an entry of its own term, and closes it when the term ends. */
+export class LeaderActivation {
+  readonly #raft: RawNode
+  readonly #state: StateMachine
+  readonly #writes: WriteService
+  readonly #databases: DatabaseAvailability
+
+  constructor(
+    raft: RawNode,
+    state: StateMachine,
+    writes: WriteService,
+    databases: DatabaseAvailability,
+  ) {
+    this.#raft = raft
+    this.#state = state
+    this.#writes = writes
+    this.#databases = databases
+  }
+
+  /** Called after entries were applied. With an entry of its own term, the leader knows all outcomes of its predecessors. */
+  activate(): void {
+    const { role, term } = this.#raft
+    const isReady = role === 'leader' && this.#state.appliedTerm === term
+    if (!isReady || this.#writes.term > 0 || this.#databases.corruption) return
+    this.#writes.beginTerm(term)
+    if (this.#state.databases.nextId > 1) return
+    // If the term ends first, the next leader creates it.
+    this.#writes.createInternally(DEFAULT_DATABASE).catch(() => undefined)
+  }
+
+  /** Called before anything is proposed: what was executed in a term must be proposed in the same term. */
+  endIfLost(): void {
+    const isLeader = this.#raft.role === 'leader'
+    const { term, isBusy } = this.#writes
+    const isOver = term > 0 ? !isLeader || this.#raft.term !== term : !isLeader && isBusy
+    if (isOver) this.#writes.endTerm()
+  }
+}

@@ -1,0 +1,76 @@
+import type { RawNode } from '@quorumlite/raft'
+import { randomBetween, type Clock, type Random, type Timer } from '@quorumlite/runtime'
+import type { ReadyLoop } from '../raft/ready-loop.ts'
+
+/** Spreads the campaigns of followers that detect the same failure. */
+const JITTER_MS = 50
+/** Time for an election before this node campaigns again. Doubled each time, since disks, networks and processors may be slow. */
+const ELECTION_MS = 100
+
+/**
+ * Shortens the failover after the leader's process has ended. If the connection to the leader has closed and a new one is refused,
+ * the follower campaigns at once instead of waiting for the election timeout. It forgets the leader first, because a follower with
+ * a leader ignores elections. A connection attempt that times out does not count: the network may be down.
+ */
+export class LeaderFailureDetector {
+  readonly #raft: RawNode
+  readonly #clock: Clock
+  readonly #random: Random
+  readonly #loop: Pick<ReadyLoop, 'wake'>
+  #timer: Timer | undefined
+  /** The leader whose process has ended; 0: none. */
+  #failedLeader = 0
+  #term = 0
+  #electionMs = ELECTION_MS
+  #nextCampaignMs = 0
+
+  constructor(raft: RawNode, clock: Clock, random: Random, loop: Pick<ReadyLoop, 'wake'>) {
+    this.#raft = raft
+    this.#clock = clock
+    this.#random = random
+    this.#loop = loop
+  }
+
+  /** The process of this node has ended. Called again at each refused connection attempt. */
+  onExited(nodeId: number): void {
+    if (nodeId === this.#raft.leader) {
+      this.#failedLeader = nodeId
+      this.#term = this.#raft.term
+      this.#electionMs = ELECTION_MS
+      this.#nextCampaignMs = 0
+      this.#raft.forgetLeader()
+      this.#loop.wake()
+    }
+    if (nodeId !== this.#failedLeader || this.#timer) return
+    if (this.#clock.nowMs() < this.#nextCampaignMs) return
+    this.#timer = this.#clock.setTimer(randomBetween(this.#random, 0, JITTER_MS), () => {
+      this.#timer = undefined
+      this.#campaign()
+    })
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  #campaign(): void {
+    if (this.#raft.leader !== 0) {
+      this.#failedLeader = 0
+      return
+    }
+    const electionMs = this.#electionMs * randomBetween(this.#random, 1, 2)
+    this.#nextCampaignMs = this.#clock.nowMs() + electionMs
+    this.#electionMs *= 2
+    if (this.#isOtherCandidateRunning()) return
+    this.#raft.campaign()
+    this.#loop.wake()
+  }
+
+  /** A new term means that another node has won the pre-vote, and so can expect a majority. */
+  #isOtherCandidateRunning(): boolean {
+    const { id, term, vote } = this.#raft.status()
+    const isNewTerm = term !== this.#term
+    this.#term = term
+    return isNewTerm && vote !== id
+  }
+}

@@ -1,0 +1,112 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
+import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { ReadyLoop } from '../raft/ready-loop.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { WriteService } from '../writes/write-service.ts'
+import { votersByProgress, type LeadershipTransfer } from './leadership-transfer.ts'
+
+export interface StepDownOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly writes: WriteService
+  readonly databases: DatabaseAvailability
+  readonly leadership: LeadershipTransfer
+  readonly diskSpace: DiskSpaceMonitor
+  readonly loop: ReadyLoop
+  readonly clock: Clock
+  readonly electionTimeoutMs: number
+}
+
+/**
+ * The disk counts as hung after this many election timeouts without a synced write. Under heavy load, single writes of three
+ * seconds were measured, and the next leader would have to write its vote to such a disk, too.
+ */
+const DISK_TIMEOUTS = 5
+/** If the disks of all nodes are nearly full, the leadership moves this often. */
+const LOW_DISK_PAUSE_MS = 60_000
+
+/**
+ * Gives up the leadership when this node cannot serve writes: its databases are corrupt, its disk hangs, or its disk is nearly
+ * full. If no other voter is reachable, it stays the leader, since an election without a majority would not help.
+ */
+export class StepDown {
+  readonly #options: StepDownOptions
+  /** Voters to which a transfer was tried. Some cannot lead, for example if they are being demoted. */
+  readonly #tried = new Set<number>()
+  #nextTransferMs = 0
+  #appliableIndex = 0
+  #appliableSinceMs = 0
+  #lowDiskTarget: number
+  #nextLowDiskTransferMs = 0
+  #isTransferring = false
+
+  constructor(options: StepDownOptions) {
+    this.#options = options
+    this.#lowDiskTarget = options.raft.id
+  }
+
+  tick(): void {
+    const isDiskHung = this.#isDiskHung()
+    if (isDiskHung || this.#options.databases.corruption) this.transferNow()
+    else if (this.#options.diskSpace.isLow) this.#transferInTurn()
+  }
+
+  /** Transfers the leadership without waiting for writes in flight, to the voter with the highest match index first. */
+  transferNow(): void {
+    const { raft, state, loop, clock, electionTimeoutMs } = this.#options
+    if (raft.role !== 'leader' || clock.nowMs() < this.#nextTransferMs) return
+    const voters = votersByProgress(raft, state)
+    if (voters.every((id) => this.#tried.has(id))) this.#tried.clear()
+    const target = voters.find((id) => !this.#tried.has(id))
+    if (target === undefined) return
+    this.#tried.add(target)
+    // The Raft node gives an attempt up after an election timeout.
+    this.#nextTransferMs = clock.nowMs() + electionTimeoutMs
+    raft.transferLeader(target)
+    loop.wake()
+  }
+
+  /**
+   * Whether entries are committed that this leader has not written for a long time. It applies and answers them only when its own
+   * disk has them.
+   */
+  #isDiskHung(): boolean {
+    const { raft, clock, electionTimeoutMs } = this.#options
+    const { role, commit, appliableIndex } = raft.status()
+    if (role !== 'leader' || commit <= appliableIndex || appliableIndex !== this.#appliableIndex) {
+      this.#appliableIndex = appliableIndex
+      this.#appliableSinceMs = clock.nowMs()
+      return false
+    }
+    return clock.nowMs() - this.#appliableSinceMs >= DISK_TIMEOUTS * electionTimeoutMs
+  }
+
+  /** Transfers the leadership to each of the other voters in turn: only the next leader knows whether its own disk has space. */
+  #transferInTurn(): void {
+    const { writes, clock, leadership } = this.#options
+    if (!writes.isOpen || this.#isTransferring) return
+    if (clock.nowMs() < this.#nextLowDiskTransferMs) return
+    const voters = this.#replicatingVoters()
+    const target = voters.find((id) => id > this.#lowDiskTarget) ?? voters[0]
+    if (target === undefined) return
+    this.#lowDiskTarget = target
+    this.#nextLowDiskTransferMs = clock.nowMs() + LOW_DISK_PAUSE_MS
+    this.#isTransferring = true
+    // If the transfer fails, this node continues as the leader and tries the next voter later.
+    leadership
+      .transfer(target)
+      .catch(() => undefined)
+      .finally(() => (this.#isTransferring = false))
+  }
+
+  /** The other voters that are reachable and up to date, by id. */
+  #replicatingVoters(): number[] {
+    const { raft, state } = this.#options
+    const { peers } = raft.status()
+    return votersByProgress(raft, state)
+      .filter((voter) => peers.some(({ id, state: mode }) => id === voter && mode === 'replicate'))
+      .toSorted((a, b) => a - b)
+  }
+}

@@ -1,0 +1,35 @@
+import type { Clock } from '@quorumlite/runtime'
+
+const POLL_MS = 10
+
+/** Runs administrative changes of members and leadership one at a time. */
+export class AdminQueue {
+  readonly #clock: Clock
+  #tail: Promise<unknown> = Promise.resolve()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  run<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#tail.then(change)
+    this.#tail = result.catch(() => undefined)
+    return result
+  }
+
+  /** Resolves with true as soon as the condition holds, or with false after the timeout. */
+  async waitUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {
+    const deadlineMs = this.#clock.nowMs() + timeoutMs
+    while (!condition()) {
+      if (this.#clock.nowMs() >= deadlineMs) return false
+      await this.pause()
+    }
+    return true
+  }
+
+  pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#clock.setTimer(POLL_MS, resolve)
+    })
+  }
+}

@@ -1,0 +1,27 @@
+/**
+ * Says what would happen if a voter was removed while others are down. Undefined if the cluster then tolerates as many further
+ * failures as before.
+ */
+export function findRemovalRisk(
+  nodeId: number,
+  voters: readonly number[],
+  up: ReadonlySet<number>,
+): string | undefined {
+  const down = voters.filter((voter) => !up.has(voter))
+  if (!voters.includes(nodeId) || down.length === 0) return undefined
+  const rest = voters.filter((voter) => voter !== nodeId)
+  const before = spareVoters(voters, up)
+  const after = spareVoters(rest, up)
+  if (after >= 0 && after >= before) return undefined
+  const without = `without the vote of node ${nodeId}`
+  const why = `while ${down.length === 1 ? 'node' : 'nodes'} ${down.join(', ')} cannot be reached`
+  return after < 0
+    ? `${without} there would be no majority, and all writes would stop, ${why}`
+    : `${without} the cluster would tolerate the loss of ${after} more nodes instead of ${before}, ${why}`
+}
+
+/** The number of voters that may fail in addition. Negative: there is no majority. */
+function spareVoters(voters: readonly number[], up: ReadonlySet<number>): number {
+  const majority = Math.floor(voters.length / 2) + 1
+  return voters.filter((voter) => up.has(voter)).length - majority
+}

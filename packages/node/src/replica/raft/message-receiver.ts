@@ -1,0 +1,67 @@
+import { MessageType, type Message, type RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import { QuorumliteError, decodeRaftFrame } from '@quorumlite/wire'
+import type { PeerNetwork } from './peer-network.ts'
+import type { ReadyLoop } from './ready-loop.ts'
+
+export interface RaftMessageReceiverOptions {
+  readonly group: number
+  readonly raft: RawNode
+  readonly loop: ReadyLoop
+  readonly network: PeerNetwork
+  readonly clock: Clock
+  readonly onFailure: (cause: unknown) => void
+}
+
+/** Passes Raft messages of the other members to the Raft node. */
+export class RaftMessageReceiver {
+  readonly #options: RaftMessageReceiverOptions
+  #lastLeaderContactMs = -Infinity
+
+  constructor(options: RaftMessageReceiverOptions) {
+    this.#options = options
+  }
+
+  /** Milliseconds since the last message of a leader; 0 on the leader, Infinity if there was none. */
+  get stalenessMs(): number {
+    const { raft, clock } = this.#options
+    return raft.role === 'leader' ? 0 : clock.nowMs() - this.#lastLeaderContactMs
+  }
+
+  onFrame(nodeId: number, frame: Uint8Array): void {
+    const { group, network, loop } = this.#options
+    const decoded = decodeOrUndefined(frame)
+    // Later frames of this stream cannot be trusted either.
+    if (!decoded) return network.reconnect(nodeId)
+    if (decoded.group !== group) return
+    for (const message of decoded.messages) {
+      if (message.from !== nodeId) continue
+      // Snapshots come on a stream of their own, with their pages.
+      if (message.type === MessageType.snapshot) continue
+      this.#step(message)
+    }
+    loop.wake()
+  }
+
+  #step(message: Message): void {
+    const { raft, clock, onFailure } = this.#options
+    if (raft.step(message) === 'diverged') onFailure(diverged(message.from))
+    if (message.from === raft.leader) this.#lastLeaderContactMs = clock.nowMs()
+  }
+}
+
+function diverged(nodeId: number): QuorumliteError {
+  return new QuorumliteError(
+    'DIVERGED',
+    `node ${nodeId} relies on log entries that this node does not have, or contradicts committed ones`,
+    { hint: 'A disk lost acknowledged data. Remove this node and let it join again.' },
+  )
+}
+
+function decodeOrUndefined(frame: Uint8Array): ReturnType<typeof decodeRaftFrame> | undefined {
+  try {
+    return decodeRaftFrame(frame)
+  } catch {
+    return undefined
+  }
+}

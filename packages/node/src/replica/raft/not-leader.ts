@@ -1,0 +1,14 @@
+import type { RawNode } from '@quorumlite/raft'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+
+/** For requests that need the leader: NOT_LEADER with its addresses or, if it is not known, NO_LEADER. */
+export function notLeader({ id, leader: leaderId }: RawNode, state: StateMachine): QuorumliteError {
+  const leader = state.members.get(leaderId)
+  if (!leader || leaderId === id) {
+    return new QuorumliteError('NO_LEADER', `node ${id} knows of no leader`)
+  }
+  return new QuorumliteError('NOT_LEADER', `node ${leaderId} is the leader`, {
+    details: { leaderId, leaderAddresses: leader.addresses },
+  })
+}

@@ -1,0 +1,148 @@
+import { NotLeaderError, ProposalDroppedError, type Entry, type RawNode } from '@quorumlite/raft'
+import type { Execution } from '@quorumlite/sql'
+import { SequentialIdMap } from '@quorumlite/wire'
+import type { ApplyResult } from '../state-machine/state-machine.ts'
+
+/** An entry that this leader wants in the log, or the entries of a fragmented commit. */
+export interface Proposal {
+  readonly payload: Uint8Array | FragmentSource
+  /** Proposals with the same key keep their order. Undefined: any order. */
+  readonly orderingKey?: number | undefined
+  /** The speculative commit that the entry makes durable. */
+  readonly execution?: Execution | undefined
+  readonly onApplied: (entry: Entry, result: ApplyResult) => void
+  /** The term ended first. The entry may still be committed, but this node does not follow it any more. */
+  readonly onLost?: (() => void) | undefined
+}
+
+/** The entries of a fragmented commit, which are encoded one after the other. */
+export interface FragmentSource {
+  /** The next entry; undefined while there is none. The source wakes the Ready loop when that changes. */
+  peek(): { readonly payload: Uint8Array; readonly last: boolean } | undefined
+  /** The entry that `peek` returned is in the log. */
+  onProposed(): void
+  /** One of the entries, but not the last, is applied. */
+  onFragmentApplied(): void
+}
+
+interface AppendedProposal extends Omit<Proposal, 'payload' | 'orderingKey'> {
+  readonly term: number
+}
+
+/**
+ * The proposals of this leader: queued until the Raft node accepts them, then kept by log index until they are applied. All of
+ * them end with the term, because followers do not forward proposals.
+ *
+ * Fragmented commits let proposals of other databases pass. Only one of them is proposed at a time, so that the log has
+ * positions without an open commit: checkpoints and snapshots need one.
+ */
+export class Proposals {
+  readonly #raft: RawNode
+  readonly #wake: () => void
+  #queue: Proposal[] = []
+  /** The fragmented commit of which a part is in the log. */
+  #fragmented: Proposal | undefined
+  readonly #appended = new SequentialIdMap<AppendedProposal>()
+
+  /** `wake` starts a turn of the Ready loop, which calls `flush`. */
+  constructor(raft: RawNode, wake: () => void) {
+    this.#raft = raft
+    this.#wake = wake
+  }
+
+  /** Whether everything that was proposed is applied. */
+  get isEmpty(): boolean {
+    return this.#queue.length === 0 && this.#appended.size === 0
+  }
+
+  /** Log entries of this leader that are not applied. */
+  get appendedCount(): number {
+    return this.#appended.size
+  }
+
+  enqueue(proposal: Proposal): void {
+    this.#queue.push(proposal)
+    this.#wake()
+  }
+
+  /** Follows an entry of this term that is in the log already. */
+  follow(
+    index: number,
+    { execution, onApplied, onLost }: Omit<Proposal, 'payload' | 'orderingKey'>,
+  ): void {
+    // Without the payload: the log has it.
+    this.#appended.set(index, { term: this.#raft.term, execution, onApplied, onLost })
+  }
+
+  /** Proposes what the Raft node accepts. The rest waits: too much is uncommitted, or the leadership is being transferred. */
+  flush(): void {
+    if (this.#queue.length === 0) return
+    const queue = this.#queue
+    const left: Proposal[] = []
+    const blocked = new Set<number>()
+    let done = 0
+    try {
+      for (; done < queue.length; done++) {
+        const proposal = queue[done]!
+        const { orderingKey } = proposal
+        const isBlocked = orderingKey !== undefined && blocked.has(orderingKey)
+        if (!isBlocked && this.#propose(proposal)) continue
+        left.push(proposal)
+        if (orderingKey !== undefined) blocked.add(orderingKey)
+      }
+      this.#queue = left
+    } catch (cause) {
+      this.#queue = [...left, ...queue.slice(done)]
+      if (cause instanceof NotLeaderError) this.#clearQueue()
+      else if (!(cause instanceof ProposalDroppedError)) throw cause
+    }
+  }
+
+  /** Removes and returns the proposal that made this entry. An entry of another term has replaced the proposed one. */
+  take(entry: Entry): AppendedProposal | undefined {
+    const proposal = this.#appended.get(entry.index)
+    if (!proposal) return undefined
+    this.#appended.delete(entry.index)
+    if (proposal.term === entry.term) return proposal
+    proposal.onLost?.()
+    return undefined
+  }
+
+  /** The term has ended. */
+  clear(): void {
+    this.#clearQueue()
+    const lost = this.#appended.entries()
+    this.#appended.clear()
+    for (const [, proposal] of lost) proposal.onLost?.()
+  }
+
+  #clearQueue(): void {
+    const lost = this.#queue
+    this.#queue = []
+    this.#fragmented = undefined
+    for (const proposal of lost) proposal.onLost?.()
+  }
+
+  /** Returns whether all of it is in the log. */
+  #propose(proposal: Proposal): boolean {
+    const { payload } = proposal
+    if (payload instanceof Uint8Array) {
+      this.follow(this.#raft.propose(payload), proposal)
+      return true
+    }
+    if (this.#fragmented && this.#fragmented !== proposal) return false
+    for (let next = payload.peek(); next; next = payload.peek()) {
+      this.#fragmented = proposal
+      const index = this.#raft.propose(next.payload)
+      payload.onProposed()
+      if (next.last) {
+        this.#fragmented = undefined
+        this.follow(index, proposal)
+        return true
+      }
+      const { execution } = proposal
+      this.follow(index, { execution, onApplied: () => payload.onFragmentApplied() })
+    }
+    return false
+  }
+}

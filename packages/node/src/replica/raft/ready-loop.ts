@@ -1,0 +1,194 @@
+import {
+  MessageType,
+  type Entry,
+  type HardState,
+  type Message,
+  type NodeId,
+  type RawNode,
+  type ReadState,
+  type Ready,
+  type Snapshot,
+  type SoftState,
+} from '@quorumlite/raft'
+import type { GroupStorage } from '@quorumlite/storage'
+import { type Clock, type Timer, assert } from '@quorumlite/runtime'
+
+/**
+ * After a commit, the leader tells the followers the commit index with the next entries. If none follow within this time, it sends
+ * a message of its own. That saves two messages for each follower when writes come one at a time.
+ */
+const COMMIT_SHARE_DELAY_MS = 5
+/** While more writes are pending, the next entries are waited for at most this many times as long. */
+const COMMIT_SHARE_DELAYS = 4
+
+/** What the replica does for the Raft node. Every call is made within a turn of the loop. */
+export interface ReadyHandlers {
+  /** Called at the beginning of a turn: hands waiting proposals and read requests to the Raft node. */
+  propose(): void
+  /** Whether pending requests will probably become entries. */
+  expectsEntries(): boolean
+  onSoftState(state: SoftState): void
+  /** Messages to one peer. They may be lost. */
+  send(to: NodeId, messages: readonly Message[]): void
+  /** The peer needs a snapshot. */
+  sendSnapshot(message: Message): void
+  /** Committed entries, in log order. */
+  apply(entries: readonly Entry[]): void
+  /** Calls `acknowledge` when more entries may be applied: until then, the Raft node hands out only a limited amount. */
+  whenApplied(acknowledge: () => void): void
+  onReadStates(states: readonly ReadState[]): void
+  onDroppedReads(contexts: readonly number[]): void
+  /** Replaces the state on disk and in memory by a received snapshot. */
+  install(snapshot: Snapshot, hardState: HardState): Promise<void>
+}
+
+/**
+ * Drives the Raft node of one group: takes its output (`Ready`) and processes it in the order that safety requires. Messages that
+ * need no durable state are sent before the disk write begins; votes and acknowledgements are sent after it is synced. There is
+ * one write at a time: entries that arrive meanwhile are written together by the next one (group commit).
+ */
+export class ReadyLoop {
+  readonly #raft: RawNode
+  readonly #storage: GroupStorage
+  readonly #clock: Clock
+  readonly #onFailure: (cause: unknown) => void
+  /** Undefined until `start`. */
+  #handlers: ReadyHandlers | undefined
+  #turn: Timer | undefined
+  #stopped = false
+  #hardState: HardState
+  #committed = 0
+  #shareTimer: Timer | undefined
+
+  /** `onFailure` is called at most once: a write failed, or a handler threw. The loop has stopped then. */
+  constructor(
+    raft: RawNode,
+    storage: GroupStorage,
+    clock: Clock,
+    onFailure: (cause: unknown) => void,
+  ) {
+    this.#raft = raft
+    this.#storage = storage
+    this.#clock = clock
+    this.#onFailure = onFailure
+    this.#hardState = storage.initialState().hardState
+  }
+
+  start(handlers: ReadyHandlers): void {
+    this.#handlers = handlers
+    this.wake()
+  }
+
+  /** The state of the Raft node has changed, or there is something to propose: runs one turn at the end of this tick. */
+  wake(): void {
+    const handlers = this.#handlers
+    if (!handlers || this.#turn || this.#stopped) return
+    this.#turn = this.#clock.setImmediate(() => {
+      this.#turn = undefined
+      this.#guard(() => this.#run(handlers))
+    })
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#turn?.cancel()
+    this.#shareTimer?.cancel()
+  }
+
+  #run(handlers: ReadyHandlers): void {
+    handlers.propose()
+    while (!this.#stopped && this.#raft.hasReady()) this.#handle(this.#raft.ready(), handlers)
+    this.#shareCommitLater(handlers)
+  }
+
+  #shareCommitLater(handlers: ReadyHandlers): void {
+    const { commit, role } = this.#raft
+    if (commit === this.#committed) return
+    this.#committed = commit
+    this.#shareTimer?.cancel()
+    if (role === 'leader' && !this.#stopped) this.#shareCommitAfter(COMMIT_SHARE_DELAYS, handlers)
+  }
+
+  #shareCommitAfter(delays: number, handlers: ReadyHandlers): void {
+    this.#shareTimer = this.#clock.setTimer(COMMIT_SHARE_DELAY_MS, () => {
+      if (delays > 1 && handlers.expectsEntries()) {
+        return this.#shareCommitAfter(delays - 1, handlers)
+      }
+      this.#raft.shareCommit()
+      this.wake()
+    })
+  }
+
+  #handle(ready: Ready, handlers: ReadyHandlers): void {
+    if (ready.hardState) this.#hardState = ready.hardState
+    if (ready.softState) handlers.onSoftState(ready.softState)
+    this.#send(ready.messages, handlers)
+    if (ready.appendSequence > 0) this.#persist(ready, handlers)
+    if (ready.committedEntries.length > 0) {
+      handlers.apply(ready.committedEntries)
+      const last = ready.committedEntries.at(-1)
+      assert(last, 'a list that is not empty has a last entry')
+      handlers.whenApplied(() => this.#raft.acknowledgeApply(last.index))
+    }
+    if (ready.readStates.length > 0) handlers.onReadStates(ready.readStates)
+    if (ready.droppedReads.length > 0) handlers.onDroppedReads(ready.droppedReads)
+  }
+
+  #persist(ready: Ready, handlers: ReadyHandlers): void {
+    const durable = this.#write(ready, handlers)
+    if (!durable) return this.#onPersisted(ready, handlers)
+    durable.then(
+      () => this.#guard(() => this.#onPersisted(ready, handlers)),
+      (cause: unknown) => this.#fail(cause),
+    )
+  }
+
+  /** The snapshot is installed first, since the entries follow it in the log. Undefined if there is nothing to write. */
+  #write(
+    { snapshot, entries, hardState, mustSync }: Ready,
+    handlers: ReadyHandlers,
+  ): Promise<void> | undefined {
+    const append = { entries, hardState, mustSync }
+    if (snapshot) {
+      const installed = handlers.install(snapshot, this.#hardState)
+      return entries.length > 0 ? installed.then(() => this.#storage.append(append)) : installed
+    }
+    return entries.length > 0 || hardState ? this.#storage.append(append) : undefined
+  }
+
+  #onPersisted(ready: Ready, handlers: ReadyHandlers): void {
+    if (this.#stopped) return
+    this.#raft.acknowledgeAppend(ready.appendSequence)
+    this.#send(ready.messagesAfterAppend, handlers)
+    this.wake()
+  }
+
+  #send(messages: readonly Message[], handlers: ReadyHandlers): void {
+    if (messages.length === 0) return
+    const byPeer = new Map<NodeId, Message[]>()
+    for (const message of messages) {
+      if (message.type === MessageType.snapshot) {
+        handlers.sendSnapshot(message)
+        continue
+      }
+      const batch = byPeer.get(message.to)
+      if (batch) batch.push(message)
+      else byPeer.set(message.to, [message])
+    }
+    for (const [to, batch] of byPeer) handlers.send(to, batch)
+  }
+
+  #guard(run: () => void): void {
+    try {
+      run()
+    } catch (cause) {
+      this.#fail(cause)
+    }
+  }
+
+  #fail(cause: unknown): void {
+    if (this.#stopped) return
+    this.stop()
+    this.#onFailure(cause)
+  }
+}

@@ -1,0 +1,159 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { PublishedIndex } from '@quorumlite/sql'
+import { QuorumliteError, type Consistency, type LogPosition } from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { RaftTiming } from '../../api/options.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import { noLeader, type ReadIndexBatcher } from './read-index-batcher.ts'
+
+export interface ReadRequirement {
+  readonly consistency: Consistency
+  /** For `session`: the log position that the client has seen. */
+  readonly minimum?: LogPosition | undefined
+  /** For `stale`: how long ago this node may have heard from a leader. 0: any time. */
+  readonly stalenessMaxMs: number
+}
+
+export interface ReadConsistencyOptions {
+  readonly nodeId: number
+  readonly group: number
+  readonly state: StateMachine
+  readonly published: PublishedIndex
+  readonly readIndexes: ReadIndexBatcher
+  readonly clock: Clock
+  readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
+  readonly timing: Pick<RaftTiming, 'electionTimeoutMs'>
+  /** Since this node heard from a leader: 0 on the leader, Infinity if it never did. */
+  readonly stalenessMs: () => number
+  /** Set while corrupted pages are repaired. */
+  readonly outOfService: () => QuorumliteError | undefined
+  /** Calls `run` when no snapshot is being installed. */
+  readonly whenLoaded: (run: () => void) => void
+}
+
+/** Bounds how long waiting reads are kept, whatever timeout the client sends: a client that is gone cannot be detected. */
+const TIMEOUT_MS_MAX = 60_000
+
+/** Makes reads wait until this node is as recent as they require. */
+export class ReadConsistency {
+  readonly #options: ReadConsistencyOptions
+
+  constructor(options: ReadConsistencyOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Calls `run` as soon as the published state of this node satisfies the requirement, or `fail` if it does not in time. A node
+   * without contact to a leader fails after an election timeout with NO_LEADER, so that the client asks another one.
+   * @throws QuorumliteError STALE, UNAVAILABLE, INVALID_ARGUMENT
+   */
+  wait(
+    { consistency, minimum, stalenessMaxMs }: ReadRequirement,
+    timeoutMs: number,
+    run: () => void,
+    fail: (error: unknown) => void,
+  ): void {
+    const { readIndexes, whenLoaded } = this.#options
+    const runLoaded = (): void => whenLoaded(() => this.#runOrFail(run, fail))
+    if (consistency === 'linearizable') {
+      const deadlineMs = this.#deadlineMs(timeoutMs)
+      const onConfirmed = (index: number): void =>
+        this.#whenPublished(index, deadlineMs, runLoaded, fail)
+      return readIndexes.enqueue(onConfirmed, fail)
+    }
+    if (consistency === 'session' && minimum && minimum.index > 0) {
+      return this.waitForPosition(minimum, timeoutMs, runLoaded, fail)
+    }
+    this.#assertJoined()
+    if (consistency === 'stale') this.#assertNotStale(stalenessMaxMs)
+    runLoaded()
+  }
+
+  /**
+   * Calls `run` when this node has published this position.
+   * @throws QuorumliteError UNAVAILABLE, or INVALID_ARGUMENT for a position that this node's log can never reach
+   */
+  waitForPosition(
+    position: LogPosition,
+    timeoutMs: number,
+    run: () => void,
+    fail: (error: unknown) => void,
+  ): void {
+    this.#assertJoined()
+    this.#assertSameTimeline(position)
+    this.#whenPublished(position.index, this.#deadlineMs(timeoutMs), run, fail)
+  }
+
+  /** The log position with this index, as clients keep it. */
+  positionAt(index: number): LogPosition {
+    const { group, state } = this.#options
+    return { group, timelineId: state.timelineId, index }
+  }
+
+  /** Checks after each election timeout whether this node still hears from a leader. */
+  #whenPublished(
+    index: number,
+    deadlineMs: number,
+    run: () => void,
+    fail: (error: unknown) => void,
+  ): void {
+    const { nodeId, published, clock, timing, stalenessMs, outOfService } = this.#options
+    const { electionTimeoutMs } = timing
+    const checkAtMs = Math.min(deadlineMs, clock.nowMs() + electionTimeoutMs)
+    const expire = (): void => {
+      const error = outOfService()
+      if (error) return fail(error)
+      if (clock.nowMs() >= deadlineMs) return fail(notReached(index, published.index))
+      if (stalenessMs() >= electionTimeoutMs) return fail(noLeader(nodeId, electionTimeoutMs))
+      this.#whenPublished(index, deadlineMs, run, fail)
+    }
+    published.whenPublished(index, run, { deadlineMs: checkAtMs, expire })
+  }
+
+  #runOrFail(run: () => void, fail: (error: unknown) => void): void {
+    const error = this.#options.outOfService()
+    if (error) return fail(error)
+    try {
+      run()
+    } catch (cause) {
+      fail(cause)
+    }
+  }
+
+  #deadlineMs(timeoutMs: number): number {
+    const { clock, limits } = this.#options
+    const limitedMs =
+      timeoutMs === 0 ? limits.requestTimeoutMs : Math.min(timeoutMs, TIMEOUT_MS_MAX)
+    return clock.nowMs() + limitedMs
+  }
+
+  /** A node that has just joined has no state until the leader has sent a snapshot. */
+  #assertJoined(): void {
+    if (this.#options.state.timelineId.length > 0) return
+    const message = 'this node has not received the state of the cluster yet'
+    throw new QuorumliteError('UNAVAILABLE', message)
+  }
+
+  #assertSameTimeline({ group, timelineId }: LogPosition): void {
+    const { state, group: ownGroup } = this.#options
+    if (group === ownGroup && Buffer.compare(timelineId, state.timelineId) === 0) return
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      'the position is of another group or of another timeline of this cluster',
+      { hint: 'The cluster was restored since: read without this position, or linearizable.' },
+    )
+  }
+
+  #assertNotStale(stalenessMaxMs: number): void {
+    const stalenessMs = this.#options.stalenessMs()
+    if (stalenessMaxMs === 0 || stalenessMs <= stalenessMaxMs) return
+    const age = Number.isFinite(stalenessMs) ? `${Math.round(stalenessMs)} ms` : 'an unknown age'
+    const message = `this node's state is of ${age}, more than the ${stalenessMaxMs} ms allowed`
+    throw new QuorumliteError('STALE', message)
+  }
+}
+
+/** For a read whose index was not published in time. */
+function notReached(index: number, published: number): QuorumliteError {
+  return new QuorumliteError('TIMEOUT', `this node is at ${published} and did not reach ${index}`)
+}

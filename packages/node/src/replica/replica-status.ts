@@ -1,0 +1,78 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { GroupStorage } from '@quorumlite/storage'
+import type { Clock } from '@quorumlite/runtime'
+import type { NodeStatus } from '@quorumlite/wire'
+import { PRODUCT_VERSION } from '../api/version.ts'
+import type { DiskSpaceMonitor } from '../monitoring/disk-space-monitor.ts'
+import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
+import type { Checkpointer } from './checkpoint/checkpointer.ts'
+import type { EvictedDatabaseLoader } from './checkpoint/evicted-database-loader.ts'
+import type { Repair } from './integrity/repair.ts'
+import type { Scrubber } from './integrity/scrubber.ts'
+import type { PeerNetwork } from './raft/peer-network.ts'
+import type { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
+import type { StateMachine } from './state-machine/state-machine.ts'
+
+export interface StatusSources {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly storage: GroupStorage
+  readonly network: PeerNetwork
+  readonly loader: EvictedDatabaseLoader
+  readonly checkpointer: Checkpointer
+  readonly snapshots: SnapshotExchange
+  readonly repair: Repair
+  readonly scrubber: Scrubber
+  readonly diskSpace: DiskSpaceMonitor
+  readonly memory: MemoryMonitor
+  readonly clock: Clock
+  readonly startMs: number
+}
+
+/** The state of this node and, on the leader, of its peers. */
+export function describeStatus(sources: StatusSources, withoutDatabases: boolean): NodeStatus {
+  const { raft, state, storage, network, loader, snapshots, repair, diskSpace } = sources
+  const { id, role, leader, term, commit, firstIndex, lastIndex, peers } = raft.status()
+  return {
+    nodeId: id,
+    peerId: network.peerId,
+    clusterId: state.clusterId,
+    timelineId: state.timelineId,
+    role,
+    leaderId: leader,
+    term,
+    commitIndex: commit,
+    appliedIndex: state.appliedIndex,
+    firstIndex,
+    lastIndex,
+    confState: state.confState,
+    members: state.members.all(),
+    databases: withoutDatabases ? [] : state.databases.encode(),
+    databasePagesMax: state.databases.defaultPagesMax,
+    evictedDatabases: withoutDatabases ? [] : [...loader.evicted].toSorted((a, b) => a - b),
+    peers: peers
+      .filter((peer) => peer.id !== id)
+      .map((peer) => ({
+        nodeId: peer.id,
+        match: peer.match,
+        state: peer.state,
+        connected: network.isConnected(peer.id),
+        sentBytes: network.sentBytes(peer.id),
+        snapshot: snapshots.sending(peer.id),
+      })),
+    sessions: state.sessions.count,
+    uptimeMs: Math.floor(sources.clock.nowMs() - sources.startMs),
+    version: PRODUCT_VERSION,
+    checkpointIndex: storage.checkpoint?.index ?? 0,
+    failure: '',
+    storage: {
+      ...sources.checkpointer.metrics,
+      diskFreeBytes: diskSpace.freeBytes,
+      diskReserveBytes: diskSpace.reserveBytes,
+      databaseLoads: loader.loads,
+    },
+    memory: sources.memory.status,
+    receiving: snapshots.receiving,
+    integrity: { ...repair.status, ...sources.scrubber.status },
+  }
+}

@@ -1,0 +1,56 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import type { PointReads, PublishedIndex, SqlClient } from '@quorumlite/sql'
+import type { NodeStatus, QuorumliteError, StatusRequest } from '@quorumlite/wire'
+import type { NodeLimits } from '../api/limits.ts'
+import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
+import type { LeaderWaiters } from './leadership/leader-waiters.ts'
+import type { LeadershipTransfer } from './leadership/leadership-transfer.ts'
+import type { MembershipChanges } from './membership/membership-changes.ts'
+import type { RaftMessageReceiver } from './raft/message-receiver.ts'
+import type { ReadConsistency } from './reads/read-consistency.ts'
+import type { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
+import type { StateMachine } from './state-machine/state-machine.ts'
+import type { WriteService } from './writes/write-service.ts'
+
+/** Storage, messages and log positions have a group id. A cluster has one group for now. */
+export const FIRST_GROUP = 1
+
+/** One Raft group on this node. `openReplica` builds it, the server uses it. */
+export interface Replica {
+  readonly group: number
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly limits: NodeLimits
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly sql: SqlClient
+  /** The index up to which commits are visible to reads on this node. */
+  readonly published: PublishedIndex
+  readonly writes: WriteService
+  readonly reads: ReadConsistency
+  readonly points: PointReads
+  readonly messages: RaftMessageReceiver
+  readonly membership: MembershipChanges
+  readonly leadership: LeadershipTransfer
+  readonly leaderWaiters: LeaderWaiters
+  readonly snapshots: SnapshotExchange
+  readonly memory: MemoryMonitor
+  /** Set while corrupt pages are repaired: the node then answers only requests about the cluster. */
+  readonly outOfService: QuorumliteError | undefined
+  status(options?: StatusRequest): NodeStatus
+  /** Starts a turn of the Ready loop. */
+  wake(): void
+  /**
+   * Starts elections, checkpoints and repairs, and resolves when this node has published all entries that are committed now.
+   * Requests of peers have to be accepted by then.
+   * @throws the cause if the replica fails before that
+   */
+  start(): Promise<void>
+  /** Writes a checkpoint of what is applied now. Resolves when it is durable. */
+  checkpoint(): Promise<void>
+  /** Calls `close` when the replica is stopped or fails, before the requests that are in progress are refused. */
+  beforeClose(close: (reason: QuorumliteError) => void): void
+  /** Finishes what is being written. Idempotent. */
+  stop(): Promise<void>
+}

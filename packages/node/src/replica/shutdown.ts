@@ -1,0 +1,55 @@
+import type { SqlClient } from '@quorumlite/sql'
+import { QuorumliteError } from '@quorumlite/wire'
+
+type Step = (reason: QuorumliteError) => void | Promise<void>
+
+/** Ends a replica once: when it is stopped, or when a component cannot continue. */
+export class Shutdown {
+  /** Rejects with the cause if a component fails. */
+  readonly failed: Promise<never>
+  readonly #sql: SqlClient
+  readonly #onFailure: (cause: Error) => void
+  readonly #steps: Step[] = []
+  #reject: (cause: Error) => void = () => undefined
+  #reason: QuorumliteError | undefined
+
+  constructor(sql: SqlClient, onFailure: (cause: Error) => void) {
+    this.#sql = sql
+    this.#onFailure = onFailure
+    this.failed = new Promise((_resolve, reject) => (this.#reject = reject))
+    this.failed.catch(() => undefined)
+  }
+
+  get hasBegun(): boolean {
+    return this.#reason !== undefined
+  }
+
+  /** Adds a step that ends a component. Steps run in this order; at once if the shutdown has begun. */
+  add(step: Step): void {
+    if (this.#reason) void step(this.#reason)
+    else this.#steps.push(step)
+  }
+
+  /** For components that cannot continue. Later failures are ignored. */
+  readonly fail = (cause: unknown): void => {
+    if (this.#reason) return
+    const error = cause instanceof Error ? cause : new Error(String(cause))
+    const reason = new QuorumliteError('NODE_FAILED', `the node failed: ${error.message}`)
+    void this.#run(reason)
+    this.#sql.close(reason)
+    this.#reject(error)
+    this.#onFailure(error)
+  }
+
+  /** Resolves when nothing is being written any more. */
+  async stop(): Promise<void> {
+    if (this.#reason) return
+    await this.#run(new QuorumliteError('CLOSED', 'the node is stopping'))
+    this.#sql.close(new QuorumliteError('CLOSED', 'the node has stopped'))
+  }
+
+  async #run(reason: QuorumliteError): Promise<void> {
+    this.#reason = reason
+    await Promise.all(this.#steps.map(async (step) => step(reason)))
+  }
+}

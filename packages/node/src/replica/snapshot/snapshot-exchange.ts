@@ -1,0 +1,100 @@
+import type { HardState, Message, Snapshot } from '@quorumlite/raft'
+import type { Channel } from '@quorumlite/transport'
+import type { SnapshotProgress } from '@quorumlite/wire'
+import type { Applier } from '../apply/applier.ts'
+import { SnapshotInstaller, type SnapshotInstallerOptions } from './snapshot-installer.ts'
+import type { SnapshotReceiver } from './snapshot-receiver.ts'
+import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.ts'
+import { SnapshotStream, unexpected } from './snapshot-stream.ts'
+
+export interface SnapshotExchangeOptions
+  extends Omit<SnapshotSenderOptions, 'refreshCheckpoint' | 'databases'>, SnapshotInstallerOptions {
+  readonly receiver: SnapshotReceiver
+  readonly applier: Applier
+}
+
+/** The entries of one commit usually arrive within this time. */
+const COMMIT_BOUNDARY_TIMEOUT_MS = 1_000
+
+/** Snapshots that this node sends, and the one that it receives and installs. */
+export class SnapshotExchange {
+  readonly #options: SnapshotExchangeOptions
+  readonly #sender: SnapshotSender
+  readonly #installer: SnapshotInstaller
+
+  constructor(options: SnapshotExchangeOptions) {
+    this.#options = options
+    const refreshCheckpoint = (): Promise<void> => this.#refreshCheckpoint()
+    this.#sender = new SnapshotSender({ ...options, refreshCheckpoint })
+    this.#installer = new SnapshotInstaller(options)
+  }
+
+  get receiving(): SnapshotProgress | undefined {
+    return this.#options.receiver.progress
+  }
+
+  /** Progress of the snapshot that is being sent to this node. */
+  sending(nodeId: number): SnapshotProgress | undefined {
+    return this.#sender.progress(nodeId)
+  }
+
+  /** The Raft node asks for a snapshot to be sent. */
+  send(message: Message): void {
+    this.#sender.send(message)
+  }
+
+  install(snapshot: Snapshot, hardState: HardState): Promise<void> {
+    return this.#installer.install(snapshot, hardState)
+  }
+
+  /** Calls `run` when no pages of a snapshot are being loaded. */
+  whenLoaded(run: () => void): void {
+    this.#installer.whenLoaded(run)
+  }
+
+  /** The connection to a peer has closed. */
+  onDisconnected(nodeId: number): void {
+    this.#sender.abort(nodeId)
+  }
+
+  /** Handles an authenticated stream, on which a peer offers a snapshot or asks for one. */
+  accept(channel: Channel): void {
+    this.#accept(channel).catch((cause: unknown) => {
+      channel.abort(cause instanceof Error ? cause : new Error(String(cause)))
+    })
+  }
+
+  async #accept(channel: Channel): Promise<void> {
+    const { clock, receiver } = this.#options
+    const stream = new SnapshotStream(channel, clock)
+    const first = await stream.next()
+    if (first.kind === 'offer') return receiver.accept(stream, first.value)
+    if (first.kind !== 'request') throw unexpected(first, 'offer')
+    return this.#sender.serve(stream, first.value)
+  }
+
+  /**
+   * Writes a checkpoint of what is applied now, at the next commit boundary. If none comes soon, the last checkpoint is used: the
+   * fragmented commit may wait for the very peer that needs the snapshot. The log after the last checkpoint is kept in any case.
+   */
+  async #refreshCheckpoint(): Promise<void> {
+    const { checkpointer, clock, storage, state, applier } = this.#options
+    // The peer can wait for a second, but writes must not become slow.
+    const isUrgent = false
+    await checkpointer.idle({ isUrgent })
+    await new Promise<void>((resolve) => {
+      let isTimedOut = false
+      const timeout = clock.setTimer(COMMIT_BOUNDARY_TIMEOUT_MS, () => {
+        isTimedOut = true
+        resolve()
+      })
+      applier.atCommitBoundary(() => {
+        if (isTimedOut) return
+        timeout.cancel()
+        const { checkpoint, checkpointTarget } = storage
+        const isCurrent = checkpoint?.index === state.appliedIndex && checkpointTarget === undefined
+        resolve(isCurrent ? undefined : checkpointer.checkpoint({ isUrgent }))
+      })
+    })
+  }
+}

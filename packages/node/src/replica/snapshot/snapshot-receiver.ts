@@ -1,0 +1,365 @@
+import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
+import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
+import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
+import type { Clock, Timer } from '@quorumlite/runtime'
+import {
+  QuorumliteError,
+  decodeReplicatedState,
+  type CorruptPages,
+  type SnapshotResponse,
+  type SnapshotBegin,
+  type SnapshotOffer,
+  type SnapshotProgress,
+  type SnapshotRequest,
+} from '@quorumlite/wire'
+import type { Checkpointer } from '../checkpoint/checkpointer.ts'
+import type { PeerPages } from '../integrity/repair.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
+import type { ReadyLoop } from '../raft/ready-loop.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { Compression } from './compression.ts'
+import { decodeChunk } from './page-chunk-codec.ts'
+import { STATE_CHUNK_BYTES, SnapshotStream, unexpected } from './snapshot-stream.ts'
+import { findCorruptPages, verifyStaging } from './staging-verifier.ts'
+import { TransferProgress } from './transfer-progress.ts'
+
+export interface SnapshotReceiverOptions {
+  readonly group: number
+  readonly raft: Pick<RawNode, 'id' | 'step'>
+  readonly loop: Pick<ReadyLoop, 'wake'>
+  readonly state: StateMachine
+  readonly storage: GroupStorage
+  readonly checkpointer: Pick<Checkpointer, 'suspend' | 'resume'>
+  readonly network: Pick<PeerNetwork, 'openStream'>
+  readonly clock: Clock
+  readonly compression: Compression
+}
+
+/** A snapshot that is complete on disk, beside the present state, and that the Raft node has not accepted yet. */
+export interface StagedSnapshot {
+  readonly metadata: SnapshotMetadata
+  readonly state: Uint8Array
+  readonly staging: SnapshotStaging
+  /** Tells the sender whether the snapshot is installed. */
+  readonly respond: (accepted: boolean, reason: string) => void
+}
+
+/** Longer than any disk write that the Raft node may wait for before it accepts or ignores a snapshot. */
+const ACCEPT_TIMEOUT_MS = 30_000
+/** The sender first writes a checkpoint. */
+const BEGIN_TIMEOUT_MS = 10 * 60_000
+/** Commits that the peer knows of reach this node with the next entries or heartbeats. */
+const APPLY_TIMEOUT_MS = 30_000
+const POLL_MS = 20
+
+/** The sender's newest checkpoint is older than the state of this node or its staged pages. */
+class SnapshotRefused extends QuorumliteError {
+  readonly newestIndex: number
+
+  constructor({ reason, newestIndex }: SnapshotResponse) {
+    super('UNAVAILABLE', `no snapshot: ${reason}`)
+    this.newestIndex = newestIndex
+  }
+}
+
+/**
+ * Receives snapshots into a staging area on disk: the pages that changed since this node's own checkpoint. The present state is served
+ * until the new one is complete, verified and accepted. Transfers run one at a time. A stream of the same or a later term replaces the
+ * present one; one of an earlier term is refused. Pages of a broken transfer are kept, and the next one continues from there.
+ */
+export class SnapshotReceiver implements PeerPages {
+  readonly #options: SnapshotReceiverOptions
+  #current: { readonly term: number; readonly stream: SnapshotStream } | undefined
+  #staged: StagedSnapshot | undefined
+  /** Ends with the last transfer that was started. */
+  #tail: Promise<void> = Promise.resolve()
+  #progress: TransferProgress | undefined
+  /** The pages on disk turned out to be corrupt: the next transfer has to bring all pages. */
+  #needsAllPages = false
+  #resumed = 0
+
+  constructor(options: SnapshotReceiverOptions) {
+    this.#options = options
+  }
+
+  get progress(): SnapshotProgress | undefined {
+    return this.#progress?.status
+  }
+
+  /** Hands the received snapshot to the installer, if it has this position. */
+  take({ index, term }: SnapshotMetadata): StagedSnapshot | undefined {
+    const staged = this.#staged
+    if (staged?.metadata.index !== index || staged.metadata.term !== term) return undefined
+    this.#staged = undefined
+    return staged
+  }
+
+  /** Receives a snapshot that a leader offers. */
+  async accept(stream: SnapshotStream, offer: SnapshotOffer): Promise<void> {
+    if (this.#current && this.#current.term > offer.term) {
+      return respond(stream, false, 'a snapshot of a later term is being received')
+    }
+    this.#current?.stream.channel.abort(replacedBySnapshot())
+    this.#current = { term: offer.term, stream }
+    await this.#afterOthers(() => this.#receive(stream, offer))
+  }
+
+  /**
+   * Replaces the pages on disk by those of a peer's checkpoint, to repair them. Log and tables stay. Resolves when the pages are
+   * durable and the log continues from them. No checkpoint may run meanwhile.
+   */
+  async fetch(
+    nodeId: number,
+    { whole, isWanted }: { readonly whole: boolean; readonly isWanted: () => boolean },
+  ): Promise<void> {
+    const { network, clock } = this.#options
+    let channel: Channel | undefined
+    try {
+      channel = await network.openStream(nodeId, SNAPSHOT_PROTOCOL)
+      const stream = new SnapshotStream(channel, clock)
+      this.#needsAllPages ||= whole
+      await this.#afterOthers(() => {
+        if (!isWanted()) throw new QuorumliteError('ABORTED', 'the repair was interrupted')
+        return this.#fetch(stream, nodeId, isWanted)
+      })
+    } catch (cause) {
+      throw isExplained(cause) ? cause : transferFailed(nodeId, cause)
+    } finally {
+      void channel?.close()
+    }
+  }
+
+  async #afterOthers(transfer: () => Promise<void>): Promise<void> {
+    const done = this.#tail.then(transfer)
+    this.#tail = done.catch(() => undefined)
+    await done
+  }
+
+  async #receive(stream: SnapshotStream, offer: SnapshotOffer): Promise<void> {
+    const { clock, checkpointer } = this.#options
+    const staging = await this.#openStaging()
+    if (staging.coverage.ranges.length > 0) this.#resumed += 1
+    const progress = new TransferProgress(offer.from, clock, this.#resumed)
+    this.#progress = progress
+    try {
+      const begin = await this.#receivePages(stream, staging, [], progress)
+      // The pages on disk must not change between their verification and the installation.
+      await checkpointer.suspend('receiver')
+      await this.#verify(staging, begin)
+      await this.#offerToRaft(stream, offer, begin, staging)
+      await staging.abort()
+      this.#needsAllPages = false
+      this.#resumed = 0
+    } catch (cause) {
+      await this.#discardIfTooNew(staging, cause)
+      if (!(cause instanceof QuorumliteError && cause.code === 'FORMAT_VERSION')) throw cause
+      respond(stream, false, cause.message)
+    } finally {
+      checkpointer.resume('receiver')
+      this.#staged = undefined
+      await this.#end(stream, staging)
+    }
+  }
+
+  async #fetch(stream: SnapshotStream, from: number, isWanted: () => boolean): Promise<void> {
+    // Any snapshot that a leader offers replaces this transfer.
+    this.#current = { term: 0, stream }
+    const { storage, clock } = this.#options
+    const corrupt = this.#needsAllPages ? [] : await findCorruptPages(storage)
+    const staging = await this.#openStaging()
+    const progress = new TransferProgress(from, clock)
+    this.#progress = progress
+    try {
+      const begin = await this.#receivePages(stream, staging, corrupt, progress)
+      await this.#verify(staging, begin, stream)
+      await this.#waitUntilApplied(
+        begin.metadata.index,
+        () => isWanted() && this.#current?.stream === stream,
+      )
+      await staging.finish({ ...begin.metadata, state: begin.state })
+      storage.reclaimReplacedPages(
+        corrupt.flatMap(({ database, pageNumbers }) =>
+          pageNumbers.map((pgno) => ({ database, pgno })),
+        ),
+      )
+      this.#needsAllPages = false
+    } catch (cause) {
+      await this.#discardIfTooNew(staging, cause)
+      throw cause
+    } finally {
+      await this.#end(stream, staging)
+    }
+  }
+
+  /** Continues the staging area of a broken transfer, if its pages can be used. */
+  async #openStaging(): Promise<SnapshotStaging> {
+    const { storage } = this.#options
+    const isWhole = this.#needsAllPages
+    const resumed = await storage.resumeInstall()
+    if (resumed && !(isWhole && resumed.merges)) return resumed
+    await resumed?.abort()
+    return storage.beginInstall({ merge: !isWhole && storage.checkpoint !== undefined })
+  }
+
+  async #end(stream: SnapshotStream, staging: SnapshotStaging): Promise<void> {
+    this.#progress = undefined
+    if (this.#current?.stream === stream) this.#current = undefined
+    await staging.suspend()
+  }
+
+  /**
+   * Compares all databases with the checksums of the snapshot. On a mismatch the staged pages are deleted, and the next transfer
+   * brings all pages. `answered`: the sender has got the result.
+   */
+  async #verify(
+    staging: SnapshotStaging,
+    { state }: SnapshotBegin,
+    answered?: SnapshotStream,
+  ): Promise<void> {
+    const mismatch = await verifyStaging(staging, state)
+    if (answered) respond(answered, mismatch === undefined, mismatch ?? '')
+    if (mismatch === undefined) return
+    this.#needsAllPages = true
+    await staging.abort()
+    throw new QuorumliteError('DIVERGED', mismatch)
+  }
+
+  /** The log can only continue from the pages when it has the entry of their checkpoint. */
+  async #waitUntilApplied(index: number, isWanted: () => boolean): Promise<void> {
+    const { clock, state } = this.#options
+    const deadlineMs = clock.nowMs() + APPLY_TIMEOUT_MS
+    while (state.appliedIndex < index) {
+      if (!isWanted()) throw replacedBySnapshot()
+      if (clock.nowMs() >= deadlineMs) throw behind(index, state.appliedIndex)
+      await new Promise<void>((resolve) => clock.setTimer(POLL_MS, resolve))
+    }
+  }
+
+  /**
+   * Staged pages may be newer than any checkpoint that the present leader can send: it cannot write one while a fragmented commit is
+   * open, and the rest of that commit may need this node. Without the staged pages, its last checkpoint is recent enough.
+   */
+  async #discardIfTooNew(staging: SnapshotStaging, cause: unknown): Promise<void> {
+    if (!(cause instanceof SnapshotRefused) || staging.coverage.ranges.length === 0) return
+    if (cause.newestIndex >= this.#newestIndex) await staging.abort()
+  }
+
+  /** No page of this node is newer, apart from staged ones. */
+  get #newestIndex(): number {
+    const { state, storage } = this.#options
+    return Math.max(state.appliedIndex, storage.checkpointTarget ?? 0)
+  }
+
+  /** Resolves when the snapshot is installed, or when the Raft node has no use for it. */
+  #offerToRaft(
+    stream: SnapshotStream,
+    { from, term }: SnapshotOffer,
+    { metadata, state }: SnapshotBegin,
+    staging: SnapshotStaging,
+  ): Promise<void> {
+    const { raft, loop, clock } = this.#options
+    return new Promise((resolve) => {
+      let timeout: Timer | undefined
+      const finish = (accepted: boolean, reason: string): void => {
+        timeout?.cancel()
+        respond(stream, accepted, reason)
+        resolve()
+      }
+      const staged: StagedSnapshot = { metadata, state, staging, respond: finish }
+      this.#staged = staged
+      const message = createMessage(MessageType.snapshot, from, raft.id, term)
+      message.snapshot = { metadata }
+      const outcome = raft.step(message)
+      loop.wake()
+      if (outcome !== 'accepted') return finish(false, 'this node does not need the snapshot')
+      // The Raft node ignores an accepted snapshot if the log has caught up meanwhile.
+      timeout = clock.setTimer(ACCEPT_TIMEOUT_MS, () => {
+        if (this.#staged === staged) finish(false, 'this node has caught up from the log')
+      })
+    })
+  }
+
+  /** Requests the missing pages and stages them. Each chunk is durable before the next one is read. */
+  async #receivePages(
+    stream: SnapshotStream,
+    staging: SnapshotStaging,
+    corrupt: readonly CorruptPages[],
+    progress: TransferProgress,
+  ): Promise<SnapshotBegin> {
+    await stream.send({ kind: 'request', value: this.#wantOf(staging, corrupt) })
+    const begin = await receiveBegin(stream)
+    const { index } = begin.metadata
+    progress.pagesTotal = begin.pagesTotal
+    let received = 0
+    for (;;) {
+      const frame = await stream.next()
+      if (frame.kind === 'end') {
+        const { pagesSent } = frame.value
+        if (pagesSent === received) return begin
+        const message = `${received} pages were received, ${pagesSent} were sent`
+        throw new QuorumliteError('MALFORMED', message)
+      }
+      if (frame.kind !== 'pages') throw unexpected(frame, 'pages')
+      const { database, throughPgno, pageNumbers, data } = frame.value
+      const pages = await decodeChunk(frame.value, this.#options.compression)
+      await staging.putPages(pages, { through: { database, pgno: throughPgno }, index })
+      received += pageNumbers.length
+      progress.bytes += data.length
+      progress.onReached(database, throughPgno)
+    }
+  }
+
+  #wantOf({ coverage }: SnapshotStaging, corrupt: readonly CorruptPages[]): SnapshotRequest {
+    const { group, raft, compression } = this.#options
+    const { ranges, rest } = coverage
+    return {
+      group,
+      from: raft.id,
+      ranges: ranges.map(({ through, index }) => ({ ...through, index })),
+      restIndex: rest,
+      newestIndex: Math.max(this.#newestIndex, ...ranges.map(({ index }) => index)),
+      codecs: compression.codecs,
+      corrupt,
+    }
+  }
+}
+
+async function receiveBegin(stream: SnapshotStream): Promise<SnapshotBegin> {
+  const first = await stream.next(BEGIN_TIMEOUT_MS)
+  if (first.kind === 'response') throw new SnapshotRefused(first.value)
+  if (first.kind !== 'begin') throw unexpected(first, 'begin')
+  const chunks = [first.value.state]
+  while (chunks.at(-1)?.length === STATE_CHUNK_BYTES) {
+    chunks.push((await stream.expect('begin')).state)
+  }
+  const state = chunks.length === 1 ? first.value.state : new Uint8Array(Buffer.concat(chunks))
+  // Throws if this version cannot read the tables, before any page is transferred.
+  decodeReplicatedState(state)
+  return { ...first.value, state }
+}
+
+function respond(stream: SnapshotStream, accepted: boolean, reason: string): void {
+  const value = { accepted, reason, newestIndex: 0 }
+  void stream.send({ kind: 'response', value }).catch(() => undefined)
+  void stream.channel.close()
+}
+
+function replacedBySnapshot(): QuorumliteError {
+  return new QuorumliteError('ABORTED', 'a newer snapshot is being received')
+}
+
+function behind(index: number, appliedIndex: number): QuorumliteError {
+  const message = `this node is at ${appliedIndex}, the pages that it received are of ${index}`
+  return new QuorumliteError('UNAVAILABLE', message)
+}
+
+/** Errors with a message of their own, and failed assertions. */
+function isExplained(cause: unknown): boolean {
+  return cause instanceof QuorumliteError || (cause as Error).name === 'AssertionError'
+}
+
+/** A stream may break with any error of the network. */
+function transferFailed(nodeId: number, cause: unknown): QuorumliteError {
+  const why = cause instanceof Error ? cause.message : String(cause)
+  return new QuorumliteError('UNAVAILABLE', `node ${nodeId} sent no pages: ${why}`, { cause })
+}

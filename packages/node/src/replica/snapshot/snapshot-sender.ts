@@ -1,0 +1,237 @@
+import type { Message, RawNode } from '@quorumlite/raft'
+import type { GroupStorage, PinnedCheckpoint } from '@quorumlite/storage'
+import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
+import type { Clock } from '@quorumlite/runtime'
+import {
+  PAGE_BYTES,
+  QuorumliteError,
+  decodeReplicatedState,
+  type SnapshotProgress,
+  type SnapshotRequest,
+} from '@quorumlite/wire'
+import type { NodeEventListener } from '../../api/events.ts'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { LogRetention } from '../checkpoint/log-retention.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
+import type { ReadyLoop } from '../raft/ready-loop.ts'
+import type { Compression } from './compression.ts'
+import { PageChunkEncoder, coverageOf } from './page-chunk-codec.ts'
+import { diffPages } from './page-diff.ts'
+import { SnapshotStream, STATE_CHUNK_BYTES } from './snapshot-stream.ts'
+import { TransferProgress } from './transfer-progress.ts'
+import { RateLimit, TransferThrottle } from './transfer-throttle.ts'
+
+export interface SnapshotSenderOptions {
+  readonly group: number
+  readonly raft: RawNode
+  readonly loop: Pick<ReadyLoop, 'wake'>
+  readonly storage: GroupStorage
+  readonly databases: Pick<DatabaseAvailability, 'corruption'>
+  readonly retention: LogRetention
+  readonly network: Pick<PeerNetwork, 'openStream'>
+  readonly clock: Clock
+  readonly compression: Compression
+  readonly limits: NodeLimits
+  /** Writes a checkpoint of what is applied now, if possible. Resolves when no checkpoint is running. */
+  readonly refreshCheckpoint: () => Promise<void>
+  readonly onEvent: NodeEventListener
+}
+
+/** The peer verifies everything, moves the pages to their place and loads them before it answers. */
+const ANSWER_TIMEOUT_MS = 10 * 60_000
+const PIN_ATTEMPTS = 8
+/** A failing transfer is repeated several times a second, but reported once in this time. */
+const REPORT_INTERVAL_MS = 60_000
+
+interface Failure {
+  readonly attempts: number
+  readonly reportedMs: number
+}
+
+/**
+ * Sends snapshots while writes, checkpoints and heartbeats continue. A snapshot is the present checkpoint, read from disk, so it takes
+ * no memory. Only pages that changed since the peer's own checkpoint are sent. If a transfer breaks, the next one continues it, also
+ * from another node.
+ */
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions
+  readonly #rateLimit: RateLimit
+  readonly #transfers = new Map<number, TransferProgress>()
+  readonly #channels = new Map<number, Channel>()
+  /** Peers whose last transfer failed. */
+  readonly #failures = new Map<number, Failure>()
+
+  constructor(options: SnapshotSenderOptions) {
+    this.#options = options
+    this.#rateLimit = new RateLimit(options.clock, options.limits.snapshotBytesPerSecond)
+  }
+
+  progress(nodeId: number): SnapshotProgress | undefined {
+    return this.#transfers.get(nodeId)?.status
+  }
+
+  /** The Raft node asks for a snapshot to be sent to this peer. */
+  send({ to: nodeId, term }: Message): void {
+    if (this.#transfers.has(nodeId)) return
+    const progress = new TransferProgress(nodeId, this.#options.clock)
+    this.#transfers.set(nodeId, progress)
+    this.#offer(nodeId, term, progress)
+      .then(
+        () => this.#onFinished(nodeId),
+        (cause: unknown) => this.#onFailed(nodeId, cause),
+      )
+      .finally(() => this.#transfers.delete(nodeId))
+  }
+
+  /** Answers a peer that repairs itself and asks for pages. */
+  async serve(stream: SnapshotStream, want: SnapshotRequest): Promise<void> {
+    const { from } = want
+    const progress = new TransferProgress(from, this.#options.clock)
+    if (!this.#transfers.has(from)) this.#transfers.set(from, progress)
+    try {
+      await this.#transfer(stream, want, progress)
+    } finally {
+      if (this.#transfers.get(from) === progress) {
+        this.#transfers.delete(from)
+        // Meanwhile `send` has ignored requests of the Raft node: this makes it ask again.
+        this.#report(from, 'failed')
+      }
+      void stream.channel.close()
+    }
+  }
+
+  /** The connection to the peer has closed. */
+  abort(nodeId: number): void {
+    const error = new QuorumliteError('ABORTED', 'the connection to the peer has closed')
+    this.#channels.get(nodeId)?.abort(error)
+  }
+
+  #onFinished(nodeId: number): void {
+    this.#failures.delete(nodeId)
+    this.#report(nodeId, 'finished')
+  }
+
+  #onFailed(nodeId: number, cause: unknown): void {
+    const { clock, onEvent } = this.#options
+    this.#report(nodeId, 'failed')
+    const last = this.#failures.get(nodeId) ?? { attempts: 0, reportedMs: -Infinity }
+    const attempts = last.attempts + 1
+    const isDue = clock.nowMs() - last.reportedMs >= REPORT_INTERVAL_MS
+    const reportedMs = isDue ? clock.nowMs() : last.reportedMs
+    this.#failures.set(nodeId, { attempts, reportedMs })
+    if (!isDue) return
+    const message = cause instanceof Error ? cause.message : String(cause)
+    onEvent({ kind: 'snapshotFailed', nodeId, message, attempts })
+  }
+
+  #report(nodeId: number, outcome: 'finished' | 'failed'): void {
+    this.#options.raft.reportSnapshot(nodeId, outcome)
+    this.#options.loop.wake()
+  }
+
+  async #offer(nodeId: number, term: number, progress: TransferProgress): Promise<void> {
+    const { group, raft, network, clock } = this.#options
+    const channel = await network.openStream(nodeId, SNAPSHOT_PROTOCOL)
+    this.#channels.set(nodeId, channel)
+    try {
+      const stream = new SnapshotStream(channel, clock)
+      await stream.send({ kind: 'offer', value: { group, term, from: raft.id } })
+      const answer = await stream.next()
+      if (answer.kind === 'response') throw refused(answer.value.reason)
+      if (answer.kind !== 'request') throw refused(`'${answer.kind}' instead of a request`)
+      await this.#transfer(stream, answer.value, progress)
+    } finally {
+      this.#channels.delete(nodeId)
+      void channel.close()
+    }
+  }
+
+  async #transfer(
+    stream: SnapshotStream,
+    want: SnapshotRequest,
+    progress: TransferProgress,
+  ): Promise<void> {
+    await using pinned = await this.#pinCheckpoint(stream, want.newestIndex)
+    const { index } = pinned.checkpoint
+    await this.#options.retention.during(progress.nodeId, index, () =>
+      this.#sendCheckpoint(stream, pinned, want, progress),
+    )
+  }
+
+  async #sendCheckpoint(
+    stream: SnapshotStream,
+    pinned: PinnedCheckpoint,
+    want: SnapshotRequest,
+    progress: TransferProgress,
+  ): Promise<void> {
+    const { storage, clock, compression, limits } = this.#options
+    const { databases } = decodeReplicatedState(pinned.checkpoint.state)
+    const pageCounts = new Map(databases.map(({ id, pageCount }) => [id, pageCount]))
+    const pagesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
+    progress.pagesTotal = pagesTotal
+    progress.resumed = want.ranges.length
+    await sendState(stream, pinned, pagesTotal)
+    const encoder = new PageChunkEncoder(compression, want.codecs)
+    const corrupt = new Map(
+      want.corrupt.map(({ database, pageNumbers }) => [database, new Set(pageNumbers)]),
+    )
+    const onScanned = (pages: number): void => {
+      progress.pagesDone += pages
+    }
+    const request = { coverage: coverageOf(want), corrupt, pageCounts, onScanned }
+    // A peer that lags by more than `trailingEntries` would need another snapshot: then the transfer takes no more pauses.
+    const throttle = new TransferThrottle(clock, limits.trailingEntries, pagesTotal * PAGE_BYTES)
+    const startIndex = storage.lastIndex()
+    let pagesSent = 0
+    for await (const chunk of diffPages(pinned, request)) {
+      const value = await encoder.encode(chunk)
+      await this.#rateLimit.acquire(value.data.length)
+      progress.bytes += await stream.send({ kind: 'pages', value })
+      pagesSent += chunk.pages.length
+      await throttle.onSent(value.data.length, storage.lastIndex() - startIndex)
+    }
+    await stream.send({ kind: 'end', value: { pagesSent } })
+    const { accepted, reason } = await stream.expect('response', ANSWER_TIMEOUT_MS)
+    if (!accepted) throw refused(reason)
+  }
+
+  /** Pins a checkpoint as new as possible, and not older than the peer's own state: what follows it comes from the log. */
+  async #pinCheckpoint(stream: SnapshotStream, newestIndex: number): Promise<PinnedCheckpoint> {
+    const { storage, databases, refreshCheckpoint } = this.#options
+    for (let attempt = 0; attempt < PIN_ATTEMPTS; attempt++) {
+      await refreshCheckpoint()
+      if (databases.corruption) throw refused(databases.corruption.message)
+      const pinned = storage.pinCheckpoint()
+      if (!pinned) continue
+      if (pinned.checkpoint.index >= newestIndex) return pinned
+      await pinned.close()
+      const { index } = pinned.checkpoint
+      const reason = `the peer is at ${newestIndex}, this node at ${index}`
+      await stream.send({
+        kind: 'response',
+        value: { accepted: false, reason, newestIndex: index },
+      })
+      throw refused(reason)
+    }
+    throw refused('another checkpoint was started at each attempt')
+  }
+}
+
+/** The tables may be larger than a frame: they are sent in chunks, of which only the last one is shorter. */
+async function sendState(
+  stream: SnapshotStream,
+  { checkpoint }: PinnedCheckpoint,
+  pagesTotal: number,
+): Promise<void> {
+  const { index, term, confState, state } = checkpoint
+  const metadata = { index, term, confState }
+  for (let from = 0; from <= state.length; from += STATE_CHUNK_BYTES) {
+    const chunk = state.subarray(from, from + STATE_CHUNK_BYTES)
+    await stream.send({ kind: 'begin', value: { metadata, state: chunk, pagesTotal } })
+  }
+}
+
+function refused(reason: string): QuorumliteError {
+  return new QuorumliteError('UNAVAILABLE', `no snapshot: ${reason}`)
+}

@@ -1,0 +1,391 @@
+import {
+  ConfChangeType,
+  EntryType,
+  decodeConfChange,
+  type ConfChange,
+  type ConfState,
+  type Entry,
+} from '@quorumlite/raft'
+import {
+  decodeEntryPayload,
+  DATABASES_MAX,
+  decodeMember,
+  QuorumliteError,
+  REPLICATED_STATE_FORMAT,
+  checksumToHex,
+  decodeReplicatedState,
+  encodeRecordedResult,
+  encodeReplicatedState,
+  errorToFailure,
+  type RequestOutcome,
+  type Commit,
+  type CopyDatabase,
+  type CreateDatabase,
+  type DropDatabase,
+  type EntryPayload,
+  type Fragment,
+  type RequestKey,
+  type SetSizeLimit,
+  databaseFull,
+} from '@quorumlite/wire'
+import { DatabaseCatalog, type Database } from './database-catalog.ts'
+import { readCommitHeader } from './commit-header.ts'
+import { MemberTable } from './member-table.ts'
+import { FragmentedCommits, type FragmentedCommit } from './fragmented-commits.ts'
+import { SessionTable } from './session-table.ts'
+
+/** What applying an entry changed, for the components that follow up on it. */
+export type ApplyResult =
+  /** Only the tables of the state machine changed. */
+  | { readonly kind: 'none' }
+  /** The entry completed requests. `pages` is undefined if they changed no page. */
+  | {
+      readonly kind: 'committed'
+      readonly database: Database
+      readonly pages: Uint8Array | undefined
+      /** Set if the commit is fragmented: then `pages` is only the header that completes it. */
+      readonly fragmented: FragmentedCommit | undefined
+    }
+  /** One more fragment of a commit that is larger than an entry. */
+  | {
+      readonly kind: 'fragment'
+      readonly fragmented: FragmentedCommit
+      readonly pages: Uint8Array
+    }
+  | { readonly kind: 'created'; readonly database: Database; readonly page1: Uint8Array }
+  /** `database` has the content that `source` has at this entry. */
+  | { readonly kind: 'copied'; readonly database: Database; readonly source: Database }
+  | { readonly kind: 'dropped'; readonly database: Database }
+  /** Size limit of one database (0 pages: it has none of its own), or with database 0 the default limit. */
+  | { readonly kind: 'limited'; readonly database: number; readonly pagesMax: number }
+  /** The preconditions failed. The entry is a no-op on every node, and the request is not recorded. */
+  | { readonly kind: 'rejected'; readonly reason: RejectionReason }
+  | { readonly kind: 'configured'; readonly confState: ConfState }
+
+export type RejectionReason =
+  | 'baseMismatch'
+  | 'unknownSession'
+  | 'alreadyCompleted'
+  | 'unknownDatabase'
+  | 'termMismatch'
+  | 'incompleteFragments'
+  /** The commit answers several requests, and one of them is completed or has no session. */
+  | 'notAllNew'
+
+const NONE: ApplyResult = { kind: 'none' }
+const NO_OTHERS: readonly RequestOutcome[] = []
+
+/** Applies a configuration change to the Raft node and returns the resulting configuration. */
+export type ApplyConfChange = (change: ConfChange) => ConfState
+
+const NO_MEMBERS: ConfState = {
+  voters: [],
+  learners: [],
+  votersOutgoing: [],
+  learnersNext: [],
+  autoLeave: false,
+}
+
+/**
+ * The replicated state of a group without the pages: sessions, databases and members. It is a pure function of the log: the
+ * same entries give the same state and the same results on every node. `test/architecture-state-machine.test.ts` lists what
+ * this folder may import.
+ */
+export class StateMachine {
+  clusterId: Uint8Array
+  timelineId: Uint8Array
+  sessions: SessionTable = new SessionTable()
+  databases: DatabaseCatalog = new DatabaseCatalog()
+  members: MemberTable = new MemberTable()
+  fragments: FragmentedCommits = new FragmentedCommits()
+  appliedIndex = 0
+  appliedTerm = 0
+  confState: ConfState = NO_MEMBERS
+  logClockMs = 0
+
+  /** An empty state. */
+  constructor(clusterId: Uint8Array, timelineId: Uint8Array) {
+    this.clusterId = clusterId
+    this.timelineId = timelineId
+  }
+
+  static decode(bytes: Uint8Array): StateMachine {
+    const state = new StateMachine(NO_BYTES, NO_BYTES)
+    state.restore(bytes)
+    return state
+  }
+
+  /** Replaces the whole state by an encoded one, in place: components keep their reference to this object. */
+  restore(bytes: Uint8Array): void {
+    const state = decodeReplicatedState(bytes)
+    const { databases, nextDatabaseId, databasePagesMax } = state
+    this.clusterId = state.clusterId.slice()
+    this.timelineId = state.timelineId.slice()
+    this.sessions = SessionTable.decode(state.sessions)
+    this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax)
+    this.members = MemberTable.decode(state.members, state.removedNodes, state.nextNodeId)
+    this.fragments = new FragmentedCommits()
+    this.appliedIndex = state.appliedIndex
+    this.appliedTerm = state.appliedTerm
+    this.confState = state.confState
+    this.logClockMs = state.logClockMs
+  }
+
+  encode(): Uint8Array {
+    return encodeReplicatedState({
+      format: REPLICATED_STATE_FORMAT,
+      appliedIndex: this.appliedIndex,
+      appliedTerm: this.appliedTerm,
+      confState: this.confState,
+      logClockMs: this.logClockMs,
+      databases: this.databases.encode(),
+      sessions: this.sessions.encode(),
+      members: this.members.all(),
+      nextDatabaseId: this.databases.nextId,
+      nextNodeId: this.members.nextNodeId,
+      removedNodes: this.members.removed(),
+      clusterId: this.clusterId,
+      timelineId: this.timelineId,
+      databasePagesMax: this.databases.pagesMax,
+    })
+  }
+
+  /** Whether no fragmented commit is open: only here may a checkpoint or a snapshot be taken. */
+  get isAtCommitBoundary(): boolean {
+    return this.fragments.firstIndex === Infinity
+  }
+
+  /** `payload` is passed by callers that have decoded the entry already. */
+  apply(
+    entry: Entry,
+    applyConfChange: ApplyConfChange,
+    payload: EntryPayload | undefined = decodePayload(entry),
+  ): ApplyResult {
+    this.fragments.enterTerm(entry.term)
+    let result = NONE
+    if (entry.type === EntryType.confChange) result = this.#configure(entry, applyConfChange)
+    else if (payload) result = this.#applyPayload(entry, payload)
+    this.appliedIndex = entry.index
+    this.appliedTerm = entry.term
+    return result
+  }
+
+  #applyPayload(entry: Entry, payload: EntryPayload): ApplyResult {
+    this.logClockMs = Math.max(this.logClockMs, payload.logClockMs)
+    this.sessions.expire(this.logClockMs)
+    switch (payload.body.kind) {
+      case 'commit':
+        return this.#commit(entry, payload.body.value, NO_OTHERS)
+      case 'groupCommit':
+        return this.#commit(entry, payload.body.value.commit, payload.body.value.others)
+      case 'fragment':
+        return this.#addFragment(entry, payload.body.value)
+      case 'openSession':
+        this.sessions.open(entry.index, payload.body.value.ttlMs, this.logClockMs)
+        return NONE
+      case 'keepSessions':
+        this.sessions.keep(payload.body.value, this.logClockMs)
+        return NONE
+      case 'closeSession':
+        this.sessions.close(payload.body.value.session)
+        return NONE
+      case 'notExecuted':
+        return this.#completeAsNotExecuted(entry, payload.body.value.request)
+      case 'createDatabase':
+        return this.#create(entry, payload.body.value)
+      case 'dropDatabase':
+        return this.#drop(entry, payload.body.value)
+      case 'copyDatabase':
+        return this.#copy(entry, payload.body.value)
+      case 'setSizeLimit':
+        return this.#setSizeLimit(entry, payload.body.value)
+    }
+  }
+
+  #commit(entry: Entry, commit: Commit, others: readonly RequestOutcome[]): ApplyResult {
+    const database = this.databases.get(commit.database)
+    const { pages, fragments: count } = commit
+    const reject = (reason: RejectionReason): ApplyResult => {
+      if (count > 0) this.fragments.discard(commit.database)
+      return { kind: 'rejected', reason }
+    }
+    if (!database) return reject('unknownDatabase')
+    // Leaders propose a commit only in the term in which they executed it. This check does not rely on that.
+    if (commit.term !== entry.term) return reject('termMismatch')
+    // The commit was executed on a state that never came to be, because an earlier entry was rejected or replaced.
+    if (commit.baseSequence !== database.sequence) return reject('baseMismatch')
+    const isOne = others.length === 0 && commit.count === 0
+    const reason = isOne ? this.#whyNotNew(commit.request) : this.#whyNotAllNew(commit, others)
+    if (reason) return reject(reason)
+    const { commitId } = commit
+    const { sequence } = database
+    const fragmented =
+      count > 0 ? this.fragments.find(database.id, { commitId, count, sequence }) : undefined
+    if (count > 0 && !fragmented) return reject('incompleteFragments')
+    const header = pages.length > 0 ? readCommitHeader(pages) : undefined
+    if (!header && (pages.length > 0 || fragmented)) return reject('incompleteFragments')
+    if (fragmented) this.fragments.complete(fragmented)
+    if (header) {
+      this.fragments.discard(database.id)
+      this.databases.change(database, header.pageCount, header.checksumAfter)
+    }
+    this.#record(entry, commit)
+    for (const answer of others) this.#record(entry, answer)
+    return { kind: 'committed', database, pages: header ? pages : undefined, fragmented }
+  }
+
+  #addFragment(entry: Entry, fragment: Fragment): ApplyResult {
+    const database = this.databases.get(fragment.database)
+    if (!database || fragment.term !== entry.term) return NONE
+    const fragmented = this.fragments.add(fragment, entry.index, database.sequence)
+    return fragmented ? { kind: 'fragment', fragmented, pages: fragment.pages } : NONE
+  }
+
+  #create(entry: Entry, create: CreateDatabase): ApplyResult {
+    const reason = this.#whyNotNew(create.request)
+    if (reason) return { kind: 'rejected', reason }
+    const result = this.#resultWithoutCreation(create)
+    if (result) return this.#completeUnchanged(entry, create.request, result)
+    const checksum = checksumToHex(create.checksum)
+    const database = this.databases.create(create.name, checksum, entry.index)
+    this.#complete(entry, create.request, EMPTY_RESULT)
+    return { kind: 'created', database, page1: create.page1.slice() }
+  }
+
+  /** The copy has the content of the source at this entry, which includes all writes acknowledged before the request. */
+  #copy(entry: Entry, copy: CopyDatabase): ApplyResult {
+    const reason = this.#whyNotNew(copy.request)
+    if (reason) return { kind: 'rejected', reason }
+    const result = this.#resultWithoutCreation(copy)
+    if (result) return this.#completeUnchanged(entry, copy.request, result)
+    const source = this.databases.find(copy.source)
+    if (!source) {
+      return this.#completeUnchanged(entry, copy.request, failed('DATABASE_NOT_FOUND', copy.source))
+    }
+    const pagesMax = this.databases.pagesMaxOf(source)
+    if (source.pageCount > pagesMax) {
+      const error = databaseFull(source.name, source.pageCount, pagesMax)
+      return this.#completeUnchanged(entry, copy.request, failure(error))
+    }
+    const database = this.databases.copy(source, copy.name, entry.index)
+    this.#complete(entry, copy.request, EMPTY_RESULT)
+    return { kind: 'copied', database, source }
+  }
+
+  #setSizeLimit(entry: Entry, { database: name, pagesMax, request }: SetSizeLimit): ApplyResult {
+    const reason = this.#whyNotNew(request)
+    if (reason) return { kind: 'rejected', reason }
+    const database = name === '' ? undefined : this.databases.find(name)
+    if (!database && name !== '') {
+      return this.#completeUnchanged(entry, request, failed('DATABASE_NOT_FOUND', name))
+    }
+    if (database) database.pagesMax = pagesMax
+    else this.databases.pagesMax = pagesMax
+    this.#complete(entry, request, EMPTY_RESULT)
+    const pagesMaxNow = database ? database.pagesMax : this.databases.defaultPagesMax
+    return { kind: 'limited', database: database?.id ?? 0, pagesMax: pagesMaxNow }
+  }
+
+  /** The result of a request that must not create a database: the name is taken, or there are too many. Undefined if it may. */
+  #resultWithoutCreation(request: { name: string; ifNotExists: boolean }): Uint8Array | undefined {
+    if (this.databases.find(request.name)) {
+      return request.ifNotExists ? EMPTY_RESULT : failed('DATABASE_EXISTS', request.name)
+    }
+    return this.databases.size < DATABASES_MAX ? undefined : failed('TOO_MANY_DATABASES', '')
+  }
+
+  #drop(entry: Entry, drop: DropDatabase): ApplyResult {
+    const reason = this.#whyNotNew(drop.request)
+    if (reason) return { kind: 'rejected', reason }
+    const database = this.databases.drop(drop.name)
+    if (!database) {
+      const result = drop.ifExists ? EMPTY_RESULT : failed('DATABASE_NOT_FOUND', drop.name)
+      return this.#completeUnchanged(entry, drop.request, result)
+    }
+    this.#complete(entry, drop.request, EMPTY_RESULT)
+    this.fragments.discard(database.id)
+    return { kind: 'dropped', database }
+  }
+
+  /** Records the result of a request that changed nothing. */
+  #completeUnchanged(entry: Entry, request: RequestKey, result: Uint8Array): ApplyResult {
+    this.#complete(entry, request, result)
+    return NONE
+  }
+
+  #completeAsNotExecuted(entry: Entry, key: RequestKey): ApplyResult {
+    if (this.sessions.lookup(key.session, key.sequenceNumber).kind !== 'new') return NONE
+    this.#complete(entry, key, NOT_EXECUTED_RESULT)
+    return NONE
+  }
+
+  #configure(entry: Entry, applyConfChange: ApplyConfChange): ApplyResult {
+    const change = decodeConfChange(entry.data)
+    if (!change) throw unknownConfChange(entry)
+    this.confState = applyConfChange(change)
+    if (change.context.length > 0) this.members.put(decodeMember(change.context))
+    for (const single of change.changes) {
+      if (single.type === ConfChangeType.remove) this.members.remove(single.nodeId)
+    }
+    return { kind: 'configured', confState: this.confState }
+  }
+
+  /** Session 0 is used by internal commands, whose results are not recorded. */
+  #whyNotNew(key: RequestKey): RejectionReason | undefined {
+    if (key.session === 0) return undefined
+    const lookup = this.sessions.lookup(key.session, key.sequenceNumber)
+    if (lookup.kind === 'new') return undefined
+    return lookup.kind === 'unknownSession' ? 'unknownSession' : 'alreadyCompleted'
+  }
+
+  #whyNotAllNew(
+    first: RequestOutcome,
+    others: readonly RequestOutcome[],
+  ): RejectionReason | undefined {
+    return this.#areNew(first) && others.every(this.#areNew) ? undefined : 'notAllNew'
+  }
+
+  readonly #areNew = ({ request: { session, sequenceNumber }, count }: RequestOutcome): boolean => {
+    return session === 0 || this.sessions.areNew(session, sequenceNumber, Math.max(count, 1))
+  }
+
+  #complete(entry: Entry, request: RequestKey, result: Uint8Array): void {
+    this.#record(entry, { request, result, count: 0 })
+  }
+
+  #record({ index }: Entry, { request, result, count }: RequestOutcome): void {
+    if (request.session === 0) return
+    this.sessions.complete({ request, result: result.slice(), count }, index, this.logClockMs)
+  }
+}
+
+/** Undefined for configuration changes, and for the empty entry that begins a term. */
+export function decodePayload({ type, data }: Entry): EntryPayload | undefined {
+  return type === EntryType.normal && data.length > 0 ? decodeEntryPayload(data) : undefined
+}
+
+/** An unknown change ends the node: nodes that disagree about the voters could elect two leaders. */
+function unknownConfChange({ index, data }: Entry): QuorumliteError {
+  return new QuorumliteError(
+    'FORMAT_VERSION',
+    `the configuration change in entry ${index} has format ${data[0]} or a kind that this version does not know`,
+  )
+}
+
+const NO_BYTES = new Uint8Array(0)
+const NOT_EXECUTED_RESULT = encodeRecordedResult({ kind: 'notExecuted' })
+const EMPTY_RESULT = encodeRecordedResult({ kind: 'ok', value: { results: [] } })
+
+const FAILURE_MESSAGES = {
+  DATABASE_EXISTS: (name: string) => `database '${name}' exists`,
+  DATABASE_NOT_FOUND: (name: string) => `there is no database '${name}'`,
+  TOO_MANY_DATABASES: () => `the cluster has ${DATABASES_MAX} databases`,
+}
+
+function failed(code: keyof typeof FAILURE_MESSAGES, name: string): Uint8Array {
+  return failure(new QuorumliteError(code, FAILURE_MESSAGES[code](name)))
+}
+
+function failure(error: QuorumliteError): Uint8Array {
+  return encodeRecordedResult({ kind: 'failure', value: errorToFailure(error) })
+}

@@ -1,0 +1,169 @@
+import { QuorumliteError, encodeEntryPayload, type EntryPayload } from '@quorumlite/wire'
+import type { Clock } from '@quorumlite/runtime'
+import type { Executed, Execution, SqlClient } from '@quorumlite/sql'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { Proposal, Proposals } from '../raft/proposals.ts'
+import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import { encodeCommit, FragmentedProposal, type CommitEntry } from './commit-entries.ts'
+import { sessionExpired, type PendingWrite, type PendingWrites } from './pending-writes.ts'
+import type { WriterEpochs } from './writer-epochs.ts'
+
+export interface CommitProposerOptions {
+  readonly state: StateMachine
+  readonly pending: PendingWrites
+  readonly epochs: WriterEpochs
+  readonly proposals: Proposals
+  readonly sql: SqlClient
+  readonly clock: Clock
+  readonly limits: Pick<NodeLimits, 'partsInFlightMax'>
+  /** Starts a turn of the Ready loop. */
+  readonly wake: () => void
+}
+
+/** Called for a write whose commit was aborted before it was applied. The write left nothing behind and may run again. */
+export type Retry = (write: PendingWrite) => void
+
+/** Makes log entries of executed writes, and completes the writes when the entries are applied. */
+export class CommitProposer {
+  readonly #options: CommitProposerOptions
+  readonly #logClock: LogClock
+  #nextCommitId = 1
+
+  constructor(options: CommitProposerOptions) {
+    this.#options = options
+    this.#logClock = new LogClock(options.clock)
+  }
+
+  /** Whether every proposal is applied. */
+  get isIdle(): boolean {
+    return this.#options.proposals.isEmpty
+  }
+
+  /** The leader has applied all entries of its predecessors. */
+  startTerm(): void {
+    this.#logClock.startTerm(this.#options.state.logClockMs)
+  }
+
+  /** Drops what is not applied. Entries in the log may still be committed, but this node does not respond to them. */
+  endTerm(): void {
+    this.#options.proposals.clear()
+  }
+
+  /** Proposes the commit of writes that ran in one transaction. */
+  propose(writes: readonly PendingWrite[], executed: Executed, retry: Retry): void {
+    const { pending, epochs } = this.#options
+    const { database, term, epoch, speculation, pages, isFragmented } = executed
+    if (!epochs.has(database)) {
+      for (const write of writes) pending.fail(write, databaseDropped())
+      return
+    }
+    const execution: Execution = { database, term, epoch, speculation }
+    if (!epochs.isCurrent(execution)) return writes.forEach(retry)
+    const [first, ...others] = writes
+    const commit: CommitEntry = {
+      ...first!.answer(executed.result),
+      others: others.map((write, i) => write.answer(executed.others[i]!.result)),
+      database,
+      term,
+      baseSequence: epochs.nextBase(database, isFragmented || pages.length > 0),
+      logClockMs: this.#logClock.nowMs(),
+    }
+    const payload = isFragmented ? this.#fragment(commit, execution) : encodeCommit(commit, pages)
+    const onApplied: Proposal['onApplied'] = (_entry, result) => {
+      for (const write of writes) this.#onApplied(write, result, retry)
+    }
+    // Commits of a database build on each other: they keep their order.
+    this.#options.proposals.enqueue({ payload, orderingKey: database, execution, onApplied })
+  }
+
+  /** Proposes an operation on the replicated tables, for which no SQL is run. */
+  proposeMetadata(write: PendingWrite, body: EntryPayload['body'], retry: Retry): void {
+    this.proposeInternal(body, {
+      onApplied: (_entry, result) => this.#onApplied(write, result, retry),
+    })
+  }
+
+  /**
+   * Fails a write with an error that depends on the current state. The sequence number is recorded as not executed, so that a
+   * late copy does not run when the reason no longer holds.
+   */
+  reject(write: PendingWrite, error: QuorumliteError): void {
+    const { pending } = this.#options
+    const body = { kind: 'notExecuted', value: { request: write.request } } as const
+    this.proposeInternal(body, { onApplied: () => pending.fail(write, error) })
+  }
+
+  /** Proposes an entry that answers no request. */
+  proposeInternal(
+    body: EntryPayload['body'],
+    listener: Pick<Proposal, 'onApplied' | 'onLost'>,
+  ): void {
+    const payload = encodeEntryPayload({ logClockMs: this.#logClock.nowMs(), body })
+    this.#options.proposals.enqueue({ payload, ...listener })
+  }
+
+  #fragment(commit: CommitEntry, execution: Execution): FragmentedProposal {
+    const { sql, epochs, limits, wake } = this.#options
+    const { term, database, speculation } = execution
+    return new FragmentedProposal({
+      commit,
+      commitId: this.#nextCommitId++,
+      inFlightMax: limits.partsInFlightMax,
+      requestNext: (respond) => {
+        sql.ask({ kind: 'encodeFragment', database, speculation }, (report) => {
+          if (term !== epochs.term) return
+          respond(report.kind === 'encodedFragment' ? report : undefined)
+        })
+      },
+      onReady: wake,
+    })
+  }
+
+  #onApplied(write: PendingWrite, result: ApplyResult, retry: Retry): void {
+    const { pending } = this.#options
+    if (!pending.has(write)) return
+    if (result.kind !== 'rejected') return pending.complete(write)
+    switch (result.reason) {
+      case 'alreadyCompleted':
+        return pending.complete(write)
+      case 'unknownSession':
+        return pending.fail(write, sessionExpired(write.request))
+      case 'unknownDatabase':
+        return pending.fail(write, databaseDropped())
+      case 'baseMismatch':
+      case 'termMismatch':
+      case 'incompleteFragments':
+      case 'notAllNew':
+        return retry(write)
+    }
+  }
+}
+
+function databaseDropped(): QuorumliteError {
+  return new QuorumliteError('DATABASE_NOT_FOUND', 'the database was dropped')
+}
+
+/**
+ * The clock of the log: its last value when this leader was activated, plus the monotonic time since. It does not depend on
+ * wall clocks, so that a leader whose clock is a day ahead does not expire all sessions.
+ */
+class LogClock {
+  readonly #clock: Clock
+  #baseMs = 0
+  #startedAtMs = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Called when the leader has applied all entries of its predecessors. */
+  startTerm(lastLogClockMs: number): void {
+    this.#baseMs = lastLogClockMs
+    this.#startedAtMs = this.#clock.nowMs()
+  }
+
+  /** For the next entry of this leader. */
+  nowMs(): number {
+    return this.#baseMs + Math.max(0, Math.floor(this.#clock.nowMs() - this.#startedAtMs))
+  }
+}

@@ -1,0 +1,56 @@
+import { checksumFromHex, type EntryPayload, type RequestKey } from '@quorumlite/wire'
+import type { Started } from '@quorumlite/sql'
+import type { DatabaseCatalog } from '../state-machine/database-catalog.ts'
+import type { WriteOperation } from './write-operation.ts'
+
+/** Changes the replicated tables only. No SQL is run; the state machine executes it when its entry is applied. */
+export type MetadataOperation = Exclude<WriteOperation, { kind: 'execute' | 'import' | 'commit' }>
+
+/** @param blank the first page of a new database */
+export function encodeMetadataOperation(
+  operation: MetadataOperation,
+  request: RequestKey,
+  blank: Started,
+): EntryPayload['body'] {
+  switch (operation.kind) {
+    case 'createDatabase': {
+      const { name, ifNotExists } = operation
+      const checksum = checksumFromHex(blank.blankChecksum)
+      const page1 = blank.blankPage1
+      return { kind: 'createDatabase', value: { name, page1, request, ifNotExists, checksum } }
+    }
+    case 'dropDatabase': {
+      const { name, ifExists } = operation
+      return { kind: 'dropDatabase', value: { name, request, ifExists } }
+    }
+    case 'copyDatabase': {
+      const { source, name, ifNotExists } = operation
+      return { kind: 'copyDatabase', value: { source, name, ifNotExists, request } }
+    }
+    case 'setSizeLimit': {
+      const { database, pagesMax } = operation
+      return { kind: 'setSizeLimit', value: { database, pagesMax, request } }
+    }
+    case 'outcome':
+      return { kind: 'notExecuted', value: { request } }
+  }
+}
+
+/** Of an open database without its pages. */
+const DATABASE_BYTES = 64 * 1024
+/** For each page of a copy, which shares the pages of its source but has its own page table. */
+const SHARED_PAGE_BYTES = 40
+
+/** The memory that every node needs as soon as the operation is applied; 0 if it is negligible. */
+export function memoryNeeded(operation: MetadataOperation, databases: DatabaseCatalog): number {
+  switch (operation.kind) {
+    case 'createDatabase':
+      return DATABASE_BYTES
+    case 'copyDatabase': {
+      const pages = databases.find(operation.source)?.pageCount ?? 0
+      return DATABASE_BYTES + pages * SHARED_PAGE_BYTES
+    }
+    default:
+      return 0
+  }
+}

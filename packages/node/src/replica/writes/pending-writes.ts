@@ -1,0 +1,232 @@
+import {
+  SequentialIdMap,
+  QuorumliteError,
+  splitWrites,
+  type RequestOutcome,
+  type RequestKey,
+} from '@quorumlite/wire'
+import { assert } from '@quorumlite/runtime'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { WriteOperation } from './write-operation.ts'
+
+/** What the sender of a request receives. */
+export type WriteOutcome =
+  /** From the log: an encoded RecordedResult, or for coalesced writes an encoded ResultList. */
+  | { readonly kind: 'recorded'; readonly index: number; readonly result: Uint8Array }
+  | { readonly kind: 'failure'; readonly error: QuorumliteError }
+
+/**
+ * Called once with the outcome of the request. Coalesced writes that were split have an outcome each; `position` is that of
+ * the write in the request.
+ */
+export type Respond = (outcome: WriteOutcome, position?: number) => void
+
+interface Waiter {
+  readonly respond: Respond
+  /** Set if it waits for only one of the coalesced writes. */
+  readonly position?: number | undefined
+}
+
+/**
+ * A request between its arrival and its outcome: one write, or coalesced writes, which have consecutive sequence numbers and
+ * share one outcome until they are split.
+ */
+export class PendingWrite {
+  /** Of the first write. */
+  readonly request: RequestKey
+  readonly operation: WriteOperation
+  readonly count: number
+  /** Approximate size in memory. */
+  readonly bytes: number
+  readonly waiters: Waiter[]
+
+  constructor(request: RequestKey, operation: WriteOperation, waiters: Waiter[]) {
+    this.request = request
+    this.operation = operation
+    this.count = operation.kind === 'execute' ? operation.writes.count : 1
+    this.bytes = sizeOf(operation)
+    this.waiters = waiters
+  }
+
+  /** What the log records. A `count` of 0 stands for a write that is not coalesced. */
+  answer(result: Uint8Array): RequestOutcome {
+    return { request: this.request, result, count: this.count > 1 ? this.count : 0 }
+  }
+}
+
+/** Keeps the map of an idle session: creating one for each request costs more than the request. */
+const IDLE_SESSIONS_MAX = 1_000
+
+/** The requests in progress on this leader, by session and sequence number. Responds to their senders. */
+export class PendingWrites {
+  readonly #state: StateMachine
+  readonly #bySession = new Map<number, SequentialIdMap<PendingWrite>>()
+  #size = 0
+  #bytes = 0
+
+  constructor(state: StateMachine) {
+    this.#state = state
+  }
+
+  /** Writes; coalesced ones count each. */
+  get size(): number {
+    return this.#size
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  add(write: PendingWrite): void {
+    const { session, sequenceNumber } = write.request
+    let writes = this.#bySession.get(session)
+    if (!writes) this.#bySession.set(session, (writes = new SequentialIdMap()))
+    for (let next = sequenceNumber; next < sequenceNumber + write.count; next++)
+      writes.set(next, write)
+    this.#size += write.count
+    this.#bytes += write.bytes
+  }
+
+  /** False once it is completed or failed, even if the same sequence number was sent again. */
+  has(write: PendingWrite): boolean {
+    return this.#find(write.request) === write
+  }
+
+  /** Whether no write with one of these consecutive sequence numbers is in progress. */
+  areFree({ session, sequenceNumber }: RequestKey, count: number): boolean {
+    const writes = this.#bySession.get(session)
+    if (!writes || writes.size === 0) return true
+    for (let next = sequenceNumber; next < sequenceNumber + count; next++)
+      if (writes.has(next)) return false
+    return true
+  }
+
+  /** Returns false if no write with this sequence number is in progress; else `respond` receives its outcome, too. */
+  join(request: RequestKey, respond: Respond): boolean {
+    const write = this.#find(request)
+    if (!write) return false
+    const position =
+      write.count > 1 ? request.sequenceNumber - write.request.sequenceNumber : undefined
+    write.waiters.push({ respond, position })
+    return true
+  }
+
+  /** Responds with the recorded result. Returns false if the log has none. */
+  respondFromLog({ session, sequenceNumber }: RequestKey, respond: Respond): boolean {
+    const record = this.#state.sessions.lookup(session, sequenceNumber)
+    if (record.kind !== 'completed') return false
+    const { index, result } = record.request
+    respond({ kind: 'recorded', index, result })
+    return true
+  }
+
+  /** The log has recorded the outcome. */
+  complete(write: PendingWrite): void {
+    const { request, count, waiters } = write
+    const { session, sequenceNumber } = request
+    const coalesced =
+      count > 1 ? this.#state.sessions.findCoalesced(session, sequenceNumber) : undefined
+    if (count > 1 && coalesced?.count !== count) {
+      for (const single of this.split(write)) this.complete(single)
+      return
+    }
+    this.#remove(write)
+    for (const { respond, position } of waiters) {
+      if (coalesced && position === undefined) {
+        respond({ kind: 'recorded', index: coalesced.index, result: coalesced.result })
+      } else {
+        this.#respondToOne(
+          { ...request, sequenceNumber: sequenceNumber + (position ?? 0) },
+          respond,
+        )
+      }
+    }
+  }
+
+  fail(write: PendingWrite, error: QuorumliteError): void {
+    this.#remove(write)
+    for (const { respond } of write.waiters) respond({ kind: 'failure', error })
+  }
+
+  failAll(error: QuorumliteError): void {
+    const writes = new Set<PendingWrite>()
+    for (const numbers of this.#bySession.values()) {
+      for (const [, write] of numbers.entries()) writes.add(write)
+    }
+    this.#bySession.clear()
+    this.#size = 0
+    this.#bytes = 0
+    for (const { waiters } of writes) {
+      for (const { respond } of waiters) respond({ kind: 'failure', error })
+    }
+  }
+
+  /** Replaces coalesced writes by one pending write for each. */
+  split(write: PendingWrite): PendingWrite[] {
+    const { request, operation, waiters } = write
+    assert(operation.kind === 'execute', 'only statements are coalesced')
+    this.#remove(write)
+    return splitWrites(operation.writes).map((writes, position) => {
+      const single = new PendingWrite(
+        { ...request, sequenceNumber: request.sequenceNumber + position },
+        { kind: 'execute', writes },
+        waiters.flatMap((waiter) => waiterOfOne(waiter, position)),
+      )
+      this.add(single)
+      return single
+    })
+  }
+
+  #find({ session, sequenceNumber }: RequestKey): PendingWrite | undefined {
+    return this.#bySession.get(session)?.get(sequenceNumber)
+  }
+
+  #remove(write: PendingWrite): void {
+    assert(this.has(write), 'a write has one outcome')
+    const { request, count, bytes } = write
+    const { session, sequenceNumber } = request
+    const writes = this.#bySession.get(session)!
+    for (let next = sequenceNumber; next < sequenceNumber + count; next++) writes.delete(next)
+    this.#size -= count
+    this.#bytes -= bytes
+    if (writes.size === 0 && this.#bySession.size > IDLE_SESSIONS_MAX) {
+      this.#bySession.delete(session)
+    }
+  }
+
+  #respondToOne(request: RequestKey, respond: Respond): void {
+    if (this.respondFromLog(request, respond)) return
+    // Its result was recorded and is deleted: the session has ended, or the client acknowledged the result.
+    respond({
+      kind: 'failure',
+      error: obsoleteRequest(this.#state, request) ?? sessionExpired(request),
+    })
+  }
+}
+
+function sizeOf(operation: WriteOperation): number {
+  if (operation.kind === 'execute') return operation.writes.statements.length
+  return operation.kind === 'import' ? operation.file.length : 0
+}
+
+function waiterOfOne({ respond, position }: Waiter, of: number): Waiter[] {
+  if (position === undefined) return [{ respond: (outcome) => respond(outcome, of) }]
+  return position === of ? [{ respond }] : []
+}
+
+export function sessionExpired({ session }: RequestKey): QuorumliteError {
+  return new QuorumliteError('SESSION_EXPIRED', `there is no session ${session} any more`)
+}
+
+/** Why a request that the log has no result for must not run; undefined if it may. */
+export function obsoleteRequest(
+  { sessions }: StateMachine,
+  request: RequestKey,
+): QuorumliteError | undefined {
+  const { session, sequenceNumber } = request
+  const { kind } = sessions.lookup(session, sequenceNumber)
+  if (kind === 'unknownSession') return sessionExpired(request)
+  if (kind !== 'belowWatermark') return undefined
+  const message = `request ${sequenceNumber} of session ${session} is below its low watermark ${sessions.lowWatermark(session)}`
+  return new QuorumliteError('NUMBER_TOO_OLD', message)
+}

@@ -1,0 +1,81 @@
+import { QuorumliteError, type RequestKey } from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import { obsoleteRequest, type PendingWrite, type PendingWrites } from './pending-writes.ts'
+import type { WriteOperation } from './write-operation.ts'
+
+/** Operations that end something or free disk space. They are accepted when the disk is nearly full. */
+const ACCEPTED_ON_LOW_DISK: ReadonlySet<string> = new Set(['outcome', 'commit', 'dropDatabase'])
+
+/** Decides whether the leader accepts a write: by its sequence number, by disk space and by the size of the queue. */
+export class WriteAdmission {
+  readonly #state: StateMachine
+  readonly #pending: PendingWrites
+  readonly #disk: Pick<DiskSpaceMonitor, 'isLow' | 'freeBytes' | 'reserveBytes'>
+  readonly #limits: NodeLimits
+
+  constructor(
+    state: StateMachine,
+    pending: PendingWrites,
+    disk: Pick<DiskSpaceMonitor, 'isLow' | 'freeBytes' | 'reserveBytes'>,
+    limits: NodeLimits,
+  ) {
+    this.#state = state
+    this.#pending = pending
+    this.#disk = disk
+    this.#limits = limits
+  }
+
+  /** Why this write is not accepted now; undefined if it is. */
+  capacityRefusal({ operation, bytes }: PendingWrite): QuorumliteError | undefined {
+    return this.diskRefusal(operation.kind) ?? this.#queueRefusal(bytes)
+  }
+
+  /** Whether coalesced writes can be executed as one request. If not, each of them is admitted separately. */
+  admitsCoalesced({ request, operation, count, bytes }: PendingWrite): boolean {
+    const { sessions, databases } = this.#state
+    const last = { ...request, sequenceNumber: request.sequenceNumber + count - 1 }
+    return (
+      operation.kind === 'execute' &&
+      databases.find(operation.writes.database) !== undefined &&
+      sessions.areNew(request.session, request.sequenceNumber, count) &&
+      this.#pending.areFree(request, count) &&
+      !(this.sequenceRefusal(last) ?? this.diskRefusal(operation.kind) ?? this.#queueRefusal(bytes))
+    )
+  }
+
+  /** Why a request with this sequence number must not run; undefined if it may. */
+  sequenceRefusal(request: RequestKey): QuorumliteError | undefined {
+    const obsolete = obsoleteRequest(this.#state, request)
+    if (obsolete) return obsolete
+    const { session, sequenceNumber } = request
+    const lowWatermark = this.#state.sessions.lowWatermark(session)
+    // The watermark in the log lags behind the client's by the requests in flight: hence twice the number that a client may have.
+    if (sequenceNumber < lowWatermark + 2 * this.#limits.outstandingRequestsMax) return undefined
+    return new QuorumliteError(
+      'TOO_MANY_REQUESTS',
+      `request ${sequenceNumber} of session ${session} is too far above its low watermark ${lowWatermark}`,
+    )
+  }
+
+  /** DISK_LOW if less space than the reserve is free. */
+  diskRefusal(kind: WriteOperation['kind'] | 'begin'): QuorumliteError | undefined {
+    const { isLow, freeBytes, reserveBytes } = this.#disk
+    if (!isLow || ACCEPTED_ON_LOW_DISK.has(kind)) return undefined
+    return new QuorumliteError(
+      'DISK_LOW',
+      `the leader's disk has ${freeBytes} bytes left, and keeps ${reserveBytes} in reserve`,
+    )
+  }
+
+  /** A write of any size is accepted if no other is pending. */
+  #queueRefusal(bytes: number): QuorumliteError | undefined {
+    const { size, bytes: pendingBytes } = this.#pending
+    const { pendingWritesMax, pendingBytesMax } = this.#limits
+    const fits = pendingBytes === 0 || pendingBytes + bytes <= pendingBytesMax
+    if (size < pendingWritesMax && fits) return undefined
+    const message = `${size} writes of ${pendingBytes} bytes are waiting at this leader`
+    return new QuorumliteError('TOO_MANY_REQUESTS', message)
+  }
+}

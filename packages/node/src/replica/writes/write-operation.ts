@@ -1,0 +1,21 @@
+import type { EncodedWrites } from '@quorumlite/wire'
+
+/** What a request with a sequence number asks for. */
+export type WriteOperation =
+  /** One transaction of statements, or coalesced writes: a transaction for each statement. */
+  | { readonly kind: 'execute'; readonly writes: EncodedWrites }
+  | { readonly kind: 'import'; readonly database: string; readonly file: Uint8Array }
+  | { readonly kind: 'createDatabase'; readonly name: string; readonly ifNotExists: boolean }
+  | { readonly kind: 'dropDatabase'; readonly name: string; readonly ifExists: boolean }
+  | {
+      readonly kind: 'copyDatabase'
+      readonly source: string
+      readonly name: string
+      readonly ifNotExists: boolean
+    }
+  /** Of one database, or with an empty name of all that have no limit of their own. 0 removes the limit. */
+  | { readonly kind: 'setSizeLimit'; readonly database: string; readonly pagesMax: number }
+  /** COMMIT of an interactive transaction. It cannot run again: if its speculative commit is lost, so is the transaction. */
+  | { readonly kind: 'commit'; readonly transaction: number; readonly database: number }
+  /** Asks for the outcome of the sequence number. If there is none, records that the request was not executed. */
+  | { readonly kind: 'outcome' }

@@ -1,0 +1,284 @@
+import type { RawNode } from '@quorumlite/raft'
+import {
+  PAGE_BYTES,
+  QuorumliteError,
+  failureToError,
+  memoryLow,
+  splitWrites,
+  type EntryPayload,
+  type RequestKey,
+} from '@quorumlite/wire'
+import { assert } from '@quorumlite/runtime'
+import type { PublishedIndex, SqlClient, Started, WriteCommand, WriteReport } from '@quorumlite/sql'
+import { notLeader } from '../raft/not-leader.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { CommitProposer } from './commit-proposer.ts'
+import {
+  encodeMetadataOperation,
+  memoryNeeded,
+  type MetadataOperation,
+} from './metadata-operations.ts'
+import { PendingWrite, type PendingWrites, type Respond } from './pending-writes.ts'
+import type { WriteAdmission } from './write-admission.ts'
+import type { WriteOperation } from './write-operation.ts'
+import type { WriterEpochs } from './writer-epochs.ts'
+
+export interface WriteServiceOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly sql: SqlClient
+  readonly published: PublishedIndex
+  readonly epochs: WriterEpochs
+  readonly pending: PendingWrites
+  readonly admission: WriteAdmission
+  readonly commits: CommitProposer
+  /** The first page of a new database. */
+  readonly blank: Started
+}
+
+/**
+ * Accepts writes on the leader and has the SQL worker run each of them once. `CommitProposer` brings the results into the log,
+ * `PendingWrites` responds. Writes that arrive before the leader has applied the entries of its predecessors are held back.
+ */
+export class WriteService {
+  readonly #options: WriteServiceOptions
+  #held: PendingWrite[] = []
+  #isDraining = false
+
+  constructor(options: WriteServiceOptions) {
+    this.#options = options
+  }
+
+  /** Accepts new writes. */
+  get isOpen(): boolean {
+    return this.term > 0 && !this.#isDraining
+  }
+
+  /** The term in which this node runs writes; 0 while it does not. */
+  get term(): number {
+    return this.#options.epochs.term
+  }
+
+  get pendingCount(): number {
+    return this.#options.pending.size
+  }
+
+  /** Whether every accepted write has run and is applied: a leadership transfer loses no work now. */
+  get isDrained(): boolean {
+    const { commits, pending } = this.#options
+    return commits.isIdle && pending.size === this.#held.length
+  }
+
+  /** Whether requests wait for an outcome that only a leader can bring about. */
+  get isBusy(): boolean {
+    const { commits, pending } = this.#options
+    return pending.size > 0 || !commits.isIdle
+  }
+
+  /** @throws QuorumliteError NOT_LEADER, NO_LEADER, DISK_LOW if an interactive transaction cannot begin here */
+  assertCanBegin(): void {
+    const refusal = this.isOpen ? this.#options.admission.diskRefusal('begin') : this.#notLeader()
+    if (refusal) throw refusal
+  }
+
+  /**
+   * Runs a request unless it was executed before. Returns whether this very operation will run: not if its result is recorded,
+   * nor if it waits for a copy that is in progress. Throws MALFORMED if coalesced writes cannot be read.
+   */
+  submit(request: RequestKey, operation: WriteOperation, respond: Respond): boolean {
+    const { raft, admission, pending } = this.#options
+    const write = new PendingWrite(request, operation, [{ respond }])
+    if (write.count > 1) return this.#submitCoalesced(write, respond)
+    if (pending.respondFromLog(request, respond)) return false
+    const refuse = (error: QuorumliteError): false => {
+      respond({ kind: 'failure', error })
+      return false
+    }
+    if (this.term === 0 && raft.role !== 'leader') return refuse(this.#notLeader())
+    if (pending.join(request, respond)) return false
+    const refusal = this.#sequenceRefusal(request) ?? admission.capacityRefusal(write)
+    if (refusal) return refuse(refusal)
+    pending.add(write)
+    // While the leader drains, it accepts COMMIT: pending writes may wait for the writer that this transaction holds.
+    if (this.isOpen || (operation.kind === 'commit' && this.term > 0)) this.#run(write)
+    else this.#held.push(write)
+    return true
+  }
+
+  /** Called when this leader has applied an entry of its own term, and so knows all outcomes of its predecessors. */
+  beginTerm(term: number): void {
+    const { state, epochs, commits, sql } = this.#options
+    assert(this.term === 0, 'a term begins after the previous one ended')
+    assert(state.appliedTerm === term, 'an entry of the term is applied')
+    epochs.beginTerm(term)
+    this.#isDraining = false
+    commits.startTerm()
+    for (const { id, sequence } of state.databases.all()) epochs.setSequence(id, sequence)
+    sql.send({ kind: 'setLeadership', term, epochs: epochs.all() })
+    this.#releaseHeld()
+  }
+
+  /** The leadership is lost. Speculative commits are aborted; clients send their requests again to the next leader. */
+  endTerm(): void {
+    const { epochs, commits, sql, pending } = this.#options
+    this.#isDraining = false
+    this.#held = []
+    commits.endTerm()
+    if (this.term > 0) {
+      epochs.endTerm()
+      sql.send({ kind: 'setLeadership', term: 0, epochs: epochs.all() })
+    }
+    pending.failAll(this.#notLeader())
+  }
+
+  /** Before a leadership transfer: new writes are held back, running ones continue. */
+  closeQueues(): void {
+    this.#isDraining = true
+  }
+
+  /** The leadership transfer failed. */
+  reopenQueues(): void {
+    if (!this.#isDraining) return
+    this.#isDraining = false
+    if (this.term > 0) this.#releaseHeld()
+  }
+
+  /** Proposes an entry that answers no request. Resolves with its index when it is applied and published here. */
+  proposeInternal(body: EntryPayload['body']): Promise<number> {
+    const { commits, published } = this.#options
+    if (!this.isOpen) return Promise.reject(this.#notLeader())
+    return new Promise((resolve, reject) => {
+      const onLost = (): void => reject(this.#notLeader())
+      const timeout = { deadlineMs: Infinity, expire: onLost }
+      commits.proposeInternal(body, {
+        onApplied: ({ index }) => published.whenPublished(index, () => resolve(index), timeout),
+        onLost,
+      })
+    })
+  }
+
+  /** Creates a database without a client's request. An existing one of this name stays as it is. */
+  async createInternally(name: string): Promise<void> {
+    const request = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
+    const operation = { kind: 'createDatabase', name, ifNotExists: true } as const
+    await this.proposeInternal(encodeMetadataOperation(operation, request, this.#options.blank))
+  }
+
+  /** Runs coalesced writes as one request if each of them could run now; otherwise submits them one by one. */
+  #submitCoalesced(write: PendingWrite, respond: Respond): boolean {
+    const { request, operation } = write
+    assert(operation.kind === 'execute', 'only statements are coalesced')
+    if (this.isOpen && this.#options.admission.admitsCoalesced(write)) {
+      this.#options.pending.add(write)
+      this.#run(write)
+      return true
+    }
+    for (const [position, writes] of splitWrites(operation.writes).entries()) {
+      const single = { ...request, sequenceNumber: request.sequenceNumber + position }
+      this.submit(single, { kind: 'execute', writes }, (outcome) => respond(outcome, position))
+    }
+    return true
+  }
+
+  #releaseHeld(): void {
+    const held = this.#held
+    this.#held = []
+    for (const write of held) this.#runUnlessRecorded(write)
+  }
+
+  /** An earlier leader may have executed the request, or the session may have ended. */
+  #runUnlessRecorded(write: PendingWrite): void {
+    const { state, pending } = this.#options
+    const { session, sequenceNumber } = write.request
+    const refusal = this.#sequenceRefusal(write.request)
+    if (state.sessions.lookup(session, sequenceNumber).kind === 'completed') pending.complete(write)
+    else if (refusal) pending.fail(write, refusal)
+    else this.#run(write)
+  }
+
+  #run(write: PendingWrite): void {
+    const { operation } = write
+    switch (operation.kind) {
+      case 'execute': {
+        const { database, count, statements } = operation.writes
+        return this.#runIn(database, write, (id) => ({
+          kind: 'execute',
+          database: id,
+          count,
+          statements,
+        }))
+      }
+      case 'import': {
+        const { database, file } = operation
+        return this.#runIn(database, write, (id) => ({ kind: 'import', database: id, file }))
+      }
+      case 'commit':
+        return this.#execute(write, { kind: 'commit', transaction: operation.transaction })
+      default:
+        return this.#changeMetadata(write, operation)
+    }
+  }
+
+  #runIn(name: string, write: PendingWrite, toCommand: (database: number) => WriteCommand): void {
+    const { state, commits } = this.#options
+    const database = state.databases.find(name)
+    if (database) return this.#execute(write, toCommand(database.id))
+    const message = `there is no database '${name}'`
+    commits.reject(write, new QuorumliteError('DATABASE_NOT_FOUND', message))
+  }
+
+  #execute(write: PendingWrite, command: WriteCommand): void {
+    this.#options.sql.execute(command, write, this.#onReport)
+  }
+
+  readonly #onReport = (report: WriteReport, writes: readonly PendingWrite[]): void => {
+    const { pending, commits, sql } = this.#options
+    const first = writes[0]!
+    // The writes have failed when their term ended.
+    if (!pending.has(first)) return
+    if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
+    else if (report.kind === 'refused') pending.fail(first, failureToError(report.failure))
+    else sql.expectEach(report, pending.split(first), this.#onReport)
+  }
+
+  readonly #retry = (write: PendingWrite): void => {
+    const { pending } = this.#options
+    if (write.count > 1) return pending.split(write).forEach(this.#retry)
+    if (write.operation.kind === 'commit') return pending.fail(write, transactionLost())
+    if (this.isOpen) this.#runUnlessRecorded(write)
+    else this.#held.push(write)
+  }
+
+  /** Every node needs memory for a new database when the entry is applied, where it cannot be refused any more. */
+  #changeMetadata(write: PendingWrite, operation: MetadataOperation): void {
+    const { state, sql, pending, commits, blank } = this.#options
+    const propose = (): void => {
+      const body = encodeMetadataOperation(operation, write.request, blank)
+      commits.proposeMetadata(write, body, this.#retry)
+    }
+    const bytes = memoryNeeded(operation, state.databases)
+    if (bytes === 0) return propose()
+    sql.ask({ kind: 'reserveMemory', database: 0 }, () => {
+      sql.ask({ kind: 'measureMemory' }, (report) => {
+        if (!pending.has(write) || report.kind !== 'memory') return
+        if (bytes <= report.growthBytes) return propose()
+        const pagesLeft = Math.floor(report.growthBytes / PAGE_BYTES)
+        commits.reject(write, memoryLow(`one more database needs ${bytes} bytes`, pagesLeft))
+      })
+    })
+  }
+
+  #sequenceRefusal(request: RequestKey): QuorumliteError | undefined {
+    // Before its term begins, the leader may not have applied the entry that opened the session.
+    return this.term === 0 ? undefined : this.#options.admission.sequenceRefusal(request)
+  }
+
+  #notLeader(): QuorumliteError {
+    return notLeader(this.#options.raft, this.#options.state)
+  }
+}
+
+function transactionLost(): QuorumliteError {
+  const message = 'the transaction was rolled back before its commit'
+  return new QuorumliteError('TRANSACTION_LOST', message)
+}

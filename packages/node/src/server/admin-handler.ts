@@ -1,0 +1,55 @@
+import type { ClientRequest } from '@quorumlite/wire'
+import type { Replica } from '../replica/replica.ts'
+import type { Responder } from './responder.ts'
+
+type Body = Extract<
+  ClientRequest['body'],
+  { kind: 'status' | 'join' | 'changeRole' | 'removeNode' | 'transferLeadership' }
+>
+
+/** Reports the status of the cluster, and changes its members. `remotePeer` is the peer id that the connection has proved. */
+export function handleAdminRequest(
+  replica: Replica,
+  remotePeer: string,
+  body: Body,
+  responder: Responder,
+): void {
+  if (body.kind !== 'status') {
+    changeCluster(replica, remotePeer, body, responder).catch((cause: unknown) =>
+      responder.fail(cause),
+    )
+    return
+  }
+  const respond = (): void => responder.send({ kind: 'status', value: replica.status(body.value) })
+  // Many clients send this request at the same time when the leader is lost: it must be cheap.
+  if (body.value.withoutDatabases) replica.leaderWaiters.wait(body.value, respond)
+  else replica.memory.refresh(respond)
+}
+
+async function changeCluster(
+  { membership, leadership, state, reads }: Replica,
+  remotePeer: string,
+  body: Exclude<Body, { kind: 'status' }>,
+  responder: Responder,
+): Promise<void> {
+  switch (body.kind) {
+    case 'join': {
+      const { nodeId } = await membership.join({ ...body.value, peerId: remotePeer })
+      const { clusterId, members } = state
+      return responder.send({
+        kind: 'joined',
+        value: { nodeId, clusterId, members: members.all() },
+      })
+    }
+    case 'changeRole':
+      await membership.changeRole(body.value)
+      break
+    case 'removeNode':
+      await membership.remove(body.value)
+      break
+    case 'transferLeadership':
+      await leadership.transfer(body.value.nodeId)
+      break
+  }
+  responder.send({ kind: 'done', value: { position: reads.positionAt(state.appliedIndex) } })
+}

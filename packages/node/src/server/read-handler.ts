@@ -1,0 +1,69 @@
+import { SequentialIdMap, type ClientRequest, type GrantCreditRequest } from '@quorumlite/wire'
+import type { Replica } from '../replica/replica.ts'
+import type { Responder } from './responder.ts'
+import { ResultStream, type StreamedRead } from './result-stream.ts'
+
+type Body = StreamedRead | Extract<ClientRequest['body'], { kind: 'waitFor' | 'listDatabases' }>
+
+/** Reads of one client stream. */
+export class ReadHandler {
+  readonly #replica: Replica
+  /** Queries and exports, by request id. */
+  readonly #streams = new SequentialIdMap<ResultStream>()
+
+  constructor(replica: Replica) {
+    this.#replica = replica
+  }
+
+  handle(requestId: number, body: Body, timeoutMs: number, responder: Responder): void {
+    const { reads } = this.#replica
+    const fail = (error: unknown): void => responder.fail(error)
+    switch (body.kind) {
+      case 'query':
+      case 'export':
+        return this.#stream(requestId, body, timeoutMs, responder)
+      case 'waitFor': {
+        const { position } = body.value
+        const done = (): void => responder.send({ kind: 'done', value: { position } })
+        return reads.waitForPosition(position, timeoutMs, done, fail)
+      }
+      case 'listDatabases': {
+        const requirement = { consistency: 'linearizable' as const, stalenessMaxMs: 0 }
+        return reads.wait(requirement, timeoutMs, () => this.#listDatabases(responder), fail)
+      }
+    }
+  }
+
+  grantCredit({ requestId, chunks }: GrantCreditRequest): void {
+    this.#streams.get(requestId)?.grantCredit(chunks)
+  }
+
+  cancel(requestId: number): void {
+    this.#streams.get(requestId)?.cancel()
+  }
+
+  close(): void {
+    for (const [, stream] of this.#streams.entries()) stream.cancel()
+    this.#streams.clear()
+  }
+
+  #stream(requestId: number, read: StreamedRead, timeoutMs: number, responder: Responder): void {
+    const onEnd = (): void => void this.#streams.delete(requestId)
+    const stream = new ResultStream(this.#replica, read, responder, onEnd)
+    this.#streams.set(requestId, stream)
+    const fail = (error: unknown): void => stream.fail(error)
+    try {
+      this.#replica.reads.wait(read.value, timeoutMs, () => stream.run(), fail)
+    } catch (cause) {
+      stream.fail(cause)
+    }
+  }
+
+  #listDatabases(responder: Responder): void {
+    const { state, reads } = this.#replica
+    const databases = state.databases.encode()
+    const { defaultPagesMax: databasePagesMax } = state.databases
+    const position = reads.positionAt(state.appliedIndex)
+    responder.send({ kind: 'databases', value: { databases, databasePagesMax, position } })
+  }
+}

@@ -1,0 +1,56 @@
+// Limits that codecs do not check.
+
+import {
+  DATABASE_PAGES_MAX,
+  QuorumliteError,
+  COALESCED_WRITES_BYTES_MAX,
+  COALESCED_WRITES_MAX,
+  checkDatabaseName,
+  malformed,
+  type ClientRequest,
+  type RequestKey,
+  type SetSizeLimitRequest,
+} from '@quorumlite/wire'
+import type { StateMachine } from '../replica/state-machine/state-machine.ts'
+
+/** How many requests this stands for: more than one if it has coalesced writes. Throws MALFORMED if these exceed a limit. */
+export function requestCountOf({ id, body }: ClientRequest): number {
+  if (body.kind !== 'write' || body.value.operation.kind !== 'execute') return 1
+  const { request, operation } = body.value
+  const { count, statements } = operation.value
+  if (count === 1) return 1
+  const isValid =
+    count <= COALESCED_WRITES_MAX &&
+    statements.length <= COALESCED_WRITES_BYTES_MAX &&
+    Math.max(id, request.sequenceNumber) <= Number.MAX_SAFE_INTEGER - count
+  if (isValid) return count
+  throw malformed(`${count} coalesced writes in ${statements.length} bytes`)
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT */
+export function checkRequestKey({ session, sequenceNumber, lowWatermark }: RequestKey): void {
+  if (session === 0 || sequenceNumber === 0)
+    throw invalid('a write needs a session and a number from 1')
+  // The cluster would delete the result of this very request.
+  if (lowWatermark > sequenceNumber) {
+    throw invalid(`request ${sequenceNumber} has a low watermark above itself: ${lowWatermark}`)
+  }
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+export function checkedSizeLimit(request: SetSizeLimitRequest): SetSizeLimitRequest {
+  if (request.database !== '') checkDatabaseName(request.database)
+  if (request.pagesMax <= DATABASE_PAGES_MAX) return request
+  throw invalid(`a limit of ${request.pagesMax} pages; at most ${DATABASE_PAGES_MAX}`)
+}
+
+/** The id of a database. @throws QuorumliteError DATABASE_NOT_FOUND */
+export function requireDatabase({ databases }: StateMachine, name: string): number {
+  const database = databases.find(name)
+  if (database) return database.id
+  throw new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${name}'`)
+}
+
+function invalid(message: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', message)
+}

@@ -1,0 +1,71 @@
+import {
+  CLIENT_PROTOCOL,
+  SNAPSHOT_PROTOCOL,
+  type Channel,
+  type Transport,
+} from '@quorumlite/transport'
+import { failureToError } from '@quorumlite/wire'
+import type { PeerNetwork } from '../replica/raft/peer-network.ts'
+import type { Replica } from '../replica/replica.ts'
+import { ClientConnection } from './client-connection.ts'
+import { TransactionRegistry } from './transaction-registry.ts'
+import { UploadBudget } from './uploads.ts'
+
+export interface StreamListenerOptions {
+  readonly transport: Transport
+  readonly network: PeerNetwork
+  readonly replica: Replica
+}
+
+/** Accepts the streams that clients and other nodes open to this node. */
+export class StreamListener {
+  readonly transactions: TransactionRegistry = new TransactionRegistry()
+  readonly uploads: UploadBudget
+  readonly #options: StreamListenerOptions
+  readonly #connections = new Set<ClientConnection>()
+  #closed: Error | undefined
+
+  constructor(options: StreamListenerOptions) {
+    this.#options = options
+    const { limits, sql } = options.replica
+    this.uploads = new UploadBudget(limits.uploadBytesMax)
+    sql.on('transactionEnded', ({ transaction, failure }) =>
+      this.transactions.end(transaction, failureToError(failure)),
+    )
+  }
+
+  async listen(): Promise<void> {
+    const { transport, replica } = this.#options
+    await transport.handle(CLIENT_PROTOCOL, (channel) =>
+      this.#admit(channel, () => this.serve(channel, false)),
+    )
+    await transport.handle(SNAPSHOT_PROTOCOL, (channel) =>
+      this.#admit(channel, () => replica.snapshots.accept(channel)),
+    )
+  }
+
+  /** Serves a client stream that is authenticated or comes from this process. */
+  serve(channel: Channel, isInProcess: boolean): void {
+    if (this.#closed) return channel.abort(this.#closed)
+    const { replica } = this.#options
+    const { transactions, uploads: uploadBudget } = this
+    const options = { channel, replica, transactions, uploadBudget, isInProcess }
+    const connection = new ClientConnection(options)
+    this.#connections.add(connection)
+    void channel.closed.then(() => this.#connections.delete(connection))
+  }
+
+  close(reason: Error): void {
+    this.#closed = reason
+    for (const connection of this.#connections) connection.close(reason)
+    this.#connections.clear()
+  }
+
+  #admit(channel: Channel, accept: () => void): void {
+    this.#options.network.admit(channel).then(
+      () => (this.#closed ? channel.abort(this.#closed) : accept()),
+      // `admit` has sent the reason and closed the stream.
+      () => undefined,
+    )
+  }
+}

@@ -1,0 +1,162 @@
+import {
+  QuorumliteError,
+  checkDatabaseName,
+  decodeBatch,
+  type ClientRequest,
+  type EntryPayload,
+  type KeepSessions,
+  type RequestKey,
+  type WriteRequest,
+} from '@quorumlite/wire'
+import type { Replica } from '../replica/replica.ts'
+import type { Respond } from '../replica/writes/pending-writes.ts'
+import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
+import type { Responder } from './responder.ts'
+import type { Uploads } from './uploads.ts'
+
+type Body = Extract<
+  ClientRequest['body'],
+  {
+    kind: 'openSession' | 'keepSessions' | 'closeSession' | 'write' | 'outcome' | 'importChunk'
+  }
+>
+
+const SESSION_TTL_MS_MIN = 10_000
+const SESSION_TTL_MS_MAX = 24 * 3_600_000
+const SESSION_TTL_MS_DEFAULT = 10 * 60_000
+
+/** Sessions and writes of one client stream, and the files that it uploads. */
+export class WriteHandler {
+  readonly #replica: Replica
+  readonly #uploads: Uploads
+
+  constructor(replica: Replica, uploads: Uploads) {
+    this.#replica = replica
+    this.#uploads = uploads
+  }
+
+  handle(body: Body, responder: Responder): void {
+    switch (body.kind) {
+      case 'write':
+        return this.#write(body.value, responder)
+      case 'outcome':
+        return this.#submit(body.value.request, { kind: 'outcome' }, responder)
+      case 'importChunk':
+        this.#uploads.append(body.value)
+        return responder.send({ kind: 'done', value: { position: undefined } })
+      case 'openSession':
+        return this.#openSession(body.value.ttlMs, responder)
+      case 'keepSessions':
+        return this.#keepSessions(body.value, responder)
+      case 'closeSession':
+        return this.#propose({ kind: 'closeSession', value: body.value }, responder)
+    }
+  }
+
+  #write({ request, operation }: WriteRequest, responder: Responder): void {
+    // Takes an upload immediately: the client may reuse its number after the response.
+    const validated = this.#toOperation(operation)
+    const submit = (): void => this.#submit(request, validated, responder)
+    if (operation.kind !== 'import' || !operation.value.create) return submit()
+    const { database } = operation.value
+    checkDatabaseName(database)
+    if (this.#replica.state.databases.find(database)) return submit()
+    // Creating it first is idempotent: it needs no sequence number.
+    this.#replica.writes
+      .createInternally(database)
+      .then(submit)
+      .catch((cause: unknown) => responder.fail(cause))
+  }
+
+  #toOperation(operation: WriteRequest['operation']): WriteOperation {
+    switch (operation.kind) {
+      case 'execute':
+        return { kind: 'execute', writes: operation.value }
+      case 'executeUploaded':
+        return { kind: 'execute', writes: decodeBatch(this.#uploads.take(operation.value.upload)) }
+      case 'createDatabase': {
+        const { name, ifNotExists } = operation.value
+        checkDatabaseName(name)
+        return { kind: 'createDatabase', name, ifNotExists }
+      }
+      case 'copyDatabase':
+        checkDatabaseName(operation.value.source)
+        checkDatabaseName(operation.value.name)
+        return { kind: 'copyDatabase', ...operation.value }
+      case 'setSizeLimit':
+        return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value) }
+      case 'dropDatabase':
+        checkDatabaseName(operation.value.name)
+        return { kind: 'dropDatabase', ...operation.value }
+      case 'import': {
+        const { database, upload } = operation.value
+        return { kind: 'import', database, file: this.#uploads.take(upload) }
+      }
+    }
+  }
+
+  #submit(request: RequestKey, operation: WriteOperation, responder: Responder): void {
+    checkRequestKey(request)
+    this.#replica.writes.submit(request, operation, respondWith(this.#replica, responder))
+  }
+
+  #openSession(requestedTtlMs: number, responder: Responder): void {
+    const { state, limits, writes, reads } = this.#replica
+    const wanted = requestedTtlMs === 0 ? SESSION_TTL_MS_DEFAULT : requestedTtlMs
+    const ttlMs = Math.min(SESSION_TTL_MS_MAX, Math.max(SESSION_TTL_MS_MIN, wanted))
+    const { count } = state.sessions
+    if (count >= limits.sessionsMax) {
+      throw new QuorumliteError('TOO_MANY_REQUESTS', `${count} sessions are open`)
+    }
+    writes.proposeInternal({ kind: 'openSession', value: { ttlMs } }).then(
+      (session) => {
+        const position = reads.positionAt(session)
+        responder.send({ kind: 'sessionOpened', value: { session, ttlMs, position } })
+      },
+      (cause: unknown) => responder.fail(cause),
+    )
+  }
+
+  #keepSessions(value: KeepSessions, responder: Responder): void {
+    const { state, limits, writes } = this.#replica
+    const { sessions: ids, lowWatermarks } = value
+    const count = Math.max(ids.length, lowWatermarks.length)
+    if (count > limits.keptSessionsMax) {
+      const message = `${count} sessions in one request; at most ${limits.keptSessionsMax}`
+      throw new QuorumliteError('INVALID_ARGUMENT', message)
+    }
+    const missing = writes.isOpen ? ids.find((id) => !state.sessions.has(id)) : undefined
+    if (missing !== undefined) {
+      throw new QuorumliteError('SESSION_EXPIRED', `there is no session ${missing} any more`)
+    }
+    this.#propose({ kind: 'keepSessions', value }, responder)
+  }
+
+  #propose(body: EntryPayload['body'], responder: Responder): void {
+    const { writes, reads } = this.#replica
+    writes.proposeInternal(body).then(
+      (index) => responder.send({ kind: 'done', value: { position: reads.positionAt(index) } }),
+      (cause: unknown) => responder.fail(cause),
+    )
+  }
+}
+
+/** Passes outcomes of writes on to the client. */
+export function respondWith(replica: Replica, responder: Responder): Respond {
+  return (outcome, position) => {
+    const target = position === undefined ? responder : responder.at(position)
+    if (outcome.kind === 'failure') return target.fail(outcome.error)
+    const { index, result } = outcome
+    const count = target.count > 1 ? target.count : 0
+    const send = (): void =>
+      target.send({
+        kind: 'writeResult',
+        value: { position: replica.reads.positionAt(index), result, count },
+      })
+    // The write is committed, and need not wait until the SQL worker has published it. But a service reads the databases of its
+    // own node directly (`db.local`), and expects to find its writes there.
+    if (!target.isInProcess) return send()
+    replica.published.whenPublished(index, send, { deadlineMs: Infinity, expire: send })
+  }
+}

@@ -1,0 +1,39 @@
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { join as joinPath } from 'node:path'
+import { openStorage, type NodeStorage } from '@quorumlite/storage'
+import { createSecretFile, loadSecret } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { ResolvedNodeOptions } from '../api/options.ts'
+
+// Files in the data directory of a node.
+export const STORAGE_DIRECTORY = 'storage'
+export const KEY_FILE = 'node.key'
+const SECRET_FILE = 'cluster.secret'
+
+/** Creates the directory if necessary. Opens and locks the storage in it. */
+export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
+  await mkdir(dataDir, { recursive: true, mode: 0o700 })
+  return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY) })
+}
+
+/** Loads the cluster secret from the options or from its file. The first node of a cluster creates it. */
+export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<Uint8Array> {
+  const { secret, dataDir, bootstrap } = options
+  if (secret !== undefined) {
+    if (typeof secret === 'object' && 'file' in secret && bootstrap && !existsSync(secret.file)) {
+      await createSecretFile(secret.file)
+    }
+    return loadSecret(secret)
+  }
+  const file = joinPath(dataDir, SECRET_FILE)
+  if (!existsSync(file)) {
+    if (!bootstrap) {
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a node that joins needs the cluster secret', {
+        hint: `Copy the secret file of a member (${SECRET_FILE} in its directory) and name it.`,
+      })
+    }
+    await createSecretFile(file)
+  }
+  return loadSecret({ file })
+}

@@ -1,0 +1,170 @@
+import { createScopedClock, type Port } from '@quorumlite/runtime'
+import type { SqlCommand, SqlReport } from '@quorumlite/sql'
+import type { Channel, Transport } from '@quorumlite/transport'
+import type { NodeEventListener } from '../api/events.ts'
+import type { NodeInfo } from '../api/node.ts'
+import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
+import { openReplica } from '../replica/open-replica.ts'
+import { PeerNetwork } from '../replica/raft/peer-network.ts'
+import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
+import type { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { StreamListener } from '../server/stream-listener.ts'
+import {
+  assertCanStart,
+  establishIdentity,
+  storeMembers,
+  toHandshakeSide,
+  updateAddresses,
+} from './node-identity.ts'
+import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
+
+export interface NodeServerEvents {
+  /** The node has failed and answers no more requests. Called at most once. */
+  readonly onFailure: (cause: Error) => void
+  readonly onProgress?: (progress: StartProgress) => void
+  /** Entries were applied, or a snapshot was installed. Called before any of it is published. */
+  readonly onApplied?: (state: StateMachine) => void
+  readonly onEvent?: NodeEventListener
+}
+
+/** A node without its SQL worker: data directory, network, replica and client streams, in the calling thread. */
+export class NodeServer implements AsyncDisposable {
+  readonly info: NodeInfo
+  readonly replica: Replica
+  readonly listener: StreamListener
+  readonly #resources: PlatformResources
+  readonly #network: PeerNetwork
+  #stopping: Promise<void> | undefined
+
+  private constructor(
+    info: NodeInfo,
+    replica: Replica,
+    listener: StreamListener,
+    resources: PlatformResources,
+    network: PeerNetwork,
+  ) {
+    this.info = info
+    this.replica = replica
+    this.listener = listener
+    this.#resources = resources
+    this.#network = network
+  }
+
+  /** Starts the node in this data directory. An empty directory first becomes a member of a new or existing cluster. */
+  static async start(
+    options: ResolvedNodeOptions,
+    sqlPort: Port<SqlCommand, SqlReport>,
+    events: NodeServerEvents,
+    platform: Platform = systemPlatform,
+  ): Promise<NodeServer> {
+    const storage = await platform.openStorage(options)
+    let transport: Transport | undefined
+    try {
+      assertCanStart(options, storage)
+      const key = await platform.loadKey(options)
+      transport = await platform.openTransport(options)
+      const clock = createScopedClock(platform.clock)
+      const resources = { options, platform, clock, storage, transport, key }
+      return await NodeServer.#startReplica(resources, sqlPort, events)
+    } catch (cause) {
+      await transport?.close()
+      await storage.close()
+      throw cause
+    }
+  }
+
+  static async #startReplica(
+    resources: PlatformResources,
+    sqlPort: Port<SqlCommand, SqlReport>,
+    events: NodeServerEvents,
+  ): Promise<NodeServer> {
+    const { platform, clock, storage, transport, key } = resources
+    const identity = await establishIdentity(resources)
+    const self = toHandshakeSide(storage, identity)
+    const network = new PeerNetwork({ transport, clock, random: platform.random, self, key })
+    let replica: Replica | undefined
+    try {
+      replica = await openReplica({
+        ...replicaOptions(resources, events),
+        nodeId: identity.nodeId,
+        clusterId: self.clusterId,
+        sqlPort,
+        network,
+        onFailure: (cause) => {
+          events.onFailure(cause)
+          // Closed connections tell peers and clients at once to use other nodes.
+          void network.close()
+          clock.close()
+        },
+      })
+      const listener = new StreamListener({ transport, network, replica })
+      replica.beforeClose((reason) => listener.close(reason))
+      await listener.listen()
+      await replica.start()
+      const info: NodeInfo = {
+        nodeId: identity.nodeId,
+        peerId: transport.peerId,
+        addresses: transport.addresses,
+        clusterId: identity.clusterId,
+        members: replica.state.members.all(),
+        secret: key,
+      }
+      void updateAddresses(resources, identity, replica)
+      return new NodeServer(info, replica, listener, resources, network)
+    } catch (cause) {
+      await replica?.stop()
+      await network.close()
+      clock.close()
+      throw cause
+    }
+  }
+
+  /** Serves a client of this process, which proves the cluster secret like any other. */
+  async serveLocal(channel: Channel): Promise<void> {
+    await this.#network.admit(channel)
+    this.listener.serve(channel, true)
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop()
+    return this.#stopping
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop()
+  }
+
+  async #stop(): Promise<void> {
+    const { clock, storage } = this.#resources
+    await this.replica.stop()
+    await this.#network.close()
+    clock.close()
+    await storage.close()
+  }
+}
+
+function replicaOptions(
+  { options, platform, clock, storage }: PlatformResources,
+  { onProgress, onApplied, onEvent }: NodeServerEvents,
+): Omit<
+  Parameters<typeof openReplica>[0],
+  'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'onFailure'
+> {
+  const { random, compression, openReader, readFreeBytes, readProcessMemory } = platform
+  return {
+    storage: storage.group(FIRST_GROUP),
+    clock,
+    random,
+    compression,
+    timing: options.timing,
+    limits: options.limits,
+    openReader,
+    readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),
+    readProcessMemory,
+    storageFailure: () => storage.failed,
+    onProgress,
+    onApplied: (state) => onApplied?.(state),
+    onMembersChanged: (state) => void storeMembers(storage, state),
+    onEvent: (event) => onEvent?.(event),
+  }
+}

@@ -1,0 +1,67 @@
+import { statfs } from 'node:fs/promises'
+import { join as joinPath } from 'node:path'
+import {
+  systemClock,
+  systemRandom,
+  type Clock,
+  type Random,
+  type ScopedClock,
+} from '@quorumlite/runtime'
+import type { OpenReader } from '@quorumlite/sql'
+import type { NodeStorage } from '@quorumlite/storage'
+import { loadOrCreateIdentity, openLibp2pTransport, type Transport } from '@quorumlite/transport'
+import type { ResolvedNodeOptions } from '../api/options.ts'
+import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
+import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
+import { KEY_FILE, loadClusterSecret, openNodeStorage } from './data-directory.ts'
+
+/** Clock, disk and network of a node. Simulations provide their own. */
+export interface Platform {
+  readonly clock: Clock
+  readonly random: Random
+  readonly compression: Compression
+  /** Creates the data directory if necessary, and opens and locks the storage in it. Called first. */
+  readonly openStorage: (options: ResolvedNodeOptions) => Promise<NodeStorage>
+  /** Absent if this thread shares no memory with the SQL worker. */
+  readonly openReader?: OpenReader
+  readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
+  /** Loads the cluster secret. */
+  readonly loadKey: (options: ResolvedNodeOptions) => Promise<Uint8Array>
+  /** Free bytes on the disk of the data directory. Absent: disk space is not monitored. */
+  readonly readFreeBytes?: (options: ResolvedNodeOptions) => Promise<number | undefined>
+  readonly readProcessMemory?: () => ProcessMemory
+}
+
+/** What a node has opened on its platform. */
+export interface PlatformResources {
+  readonly options: ResolvedNodeOptions
+  readonly platform: Platform
+  /** The platform's clock. Its timers end with the node. */
+  readonly clock: ScopedClock
+  readonly storage: NodeStorage
+  readonly transport: Transport
+  /** The cluster secret. */
+  readonly key: Uint8Array
+}
+
+export const systemPlatform: Platform = {
+  clock: systemClock,
+  random: systemRandom,
+  compression: threadPoolCompression,
+  openStorage: openNodeStorage,
+  openTransport: async ({ dataDir, listen, advertise }) =>
+    openLibp2pTransport({
+      identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),
+      listen,
+      announce: advertise,
+    }),
+  loadKey: loadClusterSecret,
+  readFreeBytes: async ({ dataDir }) => {
+    const { bavail, bsize } = await statfs(dataDir)
+    return Math.min(bavail * bsize, Number.MAX_SAFE_INTEGER)
+  },
+  readProcessMemory: () => {
+    const { rss, heapUsed } = process.memoryUsage()
+    return { residentBytes: rss, heapBytes: heapUsed }
+  },
+}

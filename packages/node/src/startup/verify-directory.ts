@@ -1,0 +1,185 @@
+import { join as joinPath } from 'node:path'
+import { createEngine, PageStoreError, type Engine } from '@quorumlite/sqlite'
+import {
+  inspectStorage,
+  type GroupStorage,
+  type InspectionProgress,
+  type StorageInspection,
+} from '@quorumlite/storage'
+import { QuorumliteError, decodeEntryPayload } from '@quorumlite/wire'
+import { decodeConfChange, EntryType } from '@quorumlite/raft'
+import { FIRST_GROUP } from '../replica/replica.ts'
+import { readCommitHeader } from '../replica/state-machine/commit-header.ts'
+import { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { STORAGE_DIRECTORY } from './data-directory.ts'
+
+export interface VerifyOptions {
+  readonly onProgress?: (progress: InspectionProgress) => void
+}
+
+/** What was checked in the data directory of a node, and what is corrupt there. */
+export interface DirectoryVerification extends StorageInspection {
+  readonly databases: readonly VerifiedDatabase[]
+  readonly pages: number
+  /** Log entries. */
+  readonly entries: number
+  readonly sound: boolean
+}
+
+export interface VerifiedDatabase {
+  readonly name: string
+  readonly pages: number
+  /** According to the checkpoint. */
+  readonly checksum: string
+  /**
+   * Whether the pages match the checksum. `replay`: a checkpoint was interrupted, so some pages may be newer than the tables. Only a
+   * start, which replays the log, can verify them.
+   */
+  readonly content: 'matches' | 'differs' | 'replay'
+}
+
+/**
+ * Checks the data directory of a node that is not running: all files and rows, each page against its hash, the whole log, and each
+ * database against its checksum. Changes nothing. Needs memory for the largest database, and disk space for a copy of LevelDB's log.
+ *
+ * @throws QuorumliteError STORAGE_LOCKED if a process has it open, INVALID_ARGUMENT if there is no node
+ * @example
+ * const { sound, findings } = await verifyDirectory('data/node-1')
+ * for (const { message, hint } of findings) console.error(message, hint)
+ */
+export async function verifyDirectory(
+  dataDir: string,
+  options: VerifyOptions = {},
+): Promise<DirectoryVerification> {
+  const { onProgress } = options
+  const content = { databases: [] as VerifiedDatabase[], pages: 0, entries: 0 }
+  const inspection = await inspectStorage(joinPath(dataDir, STORAGE_DIRECTORY), {
+    ...(onProgress && { onProgress }),
+    inspectContent: async (storage, report) => {
+      const group = storage.group(FIRST_GROUP)
+      content.entries = readEntries(group, report)
+      await verifyDatabases(group, content, report, onProgress)
+    },
+  })
+  return { ...inspection, ...content, sound: inspection.findingsTotal === 0 }
+}
+
+const ENTRIES_BYTES = 8 << 20
+
+function readEntries(group: GroupStorage, report: (error: unknown) => void): number {
+  const end = group.lastIndex() + 1
+  let entries = 0
+  for (let next = group.firstIndex(); next < end;) {
+    const read = group.entries(next, end, ENTRIES_BYTES)
+    for (const { index, type, data } of read) {
+      entries += 1
+      if (data.length === 0) continue
+      try {
+        readEntry(type, data)
+      } catch (cause) {
+        report(damagedEntry(index, cause))
+      }
+    }
+    next += read.length
+  }
+  return entries
+}
+
+/** Throws if the entry cannot be decoded. */
+function readEntry(type: EntryType, data: Uint8Array): void {
+  if (type === EntryType.confChange) {
+    const change = decodeConfChange(data)
+    if (!change) throw new QuorumliteError('FORMAT_VERSION', 'it changes the configuration')
+    return
+  }
+  const { body } = decodeEntryPayload(data)
+  if (body.kind === 'commit') readCommitHeader(body.value.pages)
+  if (body.kind === 'groupCommit') readCommitHeader(body.value.commit.pages)
+}
+
+async function verifyDatabases(
+  group: GroupStorage,
+  content: { databases: VerifiedDatabase[]; pages: number },
+  report: (error: unknown) => void,
+  onProgress?: (progress: InspectionProgress) => void,
+): Promise<void> {
+  const { checkpoint, checkpointTarget } = group
+  if (!checkpoint) return
+  const all = [...StateMachine.decode(checkpoint.state).databases.all()]
+  const total = all.reduce((pages, { pageCount }) => pages + pageCount, 0)
+  using engine = await createEngine()
+  for (const database of all) {
+    const { name, checksum } = database
+    const exact = checkpointTarget === undefined
+    const { pages, isSound } = await verifyPages(engine, group, database, exact, report, (read) =>
+      onProgress?.({ phase: 'databases', done: content.pages + read, total }),
+    )
+    content.pages += pages
+    const found = exact ? 'matches' : 'replay'
+    content.databases.push({ name, pages, checksum, content: isSound ? found : 'differs' })
+  }
+}
+
+async function verifyPages(
+  engine: Engine,
+  group: GroupStorage,
+  {
+    id,
+    name,
+    pageCount,
+    checksum,
+  }: { id: number; name: string; pageCount: number; checksum: string },
+  exact: boolean,
+  report: (error: unknown) => void,
+  onRead: (pages: number) => void,
+): Promise<{ pages: number; isSound: boolean }> {
+  const store = engine.createStore(`verify-${id}`)
+  const writer = store.restore()
+  let pages = 0
+  let isSound = true
+  const onCorrupt = (why: string, cause: unknown): void => {
+    isSound = false
+    report(damagedDatabase(name, why, cause))
+  }
+  try {
+    for await (const batch of group.readPages(id)) {
+      for (const { pgno, data, hash } of batch) {
+        try {
+          writer.put(pgno, data, hash)
+        } catch (cause) {
+          if (!(cause instanceof PageStoreError) || cause.code !== 'PAGE_DAMAGED') throw cause
+          onCorrupt(`page ${pgno} does not match its hash`, cause)
+        }
+      }
+      pages += batch.length
+      onRead(pages)
+    }
+    if (!exact || !isSound) return { pages, isSound }
+    try {
+      writer.finish(pageCount, checksum)
+    } catch (cause) {
+      if (!(cause instanceof PageStoreError)) throw cause
+      onCorrupt(
+        `its ${pages} pages do not make up its checksum ${checksum}: one is missing, or is another`,
+        cause,
+      )
+    }
+    return { pages, isSound }
+  } finally {
+    if (!store.closed) store[Symbol.dispose]()
+  }
+}
+
+function damagedDatabase(name: string, why: string, cause: unknown): QuorumliteError {
+  return new QuorumliteError('STORAGE_DAMAGED', `database '${name}' is corrupt: ${why}`, { cause })
+}
+
+function damagedEntry(index: number, cause: unknown): QuorumliteError {
+  if (cause instanceof QuorumliteError && cause.code === 'FORMAT_VERSION') {
+    return new QuorumliteError(cause.code, `entry ${index}: ${cause.message}`, { cause })
+  }
+  const why = cause instanceof Error ? cause.message : String(cause)
+  return new QuorumliteError('STORAGE_DAMAGED', `entry ${index} of the log is corrupt: ${why}`, {
+    cause,
+  })
+}

@@ -1,0 +1,31 @@
+import { clusterOf, nodeIdOf, type NodeReference } from '@quorumlite/cluster'
+import { CONNECT_HELP, CONNECT_OPTIONS, usage, type Command } from '../command.ts'
+import { connectBy } from '../connection.ts'
+import { toJson } from '../output.ts'
+
+export const addCommand: Command = {
+  name: 'add',
+  help: `Usage: quorumlite add --connect MULTIADDR... --secret FILE NODE
+
+Makes a node a voter after it has caught up. NODE is its id or its name. Nodes that join with 'quorumlite start --join' become voters automatically,
+unless they were started with '--role learner' or demoted.
+
+${CONNECT_HELP}`,
+  options: CONNECT_OPTIONS,
+  async run({ options, positionals, io }) {
+    const node = requireNode(positionals[0], 'add')
+    await using client = await connectBy(options, 'add')
+    const nodeId = nodeIdOf(client, node)
+    await clusterOf(client).addNode(nodeId)
+    io.out(options['json'] ? toJson({ nodeId, role: 'voter' }) : `node ${nodeId} is a voter`)
+    return 0
+  },
+}
+
+/** Digits are an id, everything else is a name. */
+export function requireNode(value: string | undefined, command: string): NodeReference {
+  if (value === undefined || value === '') {
+    throw usage(`NODE is missing: the id or name of a node (see 'quorumlite status')`, command)
+  }
+  return /^\d+$/.test(value) ? Number(value) : value
+}

@@ -1,0 +1,104 @@
+import { openNode, type NodeLimits } from '@quorumlite/node'
+import { count, text, texts, usage, type Command, type OptionValues } from '../command.ts'
+import { toJson } from '../output.ts'
+
+export const startCommand: Command = {
+  name: 'start',
+  help: `Usage: quorumlite start --data DIR [--listen MULTIADDR] (--bootstrap | --join MULTIADDR...) [--secret FILE]
+
+Runs a node that stores its data in DIR. The first start creates a cluster (--bootstrap) or joins one (--join); later starts
+need neither. When the node is ready, it prints one line of JSON: {"ready":true,"nodeId":..,"addresses":[..],..}.
+Events such as damaged pages and their repair are lines of JSON on standard error: {"event":{"kind":"damaged",..}}.
+SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
+
+  -d, --data DIR           the node's directory; created if it does not exist
+  -l, --listen MULTIADDR   the address to listen on (default: /ip4/127.0.0.1/tcp/0, any free loopback port); repeatable
+  -a, --advertise MULTIADDR  the address that other nodes and clients use instead; repeatable
+  -b, --bootstrap          creates a cluster, and its secret if the file does not exist
+  -j, --join MULTIADDR     a member of the cluster to join; repeatable, addresses that do not work are skipped
+      --role ROLE          voter (default; a learner until it has caught up), or learner
+  -n, --name NAME          shown in status (default: the host's name)
+  -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
+      --checkpoint-mib N   log size that starts a checkpoint (default: 16); a restart replays about that much at most
+      --memory-mib N       memory for all databases (default: 4096); they can grow to 7/8 of it. Must be the same on all nodes
+      --evict-idle-seconds N  unused databases are evicted from memory after this time (default: 60; 0: never)
+      --disk-reserve-mib N a leader with less free disk space rejects writes (default: 256; 0: no limit)
+      --scrub-kib N        pages whose hashes are checked each second, in memory and on disk (default: 1024; 0: none)
+  -h, --help               this text`,
+  options: {
+    data: { type: 'string', short: 'd' },
+    listen: { type: 'string', short: 'l', multiple: true },
+    advertise: { type: 'string', short: 'a', multiple: true },
+    bootstrap: { type: 'boolean', short: 'b' },
+    join: { type: 'string', short: 'j', multiple: true },
+    role: { type: 'string' },
+    name: { type: 'string', short: 'n' },
+    secret: { type: 'string', short: 's' },
+    'checkpoint-mib': { type: 'string' },
+    'evict-idle-seconds': { type: 'string' },
+    'disk-reserve-mib': { type: 'string' },
+    'memory-mib': { type: 'string' },
+    'scrub-kib': { type: 'string' },
+    help: { type: 'boolean', short: 'h' },
+  },
+  async run({ options, io }) {
+    const dataDir = text(options, 'data')
+    if (dataDir === undefined) throw usage('--data DIR is missing', 'start')
+    const role = text(options, 'role') ?? 'voter'
+    if (role !== 'voter' && role !== 'learner')
+      throw usage(`--role must be voter or learner, not '${role}'`, 'start')
+    const listen = texts(options, 'listen')
+    const secret = text(options, 'secret')
+    const name = text(options, 'name')
+    await using node = await openNode({
+      dataDir,
+      advertise: texts(options, 'advertise'),
+      bootstrap: options['bootstrap'] === true,
+      join: texts(options, 'join'),
+      role,
+      ...(listen.length > 0 && { listen }),
+      ...(secret !== undefined && { secret: { file: secret } }),
+      ...(name !== undefined && { name }),
+      limits: toLimits(options),
+      onProgress: ({ pages, pagesTotal }) =>
+        io.progress?.(`loading: ${pages} of ${pagesTotal} pages`),
+      onEvent: (event) => io.err(toJson({ event })),
+    })
+    io.progress?.('')
+    const { nodeId, peerId, addresses, clusterId } = node.info
+    io.out(toJson({ ready: true, nodeId, peerId, addresses, clusterId, pid: process.pid }))
+    const stopped = new Promise<undefined>((resolve) => {
+      if (io.signal.aborted) resolve(undefined)
+      io.signal.addEventListener('abort', () => resolve(undefined))
+    })
+    const failure = await Promise.race([node.failed, stopped])
+    if (failure) throw failure
+    return 0
+  },
+}
+
+const MIB = 1024 * 1024
+const MEMORY_MIB_MIN = 32
+const MEMORY_MIB_MAX = 4096
+
+function toLimits(options: OptionValues): Partial<NodeLimits> {
+  const checkpointMib = count(options, 'checkpoint-mib', 0, 'start')
+  const memoryMib = count(options, 'memory-mib', MEMORY_MIB_MAX, 'start')
+  if (memoryMib < MEMORY_MIB_MIN || memoryMib > MEMORY_MIB_MAX) {
+    throw usage(`--memory-mib must be from ${MEMORY_MIB_MIN} to ${MEMORY_MIB_MAX}`, 'start')
+  }
+  const hasIdle = text(options, 'evict-idle-seconds') !== undefined
+  const hasReserve = text(options, 'disk-reserve-mib') !== undefined
+  const hasScrub = text(options, 'scrub-kib') !== undefined
+  return {
+    memoryBytesMax: memoryMib * MIB,
+    ...(checkpointMib > 0 && { checkpointLogBytes: checkpointMib * MIB }),
+    ...(hasIdle && {
+      evictIdleMs: count(options, 'evict-idle-seconds', 0, 'start') * 1_000 || Infinity,
+    }),
+    ...(hasReserve && {
+      diskReserveBytes: count(options, 'disk-reserve-mib', 0, 'start') * MIB,
+    }),
+    ...(hasScrub && { scrubBytesPerSecond: count(options, 'scrub-kib', 0, 'start') * 1_024 }),
+  }
+}

@@ -1,0 +1,149 @@
+import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
+import type { Member, NodeStatus, SnapshotProgress, SqlValue } from '@quorumlite/wire'
+import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../command.ts'
+import { connectBy } from '../connection.ts'
+import { table, toJson } from '../output.ts'
+import { pagesToMib, toMib } from '../size.ts'
+
+export const statusCommand: Command = {
+  name: 'status',
+  help: `Usage: quorumlite status --connect MULTIADDR... --secret FILE
+
+Asks every member of the cluster. The exit code is 1 if there is no leader, or if two nodes have different data.
+
+${CONNECT_HELP}`,
+  options: CONNECT_OPTIONS,
+  async run({ options, io }) {
+    await using client = await connectBy(options, 'status')
+    const status = await clusterOf(client).status()
+    io.out(options['json'] ? toJson(status) : describeStatus(status))
+    return status.healthy ? 0 : 1
+  },
+}
+
+type Column = readonly [heading: string, value: (status: NodeStatus) => SqlValue | undefined]
+
+const STORAGE: readonly Column[] = [
+  ['checkpoint', ({ checkpointIndex }) => checkpointIndex],
+  ['written', ({ storage }) => storage.checkpoints],
+  ['pages', ({ storage }) => storage.checkpointPages],
+  ['MiB', ({ storage }) => toMib(storage.checkpointBytes)],
+  [
+    'last',
+    ({ storage }) => (storage.checkpointRunning ? 'running' : `${storage.lastCheckpointMs} ms`),
+  ],
+  ['log MiB since', ({ storage }) => toMib(storage.logBytesSinceCheckpoint)],
+  ['disk MiB free', ({ storage }) => optionalMib(storage.diskFreeBytes)],
+  ['reserve', ({ storage }) => toMib(storage.diskReserveBytes)],
+]
+
+const MEMORY: readonly Column[] = [
+  ['memory MiB', ({ memory }) => toMib(memory.wasmBytes)],
+  ['of', ({ memory }) => toMib(memory.wasmLimitBytes)],
+  ['pages', ({ memory }) => toMib(memory.pageBytes)],
+  ['pinned', ({ memory }) => toMib(memory.pinnedBytes)],
+  ['free', ({ memory }) => toMib(memory.freePageBytes)],
+  ['other', ({ memory }) => toMib(memory.otherBytes)],
+  ['may grow', ({ memory }) => toMib(memory.growthBytes)],
+  ['process MiB', ({ memory }) => optionalMib(memory.residentBytes)],
+]
+
+const INTEGRITY: readonly Column[] = [
+  ['scrubbed in memory', ({ integrity }) => integrity.memoryPagesScrubbed],
+  ['on disk', ({ integrity }) => integrity.diskPagesScrubbed],
+  ['corrupted', ({ integrity }) => integrity.mismatches],
+  ['repairs', ({ integrity }) => integrity.repairs],
+  ['last', ({ integrity }) => describeRepair(integrity.lastRepair)],
+]
+
+function describeRepair(repair: NodeStatus['integrity']['lastRepair']): string | undefined {
+  if (!repair) return undefined
+  const source = repair.from === 'peer' ? `node ${repair.nodeId}` : repair.from
+  return `${new Date(repair.atMs).toISOString()} from ${source}`
+}
+
+function optionalMib(bytes: number | undefined): string | undefined {
+  return bytes === undefined ? undefined : toMib(bytes)
+}
+
+/** A row for each node that has answered. */
+function nodeTable({ nodes }: ClusterStatus, columns: readonly Column[]): string {
+  const headings = columns.map(([heading]) => heading)
+  const rows = nodes.flatMap(({ member, status }) =>
+    status ? [[member.nodeId, ...columns.map(([, value]) => value(status) ?? null)]] : [],
+  )
+  return table(['node', ...headings], rows)
+}
+
+/** Keeps the table of nodes visible with thousands of databases. Checksums are compared for all of them. */
+const DATABASE_ROWS_MAX = 60
+
+/** Nodes, databases and problems, as tables. */
+export function describeStatus(cluster: ClusterStatus): string {
+  const columns = ['node', 'name', 'role', 'term', 'commit', 'applied', 'address']
+  const rows = cluster.nodes.map(({ member, voter, status }) => [
+    member.nodeId,
+    member.name,
+    status ? describeRole(status.role, voter, member) : 'unreachable',
+    status?.term ?? null,
+    status?.commitIndex ?? null,
+    status?.appliedIndex ?? null,
+    member.addresses[0] ?? '',
+  ])
+  return [
+    table(columns, rows),
+    ...[STORAGE, MEMORY, INTEGRITY].map((group) => nodeTable(cluster, group)),
+    ...describeDatabases(cluster),
+    ...describeTransfers(cluster),
+    ...cluster.problems.map((problem) => `! ${problem}`),
+  ].join('\n\n')
+}
+
+function describeRole(role: string, voter: boolean, { staysLearner }: Member): string {
+  if (voter) return role
+  return staysLearner ? 'learner' : 'joining'
+}
+
+function describeDatabases({ nodes }: ClusterStatus): string[] {
+  const rows = nodes.flatMap(({ member, status }) =>
+    (status?.databases ?? []).map(({ id, name, sequence, pageCount, pagesMax, checksum }) => [
+      name,
+      member.nodeId,
+      sequence,
+      pageCount,
+      pagesToMib(pageCount),
+      pagesToMib(pagesMax || (status?.databasePagesMax ?? 0)),
+      checksum,
+      status?.evictedDatabases.includes(id) ? 'disk' : 'memory',
+    ]),
+  )
+  rows.sort((a, b) => String(a[0]).localeCompare(String(b[0])))
+  const columns = ['database', 'node', 'commits', 'pages', 'MiB', 'of', 'checksum', 'pages in']
+  const shown = table(columns, rows.slice(0, DATABASE_ROWS_MAX))
+  const more = rows.length - DATABASE_ROWS_MAX
+  if (more <= 0) return [shown]
+  return [
+    shown,
+    `and ${more} more rows: --json shows all, 'quorumlite databases' those of the leader`,
+  ]
+}
+
+/** Snapshots in transfer, as their receivers report them, or the senders if the receivers have not reported yet. */
+function describeTransfers({ nodes }: ClusterStatus): string[] {
+  const rows = new Map<number, (string | number)[]>()
+  const add = (to: number, from: number, progress: SnapshotProgress): void => {
+    const { pagesDone, pagesTotal, bytes, elapsedMs, resumed } = progress
+    rows.set(to, [to, from, pagesDone, pagesTotal, bytes, Math.floor(elapsedMs / 1000), resumed])
+  }
+  for (const { member, status } of nodes) {
+    for (const { nodeId, snapshot } of status?.peers ?? []) {
+      if (snapshot) add(nodeId, member.nodeId, snapshot)
+    }
+  }
+  for (const { member, status } of nodes) {
+    if (status?.receiving) add(member.nodeId, status.receiving.nodeId, status.receiving)
+  }
+  if (rows.size === 0) return []
+  const columns = ['snapshot to', 'from', 'pages', 'of', 'bytes', 'seconds', 'resumed']
+  return [table(columns, [...rows.values()])]
+}

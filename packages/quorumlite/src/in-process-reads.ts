@@ -1,0 +1,65 @@
+import {
+  type Client,
+  queryInProcess,
+  type QueryOptions,
+  type Rows,
+  type StatementInput,
+} from '@quorumlite/client'
+import type { LocalDatabases, NodeInfo } from '@quorumlite/node'
+import { systemClock } from '@quorumlite/runtime'
+import type { SqlParameters } from '@quorumlite/wire'
+
+/**
+ * The time for such reads between two turns of the event loop: callers that always read again would otherwise block the process.
+ */
+const TIME_SLICE_MS = 1
+
+/**
+ * Answers `stale` reads by key in the calling thread, if this node would answer them anyway. It saves the messages to the node's
+ * threads.
+ */
+export class InProcessReads {
+  readonly #node: NodeInfo
+  readonly #databases: LocalDatabases
+  readonly #client: Client
+  #sliceEndsMs: number | undefined
+
+  constructor(node: NodeInfo, databases: LocalDatabases, client: Client) {
+    this.#node = node
+    this.#databases = databases
+    this.#client = client
+  }
+
+  /** Returns undefined if the query has to be sent to a node. @throws the errors of `Database.query` */
+  query(
+    database: string,
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: QueryOptions,
+  ): Rows | undefined {
+    if (!this.#isLocal(options) || !this.#hasTime()) return undefined
+    return queryInProcess(this.#client, statement, params, options, (encoded) => {
+      const rows = this.#databases.pointRead(database, encoded)
+      if (!rows) return undefined
+      const { columns, rowCount, cells, place } = rows
+      return { columns, rowCount, cells, position: place, nodeId: this.#node.nodeId }
+    })
+  }
+
+  #isLocal({ consistency, maxStalenessMs = Infinity, readFrom, signal }: QueryOptions): boolean {
+    if (consistency !== 'stale' || maxStalenessMs !== Infinity || signal?.aborted) return false
+    const { nodeId } = this.#node
+    if (readFrom === undefined || readFrom === 'leader') return this.#client.leaderId === nodeId
+    return readFrom === nodeId || readFrom === 'any'
+  }
+
+  #hasTime(): boolean {
+    const nowMs = systemClock.nowMs()
+    if (this.#sliceEndsMs !== undefined) return nowMs < this.#sliceEndsMs
+    this.#sliceEndsMs = nowMs + TIME_SLICE_MS
+    systemClock.setImmediate(() => {
+      this.#sliceEndsMs = undefined
+    })
+    return true
+  }
+}

@@ -1,0 +1,16 @@
+import { ClosedError, SqliteError } from '@quorumlite/sqlite'
+import { QuorumliteError } from '@quorumlite/wire'
+
+/** Extended code of SQLite: the pages that the connection read are gone. The database may have new ones. */
+const SQLITE_ABORT_ROLLBACK = 516
+
+/** True if the node's copy was evicted, dropped or replaced since the connection was opened. Another may be opened. */
+export function isGone(error: unknown): boolean {
+  if (error instanceof ClosedError) return error.reason !== 'failed'
+  return error instanceof SqliteError && error.code === SQLITE_ABORT_ROLLBACK
+}
+
+export function snapshotGone(cause: unknown): QuorumliteError {
+  const message = 'the snapshot is gone: the database was replaced'
+  return new QuorumliteError('SNAPSHOT_TOO_OLD', message, { cause })
+}

@@ -1,0 +1,290 @@
+// The state of a Raft node, and what all roles share. The roles are functions that take this state (folder roles/).
+
+import { assert } from './assert.ts'
+import type { ResolvedConfig } from './config.ts'
+import {
+  type ConfState,
+  type HardState,
+  type Index,
+  type NodeId,
+  type Term,
+  NO_NODE,
+} from './log/entry.ts'
+import { StorageInconsistentError } from './errors.ts'
+import { RaftLog } from './log/log.ts'
+import { EMPTY_CONF_STATE, normalizeConfState } from './membership/membership.ts'
+import { createMessage, type Message, MessageType } from './message.ts'
+import { ForwardedReads, LeaderReads } from './roles/read-index.ts'
+import type { ReadState, Role } from './ready.ts'
+import type { RaftStorage } from './log/storage.ts'
+import { Tracker } from './membership/tracker.ts'
+
+/** A shared empty list. */
+export const NONE: readonly never[] = Object.freeze([])
+
+/** Election timeouts grow after this many consecutive terms without a leader; fewer occur by chance. */
+const LEADERLESS_TERMS = 6
+/** How often the election timeout is doubled at most. */
+const TIMEOUT_DOUBLINGS_MAX = 2
+
+export class Raft {
+  readonly id: NodeId
+  readonly config: ResolvedConfig
+  readonly log: RaftLog
+  readonly tracker: Tracker
+  readonly reads: LeaderReads = new LeaderReads()
+  readonly forwardedReads: ForwardedReads = new ForwardedReads()
+
+  term: Term
+  vote: NodeId
+  role: Role = 'follower'
+  leader: NodeId = NO_NODE
+
+  /** Ticks since the start. There is no other clock. */
+  ticks = 0
+  /** Ticks since the last new message of a leader, the last vote, or the last campaign of this node. */
+  electionElapsed = 0
+  heartbeatElapsed = 0
+  randomizedElectionTimeout = 0
+  /** The last term with a known leader, or the term at the start. */
+  ledTerm: Term
+  /** Number of terms since then that ended without a leader. */
+  leaderlessTerms = 0
+
+  /** The target of the current leadership transfer, and the ticks since its start. */
+  transferTarget: NodeId = NO_NODE
+  transferElapsed = 0
+  /** The term of a `timeoutNow` that waits until a configuration change is applied; 0 if there is none. */
+  deferredCampaignTerm: Term = 0
+
+  /** While a snapshot is being written: the configuration of the state machine that it replaces. */
+  replacedConf: ConfState = EMPTY_CONF_STATE
+  /** The leader proposes no configuration change until it has applied this index. */
+  pendingConfIndex: Index = 0
+  /** A leader that is no longer a voter steps down when a quorum knows this commit index; otherwise 0. */
+  stepDownCommit: Index = 0
+  /** Bytes of data in uncommitted entries of this leader's term. */
+  uncommittedBytes = 0
+  /** The leader has entries or a commit index to send with the next Ready. */
+  appendsDue = false
+
+  /** The last heartbeat round that this follower received in this term. */
+  heartbeatRound = 0
+
+  messages: Message[] = []
+  messagesAfterAppend: Message[] = []
+  readStates: ReadState[] = []
+  droppedReads: number[] = []
+
+  constructor(config: ResolvedConfig) {
+    const { storage } = config
+    const { hardState, confState } = storage.initialState()
+    checkHardState(hardState, storage)
+    this.id = config.id
+    this.config = config
+    this.term = hardState.term
+    this.ledTerm = hardState.term
+    this.vote = hardState.vote
+    this.log = new RaftLog({
+      storage,
+      commit: hardState.commit,
+      applied: config.applied,
+      maxApplyingBytes: config.maxCommittedBytesPerReady,
+    })
+    this.tracker = new Tracker(checkConfState(confState), this.log.lastIndex() + 1, config)
+    this.drawElectionTimeout()
+  }
+
+  send(type: MessageType, to: NodeId, term: Term = this.term): Message {
+    const message = createMessage(type, this.id, to, term)
+    this.messages.push(message)
+    return message
+  }
+
+  /** Adds a message that is sent when the current state is durable. */
+  sendAfterAppend(type: MessageType, to: NodeId, term: Term = this.term): Message {
+    const message = createMessage(type, this.id, to, term)
+    this.messagesAfterAppend.push(message)
+    return message
+  }
+
+  // Most of these lists are empty in most Readys. An empty list is not replaced.
+
+  takeMessages(): readonly Message[] {
+    const { messages } = this
+    if (messages.length === 0) {
+      return NONE
+    }
+    this.messages = []
+    return messages
+  }
+
+  takeMessagesAfterAppend(): readonly Message[] {
+    const { messagesAfterAppend } = this
+    if (messagesAfterAppend.length === 0) {
+      return NONE
+    }
+    this.messagesAfterAppend = []
+    return messagesAfterAppend
+  }
+
+  takeReadStates(): readonly ReadState[] {
+    const { readStates } = this
+    if (readStates.length === 0) {
+      return NONE
+    }
+    this.readStates = []
+    return readStates
+  }
+
+  takeDroppedReads(): readonly number[] {
+    const { droppedReads } = this
+    if (droppedReads.length === 0) {
+      return NONE
+    }
+    this.droppedReads = []
+    return droppedReads
+  }
+
+  /** Whether this node is a voter and installs no snapshot. */
+  isPromotable(): boolean {
+    const progress = this.tracker.get(this.id)
+    return progress !== undefined && !progress.isLearner && this.log.unstable.snapshot === undefined
+  }
+
+  /**
+   * Leader stickiness (Ongaro's dissertation, 4.2.3): whether this node received messages of a leader so recently that it
+   * votes for no other.
+   */
+  isLeaderAlive(): boolean {
+    if (!this.config.checkQuorum) {
+      return false
+    }
+    if (this.role === 'leader') {
+      return true
+    }
+    return this.leader !== NO_NODE && this.electionElapsed < this.config.electionTicks
+  }
+
+  /** An entry of this term is committed. Before that, a new leader does not know the commit index (Raft, 8). */
+  hasCommittedInTerm(): boolean {
+    return this.log.matchTerm(this.log.committed, this.term)
+  }
+
+  /**
+   * Votes and their responses have the commit index of the sender. Otherwise the only electable nodes might never learn that
+   * the configuration change is committed that allows their election.
+   */
+  attachCommit(message: Message): void {
+    message.commit = this.log.committed
+    message.rejectHint = this.log.term(this.log.committed)
+  }
+
+  /**
+   * Advances the commit index to that of another node, if the log has the entry. A candidate that learns of a configuration
+   * change in this way has asked the wrong quorum: it becomes a follower until the change is applied. Then returns true.
+   */
+  learnCommit(message: Message): boolean {
+    const isNews = message.commit > this.log.committed
+    if (!isNews || !this.log.maybeCommit(message.commit, message.rejectHint)) {
+      return false
+    }
+    const isCampaigning = this.role === 'candidate' || this.role === 'preCandidate'
+    if (!isCampaigning || !this.log.hasUnappliedConfChange()) {
+      return false
+    }
+    this.becomeFollower(this.term, NO_NODE)
+    return true
+  }
+
+  becomeFollower(term: Term, leader: NodeId): void {
+    this.reset(term)
+    this.role = 'follower'
+    if (leader !== NO_NODE) {
+      this.setLeader(leader)
+    }
+  }
+
+  /** Sets the leader of this term, and returns to the normal election timeout. */
+  setLeader(leader: NodeId): void {
+    this.leader = leader
+    this.ledTerm = this.term
+    if (this.leaderlessTerms > 0) {
+      this.leaderlessTerms = 0
+      this.drawElectionTimeout()
+    }
+  }
+
+  /** Resets everything that belongs to one term or one leader. */
+  reset(term: Term): void {
+    assert(term >= this.term, 'the term decreased')
+    if (term !== this.term) {
+      this.leaderlessTerms += this.ledTerm === this.term ? 0 : 1
+      this.term = term
+      this.vote = NO_NODE
+      this.heartbeatRound = 0
+    }
+    this.dropReads()
+    this.leader = NO_NODE
+    this.electionElapsed = 0
+    this.heartbeatElapsed = 0
+    this.drawElectionTimeout()
+    this.abortTransfer()
+    this.deferredCampaignTerm = 0
+    this.pendingConfIndex = 0
+    this.stepDownCommit = 0
+    this.uncommittedBytes = 0
+    this.appendsDue = false
+    this.tracker.reset(this.log.lastIndex() + 1, this.ticks)
+  }
+
+  abortTransfer(): void {
+    this.transferTarget = NO_NODE
+    this.transferElapsed = 0
+  }
+
+  /** Reports all pending reads as dropped. */
+  dropReads(): void {
+    this.droppedReads.push(...this.reads.clear(this.id), ...this.forwardedReads.clear())
+  }
+
+  /**
+   * Doubles the timeout with each further term without a leader. Otherwise, if votes take longer to become durable than the
+   * timeout, every election would be interrupted by the next.
+   */
+  drawElectionTimeout(): void {
+    const { electionTicks, random } = this.config
+    const drawn = electionTicks + Math.floor(random() * electionTicks)
+    const excess = Math.max(this.leaderlessTerms - LEADERLESS_TERMS, 0)
+    this.randomizedElectionTimeout = drawn * 2 ** Math.min(excess, TIMEOUT_DOUBLINGS_MAX)
+  }
+
+  /** Answers a read request of this node or of another: the read may run at `index`. */
+  answerRead(to: NodeId, context: number, index: Index): void {
+    if (to === this.id) {
+      this.readStates.push({ index, context })
+      return
+    }
+    const message = this.send(MessageType.readIndexResponse, to)
+    message.index = index
+    message.context = context
+  }
+}
+
+/** Refuses a log that ends in a later term than the hard state: a write was torn, or hard state was lost. */
+function checkHardState(hardState: HardState, storage: RaftStorage): void {
+  const last = storage.lastIndex()
+  if (last >= storage.firstIndex() && storage.term(last) > hardState.term) {
+    throw new StorageInconsistentError(
+      `the log ends in term ${storage.term(last)}, but the hard state is of term ${hardState.term}`,
+    )
+  }
+}
+
+function checkConfState(confState: ConfState): ConfState {
+  const normal = normalizeConfState(confState)
+  if (normal === undefined) {
+    throw new StorageInconsistentError('the stored configuration is inconsistent')
+  }
+  return normal
+}

@@ -1,0 +1,127 @@
+// Candidates, with and without pre-vote (Ongaro's dissertation, 9.6).
+
+import { assert } from '../assert.ts'
+import type { Raft } from '../raft.ts'
+import { NO_NODE, type NodeId } from '../log/entry.ts'
+import { becomeLeader } from './leader.ts'
+import { CAMPAIGN_TRANSFER, type Message, MessageType } from '../message.ts'
+import type { CampaignOutcome, StepOutcome } from '../outcomes.ts'
+
+/** `transfer`: the leader requested the election, so there are no pre-votes and no leader stickiness. */
+export type CampaignReason = 'timeout' | 'transfer'
+
+export function campaign(raft: Raft, reason: CampaignReason): CampaignOutcome {
+  if (raft.role === 'leader') {
+    return 'alreadyLeader'
+  }
+  if (!raft.isPromotable()) {
+    return 'notPromotable'
+  }
+  // The applied configuration decides who votes. With an unapplied change, the wrong quorum might be asked.
+  if (raft.log.hasUnappliedConfChange()) {
+    if (reason === 'transfer') {
+      raft.deferredCampaignTerm = raft.term
+    }
+    return 'unappliedConfChange'
+  }
+  if (raft.config.preVote && reason !== 'transfer') {
+    becomePreCandidate(raft)
+  } else {
+    becomeCandidate(raft, reason)
+  }
+  return 'started'
+}
+
+/** Starts the election of a transfer that waited for a configuration change to be applied. */
+export function resumeDeferredCampaign(raft: Raft): void {
+  if (raft.deferredCampaignTerm === raft.term && raft.term > 0 && raft.role === 'follower') {
+    raft.deferredCampaignTerm = 0
+    campaign(raft, 'transfer')
+  }
+}
+
+/** Asks for pre-votes. Neither the term nor the vote changes. */
+function becomePreCandidate(raft: Raft): void {
+  raft.dropReads()
+  raft.role = 'preCandidate'
+  // Otherwise two nodes without contact to the leader would reject each other because of leader stickiness.
+  raft.leader = NO_NODE
+  raft.electionElapsed = 0
+  raft.tracker.resetVotes()
+  requestVotes(raft, (id) => raft.send(MessageType.preVote, id, raft.term + 1))
+  // A pre-vote need not be durable.
+  countVote(raft, raft.id, true)
+}
+
+function becomeCandidate(raft: Raft, reason: CampaignReason): void {
+  raft.reset(raft.term + 1)
+  raft.role = 'candidate'
+  raft.vote = raft.id
+  // The requests are sent when term and log are durable. Otherwise this node could crash, campaign again in the same term
+  // with a shorter log, and be elected by votes for the longer one.
+  requestVotes(raft, (id) => {
+    const message = raft.sendAfterAppend(MessageType.vote, id)
+    message.context = reason === 'transfer' ? CAMPAIGN_TRANSFER : 0
+    return message
+  })
+}
+
+function requestVotes(raft: Raft, request: (id: NodeId) => Message): void {
+  for (const { id } of raft.tracker.peers) {
+    if (id === raft.id || !raft.tracker.isVoter(id)) {
+      continue
+    }
+    const message = request(id)
+    message.index = raft.log.lastIndex()
+    message.logTerm = raft.log.lastTerm()
+    raft.attachCommit(message)
+  }
+}
+
+export function ownVoteIsDurable(raft: Raft): void {
+  assert(raft.role === 'candidate' && raft.vote === raft.id, 'only a candidate votes for itself')
+  countVote(raft, raft.id, true)
+}
+
+export function stepCandidate(raft: Raft, message: Message): StepOutcome {
+  const isPreVote = raft.role === 'preCandidate'
+  const expected = isPreVote ? MessageType.preVoteResponse : MessageType.voteResponse
+  if (message.type !== expected) {
+    return 'ignored'
+  }
+  if (!raft.tracker.isVoter(message.from)) {
+    return 'unknownPeer'
+  }
+  // A granted pre-vote has the requested term. Others answer an older request.
+  if (isPreVote && !message.reject && message.term !== raft.term + 1) {
+    return 'ignored'
+  }
+  if (raft.learnCommit(message)) {
+    return 'accepted'
+  }
+  countVote(raft, message.from, !message.reject)
+  return 'accepted'
+}
+
+function countVote(raft: Raft, from: number, granted: boolean): void {
+  raft.tracker.recordVote(from, granted)
+  const result = raft.tracker.tallyVotes()
+  if (result === 'lost') {
+    raft.becomeFollower(raft.term, NO_NODE)
+  } else if (result === 'won' && raft.role === 'preCandidate') {
+    becomeCandidate(raft, 'timeout')
+  } else if (result === 'won' && raft.tracker.hasVoted(raft.id)) {
+    // Waits until its own vote is durable. A leader without a durable term could crash, be elected again in the same term,
+    // and assign the same index and term to another entry.
+    becomeLeader(raft)
+  }
+}
+
+/** One tick of a follower or candidate: starts an election after the timeout. */
+export function tickElection(raft: Raft): void {
+  raft.electionElapsed++
+  if (raft.electionElapsed >= raft.randomizedElectionTimeout && raft.isPromotable()) {
+    campaign(raft, 'timeout')
+    raft.electionElapsed = 0
+  }
+}

@@ -1,0 +1,228 @@
+// The leader: proposals, reads, heartbeats and leadership transfer.
+
+import { assert } from '../assert.ts'
+import { type ConfChange, encodeConfChange } from '../membership/conf-change.ts'
+import type { Raft } from '../raft.ts'
+import { type Entry, EntryType, type Index, NO_NODE, type NodeId } from '../log/entry.ts'
+import {
+  ConfChangeRefusedError,
+  type ConfChangeRefusedReason,
+  ProposalDroppedError,
+  type RaftError,
+} from '../errors.ts'
+import { changeConfiguration, isJoint, LEAVE_JOINT } from '../membership/membership.ts'
+import { type Message, MessageType } from '../message.ts'
+import type { StepOutcome, TransferOutcome } from '../outcomes.ts'
+import type { Progress } from '../membership/progress.ts'
+import {
+  handleAppendResponse,
+  handleHeartbeatResponse,
+  maybeFinishTransfer,
+  sendDueAppends,
+  stepDownIfKnown,
+} from './replication.ts'
+
+export function becomeLeader(raft: Raft): void {
+  assert(raft.role === 'candidate', 'only a candidate becomes leader')
+  raft.reset(raft.term)
+  raft.role = 'leader'
+  raft.setLeader(raft.id)
+  const own = raft.tracker.get(raft.id)
+  assert(own !== undefined, 'a leader is a member')
+  own.becomeReplicate()
+  own.maybeUpdate(raft.log.stableIndex())
+  // The unapplied entries may have a configuration change. No other is proposed before all of them are applied.
+  raft.pendingConfIndex = raft.log.lastIndex()
+  // Entries of older terms commit only together with one of this term (Raft, 5.4.2).
+  append(raft, EntryType.normal, [NO_BYTES])
+}
+
+export function stepLeader(raft: Raft, message: Message): StepOutcome {
+  const progress = raft.tracker.get(message.from)
+  if (progress === undefined) {
+    return 'unknownPeer'
+  }
+  switch (message.type) {
+    case MessageType.appendResponse:
+      return stepAppendResponse(raft, progress, message)
+    case MessageType.heartbeatResponse:
+      return stepHeartbeatResponse(raft, progress, message)
+    case MessageType.readIndex:
+      raft.reads.add({ from: message.from, context: message.context })
+      return 'accepted'
+    case MessageType.transferLeader:
+      return transferTo(raft, message.context) === 'started' ? 'accepted' : 'ignored'
+    default:
+      return 'ignored'
+  }
+}
+
+function stepAppendResponse(raft: Raft, progress: Progress, message: Message): StepOutcome {
+  const outcome = handleAppendResponse(raft, progress, message)
+  stepDownIfKnown(raft)
+  return outcome
+}
+
+function stepHeartbeatResponse(raft: Raft, progress: Progress, message: Message): StepOutcome {
+  if (message.context > raft.reads.round) {
+    return 'malformed'
+  }
+  if (message.context > progress.acknowledgedRound) {
+    progress.acknowledgedRound = message.context
+    progress.markActive(raft.ticks)
+  }
+  handleHeartbeatResponse(raft, progress)
+  confirmReads(raft)
+  return 'accepted'
+}
+
+export function tickLeader(raft: Raft): void {
+  const { config } = raft
+  raft.heartbeatElapsed++
+  if (raft.transferTarget !== NO_NODE && ++raft.transferElapsed >= config.electionTicks) {
+    raft.abortTransfer()
+  }
+  const since = raft.ticks - config.electionTicks
+  if (config.checkQuorum && !raft.tracker.isQuorumActive(raft.id, since)) {
+    raft.becomeFollower(raft.term, NO_NODE)
+    return
+  }
+  if (raft.heartbeatElapsed >= config.heartbeatTicks) {
+    raft.heartbeatElapsed = 0
+    startHeartbeatRound(raft)
+    confirmReads(raft)
+  }
+  leaveJointIfDue(raft)
+}
+
+/** Called for every Ready: sends appends, and answers or forwards reads since the last one. */
+export function flushLeader(raft: Raft): void {
+  if (raft.appendsDue) {
+    sendDueAppends(raft)
+  }
+  if (!raft.reads.hasWaiting || !raft.hasCommittedInTerm()) {
+    return
+  }
+  const requests = raft.reads.takeWaiting()
+  startHeartbeatRound(raft)
+  raft.reads.waitForRound(raft.log.committed, requests)
+  confirmReads(raft)
+}
+
+/** A heartbeat round resets election timeouts, distributes the commit index and confirms reads. */
+function startHeartbeatRound(raft: Raft): void {
+  const round = raft.reads.startRound()
+  for (const progress of raft.tracker.peers) {
+    if (progress.id === raft.id) {
+      progress.acknowledgedRound = round
+      continue
+    }
+    const message = raft.send(MessageType.heartbeat, progress.id)
+    // At most the last index that is known to match: later entries may be of an earlier leader.
+    message.commit = Math.min(progress.match, raft.log.committed)
+    message.context = round
+  }
+}
+
+function confirmReads(raft: Raft): void {
+  if (!raft.reads.hasPending) {
+    return
+  }
+  for (const batch of raft.reads.confirm(raft.tracker.confirmedRound())) {
+    for (const { from, context } of batch.requests) {
+      raft.answerRead(from, context, batch.index)
+    }
+  }
+}
+
+/** Appends proposals. Returns the index of the first entry, or the reason why nothing was appended. */
+export function proposeEntries(
+  raft: Raft,
+  type: EntryType,
+  list: readonly Uint8Array[],
+): Index | RaftError {
+  if (raft.stepDownCommit > 0 || !raft.tracker.isVoter(raft.id)) {
+    return new ProposalDroppedError('removed')
+  }
+  if (raft.transferTarget !== NO_NODE) {
+    return new ProposalDroppedError('transferInProgress')
+  }
+  let bytes = 0
+  for (const data of list) {
+    bytes += data.length
+  }
+  const waiting = raft.uncommittedBytes
+  // A proposal above the limit is accepted if no other is uncommitted. Empty ones are always accepted.
+  if (waiting > 0 && bytes > 0 && waiting + bytes > raft.config.maxUncommittedBytes) {
+    return new ProposalDroppedError('uncommittedLimit')
+  }
+  raft.uncommittedBytes += bytes
+  return append(raft, type, list)
+}
+
+export function proposeChange(raft: Raft, change: ConfChange): Index | RaftError {
+  const reason = whyRefused(raft, change)
+  if (reason !== undefined) {
+    return new ConfChangeRefusedError(reason)
+  }
+  const index = proposeEntries(raft, EntryType.confChange, [encodeConfChange(change)])
+  if (typeof index === 'number') {
+    raft.pendingConfIndex = index
+  }
+  return index
+}
+
+/** Only a change that is valid for the current configuration is proposed, so that it is valid when it is committed. */
+function whyRefused(raft: Raft, change: ConfChange): ConfChangeRefusedReason | undefined {
+  // The second condition is Ongaro's correction of single-server changes (raft-dev, July 2015).
+  if (raft.pendingConfIndex > raft.log.applied || !raft.hasCommittedInTerm()) {
+    return 'pending'
+  }
+  const result = changeConfiguration(raft.tracker.conf, change)
+  return typeof result === 'string' ? result : undefined
+}
+
+function append(raft: Raft, type: EntryType, list: readonly Uint8Array[]): Index {
+  const first = raft.log.lastIndex() + 1
+  const entries: Entry[] = []
+  for (const data of list) {
+    entries.push({ index: first + entries.length, term: raft.term, type, data })
+  }
+  raft.log.append(entries)
+  raft.appendsDue = true
+  return first
+}
+
+/** Leaves a joint configuration with `autoLeave` when it is applied, also one that an earlier leader entered. */
+export function leaveJointIfDue(raft: Raft): void {
+  const { conf } = raft.tracker
+  if (
+    raft.role === 'leader' &&
+    conf.autoLeave &&
+    isJoint(conf) &&
+    raft.log.applied >= raft.pendingConfIndex
+  ) {
+    // Only refused during a leadership transfer. The next tick tries again.
+    proposeChange(raft, LEAVE_JOINT)
+  }
+}
+
+export function transferTo(raft: Raft, target: NodeId): TransferOutcome {
+  const progress = raft.tracker.get(target)
+  if (target === raft.id) {
+    return 'alreadyLeader'
+  }
+  if (progress === undefined || progress.isLearner) {
+    return 'notVoter'
+  }
+  if (raft.transferTarget === target) {
+    return 'alreadyInProgress'
+  }
+  raft.transferTarget = target
+  raft.transferElapsed = 0
+  raft.appendsDue = true
+  maybeFinishTransfer(raft, progress)
+  return 'started'
+}
+
+const NO_BYTES = new Uint8Array(0)

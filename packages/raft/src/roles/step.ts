@@ -1,0 +1,93 @@
+// Handles a message from a peer: validates it, compares its term, and passes it to the current role.
+
+import { stepCandidate } from './candidate.ts'
+import type { Raft } from '../raft.ts'
+import { NO_NODE } from '../log/entry.ts'
+import { stepFollower, stepLeaderMessage, stepTimeoutNow } from './follower.ts'
+import { stepLeader } from './leader.ts'
+import { CAMPAIGN_TRANSFER, type Message, MessageType } from '../message.ts'
+import { isFromLeader, isRequestInNoTerm, isResponse, isWellFormed } from '../message-validation.ts'
+import type { StepOutcome } from '../outcomes.ts'
+import { handleVoteRequest } from './vote.ts'
+
+export function step(raft: Raft, message: Message): StepOutcome {
+  if (!isWellFormed(message)) {
+    return 'malformed'
+  }
+  if (message.to !== raft.id || message.from === raft.id) {
+    return 'misrouted'
+  }
+  // A delayed response of a removed member must not depose the leader.
+  if (isResponse(message) && raft.tracker.get(message.from) === undefined) {
+    return 'unknownPeer'
+  }
+  if (isRequestInNoTerm(message)) {
+    return raft.role === 'leader' ? stepLeader(raft, message) : 'notLeader'
+  }
+  const isCampaign = message.type === MessageType.vote || message.type === MessageType.preVote
+  if (message.term < raft.term) {
+    return stepOlderTerm(raft, message)
+  }
+  if (message.term > raft.term) {
+    if (isCampaign && message.context !== CAMPAIGN_TRANSFER && raft.isLeaderAlive()) {
+      return 'leaderAlive'
+    }
+    if (bindsToTerm(message)) {
+      const { electionElapsed } = raft
+      raft.becomeFollower(message.term, isFromLeader(message) ? message.from : NO_NODE)
+      if (isCampaign) {
+        // Only a granted vote resets the election timeout (Raft, 5.2). Otherwise an unelectable candidate could prevent the
+        // campaigns of others forever.
+        raft.electionElapsed = electionElapsed
+      }
+    }
+  }
+  return isCampaign ? handleVoteRequest(raft, message) : stepRole(raft, message)
+}
+
+function stepRole(raft: Raft, message: Message): StepOutcome {
+  switch (raft.role) {
+    case 'leader':
+      return stepLeader(raft, message)
+    case 'follower':
+      return stepFollower(raft, message)
+    case 'preCandidate':
+    case 'candidate':
+      if (isFromLeader(message)) {
+        return stepLeaderMessage(raft, message)
+      }
+      if (message.type === MessageType.timeoutNow && raft.role === 'preCandidate') {
+        return stepTimeoutNow(raft, message)
+      }
+      return stepCandidate(raft, message)
+  }
+}
+
+/** Pre-votes and their grants have a term that has not begun. */
+function bindsToTerm(message: Message): boolean {
+  return (
+    message.type !== MessageType.preVote &&
+    !(message.type === MessageType.preVoteResponse && !message.reject)
+  )
+}
+
+/**
+ * Responds to messages of an older term, so that the sender learns the current one (Ongaro's dissertation, 9.6). Campaigns
+ * may be ignored because of leader stickiness, so a node may otherwise stay in a term above the leader's. Does not depend
+ * on the options of this node, because the other nodes may have different ones.
+ */
+function stepOlderTerm(raft: Raft, message: Message): StepOutcome {
+  if (isFromLeader(message)) {
+    raft.sendAfterAppend(MessageType.appendResponse, message.from)
+  } else if (message.type === MessageType.vote) {
+    // Without pre-vote, the only electable node might otherwise never reach the term of an unelectable candidate.
+    const response = raft.sendAfterAppend(MessageType.voteResponse, message.from)
+    response.reject = true
+    raft.attachCommit(response)
+  } else if (message.type === MessageType.preVote) {
+    const response = raft.send(MessageType.preVoteResponse, message.from)
+    response.reject = true
+    raft.attachCommit(response)
+  }
+  return 'ignored'
+}

@@ -1,0 +1,54 @@
+// The clock of all quorumlite code. Nothing else reads the time or sets a timer, so that the simulator can run clusters on a
+// virtual clock.
+
+import { performance } from 'node:perf_hooks'
+
+/** A scheduled callback. */
+export interface Timer {
+  /** Idempotent; does nothing once the timer has fired. */
+  cancel(): void
+}
+
+export interface Clock {
+  /** Monotonic milliseconds, with fractions. Only differences are meaningful. */
+  nowMs(): number
+  /** Milliseconds since the Unix epoch. It may jump in either direction: never measure a duration with it. */
+  wallMs(): number
+  /** Runs `callback` once, at least `delayMs` from now. Timers of the same time fire in the order in which they were set. */
+  setTimer(delayMs: number, callback: () => void): Timer
+  /** Runs `callback` at the end of this turn of the event loop, a "tick". Work is batched until then. */
+  setImmediate(callback: () => void): Timer
+}
+
+/** The longest delay of `setTimeout`, 24 days. With a longer one it fires immediately. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1
+
+/** The system clock. Its timers keep the process alive until they fire or are cancelled. */
+export const systemClock: Clock = {
+  nowMs: () => performance.now(),
+  wallMs: () => Date.now(),
+  setTimer: (delayMs, callback) => new SystemTimer(delayMs, callback),
+  setImmediate(callback) {
+    const immediate = setImmediate(callback)
+    return { cancel: () => clearImmediate(immediate) }
+  },
+}
+
+class SystemTimer implements Timer {
+  #timeout: NodeJS.Timeout
+
+  constructor(delayMs: number, callback: () => void) {
+    this.#timeout = this.#wait(delayMs, callback)
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timeout)
+  }
+
+  #wait(leftMs: number, callback: () => void): NodeJS.Timeout {
+    if (leftMs <= TIMEOUT_MS_MAX) return setTimeout(callback, leftMs)
+    return setTimeout(() => {
+      this.#timeout = this.#wait(leftMs - TIMEOUT_MS_MAX, callback)
+    }, TIMEOUT_MS_MAX)
+  }
+}

@@ -1,0 +1,18 @@
+// @quorumlite/runtime: clock, randomness and message ports. Product code gets time and chance through these interfaces only.
+
+export { assert } from './assert.ts'
+export { startBufferCollector } from './buffer-collector.ts'
+export { systemClock, type Clock, type Timer } from './clock.ts'
+export { createInlinePorts, type PortDelay } from './inline-port.ts'
+export { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
+export type { Port } from './port.ts'
+export {
+  createSeededRandom,
+  randomBetween,
+  randomInteger,
+  systemRandom,
+  type Random,
+  type SeededRandom,
+} from './random.ts'
+export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
+export { createThreadPort, type PortCodecs } from './thread-port.ts'

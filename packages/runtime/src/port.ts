@@ -1,0 +1,13 @@
+/**
+ * One end of a FIFO channel between two components of a node, in different threads or in the same one. Messages of one tick
+ * arrive as one batch, in order and asynchronously.
+ */
+export interface Port<Out, In> {
+  /** Sends a message at the end of the tick. `transfer`: buffers that are moved instead of cloned. */
+  post(message: Out, transfer?: readonly ArrayBuffer[]): void
+  /** Sets the listener for batches of messages. Call it once, before messages can arrive. */
+  onBatch(listener: (batch: readonly In[]) => void): void
+  /** `listener` is called once if the other end is closed, or its thread ended or failed. */
+  onClosed(listener: (cause: Error) => void): void
+  close(): void
+}

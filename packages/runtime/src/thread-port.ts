@@ -1,0 +1,132 @@
+import type { MessagePort, Worker } from 'node:worker_threads'
+import type { Clock } from './clock.ts'
+import { assert } from './assert.ts'
+import { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
+import type { Port } from './port.ts'
+
+/** Codecs for the messages of both directions. The other end has the same two, exchanged. */
+export interface PortCodecs<Out, In> {
+  readonly out: MessageCodec<Out>
+  readonly in: MessageCodec<In>
+}
+
+/** Creates a port over a `MessagePort` or to a `Worker`. Messages of one tick are sent as one. */
+export function createThreadPort<Out, In>(
+  end: MessagePort | Worker,
+  clock: Clock,
+  codecs?: PortCodecs<Out, In>,
+): Port<Out, In> {
+  return new ThreadPort<Out, In>(end, clock, codecs)
+}
+
+const NOTHING: readonly ArrayBuffer[] = []
+
+/** A posted batch: objects, encoded messages, or both. */
+type Envelope<Message> = readonly Message[] | Uint8Array<ArrayBuffer> | MixedBatch<Message>
+
+interface MixedBatch<Message> {
+  readonly packed: Uint8Array<ArrayBuffer>
+  /** Messages that were not encoded, with their positions in the batch. */
+  readonly cloned: readonly Message[]
+  readonly positions: readonly number[]
+}
+
+class ThreadPort<Out, In> implements Port<Out, In> {
+  readonly #end: MessagePort | Worker
+  readonly #clock: Clock
+  #outgoing: Out[] = []
+  /** The buffers that each message transfers if it is cloned. */
+  #transfers: (readonly ArrayBuffer[])[] = []
+  #closed = false
+  readonly #codecs: PortCodecs<Out, In> | undefined
+
+  constructor(end: MessagePort | Worker, clock: Clock, codecs: PortCodecs<Out, In> | undefined) {
+    this.#end = end
+    this.#clock = clock
+    this.#codecs = codecs
+  }
+
+  post(message: Out, transfer?: readonly ArrayBuffer[]): void {
+    if (this.#closed) return
+    this.#outgoing.push(message)
+    this.#transfers.push(transfer ?? NOTHING)
+    if (this.#outgoing.length === 1) this.#clock.setImmediate(() => this.#flush())
+  }
+
+  onBatch(listener: (batch: readonly In[]) => void): void {
+    this.#end.on('message', (envelope: Envelope<In>) => {
+      if (!this.#closed) listener(this.#open(envelope))
+    })
+  }
+
+  onClosed(listener: (cause: Error) => void): void {
+    const closed = (cause: Error): void => {
+      if (this.#closed) return
+      this.#closed = true
+      listener(cause)
+    }
+    this.#end.on('close', () => closed(new Error('the other thread ended')))
+    this.#end.on('messageerror', (cause: Error) => closed(cause))
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#flush()
+    this.#closed = true
+    if ('close' in this.#end) this.#end.close()
+  }
+
+  #flush(): void {
+    if (this.#closed || this.#outgoing.length === 0) return
+    const batch = this.#outgoing
+    const transfers = this.#transfers
+    this.#outgoing = []
+    this.#transfers = []
+    const { envelope, transfer } = this.#pack(batch, transfers)
+    this.#end.postMessage(envelope, transfer)
+  }
+
+  #pack(
+    batch: readonly Out[],
+    transfers: readonly (readonly ArrayBuffer[])[],
+  ): { readonly envelope: Envelope<Out>; readonly transfer: ArrayBuffer[] } {
+    if (!this.#codecs) return { envelope: batch, transfer: transfers.flat() }
+    const writer = new MessageWriter()
+    const cloned: Out[] = []
+    const positions: number[] = []
+    const transfer: ArrayBuffer[] = []
+    for (let position = 0; position < batch.length; position++) {
+      const message = batch[position]!
+      if (this.#codecs.out.encode(message, writer)) continue
+      cloned.push(message)
+      positions.push(position)
+      transfer.push(...transfers[position]!)
+    }
+    if (cloned.length === batch.length) return { envelope: batch, transfer }
+    const packed = writer.finish()
+    transfer.push(packed.buffer)
+    return { envelope: cloned.length === 0 ? packed : { packed, cloned, positions }, transfer }
+  }
+
+  #open(envelope: Envelope<In>): readonly In[] {
+    if (!('packed' in envelope)) {
+      return envelope instanceof Uint8Array ? this.#unpack(envelope, [], []) : envelope
+    }
+    return this.#unpack(envelope.packed, envelope.cloned, envelope.positions)
+  }
+
+  #unpack(
+    packed: Uint8Array<ArrayBuffer>,
+    cloned: readonly In[],
+    positions: readonly number[],
+  ): readonly In[] {
+    assert(this.#codecs, 'only one end of the port has codecs')
+    const reader = new MessageReader(packed)
+    const batch: In[] = []
+    for (let next = 0; next < cloned.length || !reader.atEnd;) {
+      const isCloned = positions[next] === batch.length
+      batch.push(isCloned ? (cloned[next++] as In) : this.#codecs.in.decode(reader))
+    }
+    return batch
+  }
+}

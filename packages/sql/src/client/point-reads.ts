@@ -1,0 +1,102 @@
+import type { ReaderEngine, StoreAddress } from '@quorumlite/sqlite'
+import type { Clock } from '@quorumlite/runtime'
+import { decodeStatement, QuorumliteError } from '@quorumlite/wire'
+import { POINT_READ, type PointRows } from '../reader/point-reader.ts'
+import { PointReaderCache } from '../reader/point-reader-cache.ts'
+import type { ReaderAttached } from '../protocol/address-messages.ts'
+import type { SqlClient } from './sql-client.ts'
+
+/** Starts SQLite in this thread, on the pages of the SQL worker. */
+export type OpenReader = (attached: ReaderAttached) => Promise<ReaderEngine>
+
+export interface PointReadsOptions {
+  readonly sql: Pick<SqlClient, 'request' | 'send' | 'on'>
+  readonly clock: Pick<Clock, 'nowMs'>
+  /** Undefined if the threads share no memory. */
+  readonly openReader: OpenReader | undefined
+  readonly onFailure: (cause: unknown) => void
+}
+
+/** The page caches of all databases, and the memory of SQLite itself. */
+const MEMORY_BYTES_MAX = 128 * 1024 * 1024
+
+/**
+ * Runs reads that end within microseconds in this thread, which saves two messages to the SQL worker.
+ * A read sees at least the published index, and at most the applied index.
+ *
+ * That holds because all reports are ordered: when an index is known to be published, so are all
+ * changes of databases before it. A store whose closing was not reported yet cannot be read, or has a
+ * later state than that index.
+ */
+export class PointReads {
+  readonly #env: PointReadsOptions
+  readonly #stores = new Map<number, StoreAddress>()
+  #engine: ReaderEngine | undefined
+  #readers: PointReaderCache<number> | undefined
+  /** The number of the reader in the SQL worker. */
+  #number = 0
+  #closed = false
+  #attaching: Promise<void> | undefined
+
+  constructor(env: PointReadsOptions) {
+    this.#env = env
+    env.sql.on('databaseAddress', ({ database, store }) => {
+      this.#readers?.forget(database)
+      if (typeof store === 'object') this.#stores.set(database, store)
+      else this.#stores.delete(database)
+    })
+  }
+
+  /** Called by the first read, so that a node without reads saves the memory. */
+  attach(): Promise<void> {
+    this.#attaching ??= this.#attach()
+    return this.#attaching
+  }
+
+  /** All rows of a query; undefined if the SQL worker has to run it. `statement` is encoded. */
+  query(database: number, statement: Uint8Array): PointRows | undefined {
+    if (!this.#engine || !this.#readers) {
+      void this.attach()
+      return undefined
+    }
+    const address = this.#stores.get(database)
+    const rows = address && this.#readers.query(database, address, decodeStatement(statement))
+    if (this.#engine.closed) this.#detach()
+    return rows
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#readers = undefined
+    this.#stores.clear()
+    this.#engine?.[Symbol.dispose]()
+    this.#engine = undefined
+  }
+
+  async #attach(): Promise<void> {
+    const { sql, openReader } = this.#env
+    if (!openReader || this.#closed) return
+    let attached: ReaderAttached | undefined
+    try {
+      attached = await sql.request({ kind: 'attachReader' }, 'readerAttached')
+      const engine = await openReader(attached)
+      if (this.#closed) return engine[Symbol.dispose]()
+      engine.setStepLimit(POINT_READ.stepsMax)
+      engine.setMemoryLimit(MEMORY_BYTES_MAX)
+      this.#engine = engine
+      this.#readers = new PointReaderCache(engine, () => this.#env.clock.nowMs())
+      this.#number = attached.reader
+    } catch (cause) {
+      if (attached) sql.send({ kind: 'detachReader', reader: attached.reader })
+      // There is no memory for the reader, or it is not shared: the SQL worker runs all reads.
+      if (!(cause instanceof QuorumliteError)) this.#env.onFailure(cause)
+    }
+  }
+
+  /** SQLite failed in this thread. It cannot change pages. */
+  #detach(): void {
+    this.#engine = undefined
+    this.#readers = undefined
+    this.#env.sql.send({ kind: 'detachReader', reader: this.#number })
+  }
+}

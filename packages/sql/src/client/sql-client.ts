@@ -1,0 +1,181 @@
+import { SequentialIdMap, QuorumliteError, errorToFailure, failureToError } from '@quorumlite/wire'
+import type { Port } from '@quorumlite/runtime'
+import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
+import type {
+  CommitCommand,
+  ExecuteCommand,
+  Executed,
+  ImportCommand,
+  Refused,
+  WritesSplit,
+} from '../protocol/request-messages.ts'
+
+type Answer = Extract<SqlReport, { requestId: number }>
+/** Commands about an earlier request have no answer of their own. */
+type RequestCommand = Exclude<
+  Extract<SqlCommand, { requestId: number }>,
+  { kind: 'cancel' | 'grantCredit' }
+>
+type WithoutRequestId<C> = C extends RequestCommand ? Omit<C, 'requestId'> : never
+
+/** Reports that answer no command. */
+export type SqlEvent =
+  | Exclude<SqlReport, Answer>
+  /** The reports of one message were delivered: the time to propose the entries that they led to. */
+  | { readonly kind: 'batchEnd' }
+  | { readonly kind: 'workerExited'; readonly cause: Error }
+
+export type WriteCommand = WithoutRequestId<ExecuteCommand | ImportCommand | CommitCommand>
+export type WriteReport = Executed | Refused | WritesSplit
+
+interface PendingRequest {
+  /** The caller's object for a write. */
+  readonly write?: unknown
+  respond(report: Answer, writes: readonly unknown[]): void
+}
+
+/** The replica's end of the port to the SQL worker. Sends commands, and brings each answer to the component that asked. */
+export class SqlClient {
+  readonly #port: Port<SqlCommand, SqlReport>
+  readonly #listeners = new Map<SqlEvent['kind'], ((event: SqlEvent) => void)[]>()
+  readonly #requests = new SequentialIdMap<PendingRequest>()
+  #nextRequestId = 1
+  #closed = false
+
+  constructor(port: Port<SqlCommand, SqlReport>) {
+    this.#port = port
+    port.onBatch((batch) => {
+      for (const report of batch) this.#deliver(report)
+      this.#emit({ kind: 'batchEnd' })
+    })
+    port.onClosed((cause) => {
+      this.#emit({ kind: 'workerExited', cause })
+      this.close(cause)
+    })
+  }
+
+  /** Subscribes to events of this kind. Events come in the order of the port, listeners run in the order of subscription. */
+  on<K extends SqlEvent['kind']>(
+    kind: K,
+    listener: (event: Extract<SqlEvent, { kind: K }>) => void,
+  ): void {
+    const listeners = this.#listeners.get(kind) ?? []
+    listeners.push(listener as (event: SqlEvent) => void)
+    this.#listeners.set(kind, listeners)
+  }
+
+  send(command: Exclude<SqlCommand, RequestCommand>, transfer?: readonly ArrayBuffer[]): void {
+    this.#port.post(command, transfer)
+  }
+
+  /** Calls `answer` with each report to the command. Changes the object `command`. */
+  ask(
+    command: WithoutRequestId<RequestCommand>,
+    answer: (report: Answer) => void,
+    transfer?: readonly ArrayBuffer[],
+  ): number {
+    return this.#post(command, { respond: answer }, transfer)
+  }
+
+  /**
+   * Runs a write. `respond` gets it back with the outcome, and all writes that ran in the same transaction with it: `writes` has
+   * one for the report and one for each of its `others`.
+   */
+  execute<Write>(
+    command: WriteCommand,
+    write: Write,
+    respond: (report: WriteReport, writes: readonly Write[]) => void,
+  ): void {
+    this.#post(command, { write, respond })
+  }
+
+  /** After `writesSplit`: the coalesced writes have an outcome each. */
+  expectEach<Write>(
+    { requestId }: WritesSplit,
+    writes: readonly Write[],
+    respond: (report: WriteReport, writes: readonly Write[]) => void,
+  ): void {
+    for (const [position, write] of writes.entries()) {
+      this.#requests.set(requestId + position, { write, respond })
+    }
+  }
+
+  /** Resolves with the only answer to a command. For rare commands: a promise costs more than `ask`. */
+  request<K extends Answer['kind']>(
+    command: WithoutRequestId<RequestCommand>,
+    kind: K,
+    transfer?: readonly ArrayBuffer[],
+  ): Promise<Extract<Answer, { kind: K }>> {
+    if (this.#closed)
+      return Promise.reject(new QuorumliteError('CLOSED', 'the SQL worker has stopped'))
+    return new Promise((resolve, reject) => {
+      const answer = (report: Answer): void => {
+        if (report.kind === kind) resolve(report as Extract<Answer, { kind: K }>)
+        else if (report.kind === 'refused') reject(failureToError(report.failure))
+        else reject(new Error(`the SQL worker answered '${report.kind}' to '${command.kind}'`))
+      }
+      this.ask(command, answer, transfer)
+    })
+  }
+
+  /** The SQL worker has stopped. */
+  close(cause: Error): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.refuseAll(cause)
+  }
+
+  /** Answers all pending requests with this error. */
+  refuseAll(cause: Error): void {
+    const answers = this.#requests.entries()
+    this.#requests.clear()
+    const failure = errorToFailure(cause)
+    for (const [requestId, request] of answers) {
+      request.respond({ kind: 'refused', requestId, failure }, [request.write])
+    }
+  }
+
+  /** The number of requests without an answer. */
+  get pending(): number {
+    return this.#requests.size
+  }
+
+  cancel(requestId: number): void {
+    if (this.#requests.has(requestId)) this.#port.post({ kind: 'cancel', requestId })
+  }
+
+  #post(
+    command: WithoutRequestId<RequestCommand>,
+    request: PendingRequest,
+    transfer?: readonly ArrayBuffer[],
+  ): number {
+    const requestId = this.#nextRequestId
+    this.#nextRequestId += command.kind === 'execute' ? command.count : 1
+    if (this.#closed) return requestId
+    this.#requests.set(requestId, request)
+    // Sets the request id on the caller's object to avoid a copy.
+    this.#port.post(Object.assign(command, { requestId }) as RequestCommand, transfer)
+    return requestId
+  }
+
+  #emit(event: SqlEvent): void {
+    for (const listener of this.#listeners.get(event.kind) ?? NONE) listener(event)
+  }
+
+  #deliver(report: SqlReport): void {
+    if (this.#closed) return
+    if (!('requestId' in report)) return this.#emit(report)
+    const request = this.#requests.get(report.requestId)
+    if (!('last' in report) || report.last) this.#requests.delete(report.requestId)
+    const writes = [request?.write]
+    if (report.kind === 'executed') {
+      for (const { requestId } of report.others) {
+        writes.push(this.#requests.get(requestId)?.write)
+        this.#requests.delete(requestId)
+      }
+    }
+    request?.respond(report, writes)
+  }
+}
+
+const NONE: readonly ((event: SqlEvent) => void)[] = []

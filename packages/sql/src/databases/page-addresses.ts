@@ -1,0 +1,107 @@
+import type { Engine, PageStore } from '@quorumlite/sqlite'
+import type { Port } from '@quorumlite/runtime'
+import { failure } from '../execution/errors.ts'
+import type {
+  AddressCommand,
+  AddressReport,
+  DatabaseAddress,
+} from '../protocol/address-messages.ts'
+import type { SendReport } from '../protocol/messages.ts'
+
+/** Undefined: the database was dropped or replaced. */
+export type StoreState = PageStore | 'evicted' | undefined
+
+/** Receives the store of each named database, for reads in the host thread. */
+export interface StoreListener {
+  onStore(database: number, name: string, store: StoreState): void
+}
+
+/** Tells the replica and the host thread where the pages of databases are. */
+export class PageAddresses {
+  readonly #engine: Engine
+  readonly #report: SendReport
+  readonly #hostThread: StoreListener | undefined
+  /** By name. A dropped database may exist for a while beside a newer one of the same name. */
+  readonly #newest = new Map<string, { readonly database: number; readonly store: StoreState }>()
+  #isReplicaAttached = false
+  /** The log is replayed over pages that may be ahead of it: the host thread must not read them. */
+  #isReplaying = false
+
+  constructor(engine: Engine, report: SendReport, hostThread: StoreListener | undefined) {
+    this.#engine = engine
+    this.#report = report
+    this.#hostThread = hostThread
+  }
+
+  /** The replica receives addresses from now on. */
+  attachReplica(
+    requestId: number,
+    databases: Iterable<readonly [number, { readonly name: string; readonly store: PageStore }]>,
+  ): void {
+    if (this.#engine.sharing) {
+      this.#isReplicaAttached = true
+      for (const [id, { name, store }] of databases) this.#report(addressOf(id, name, store))
+    }
+    this.#report(attachReader(this.#engine, requestId))
+  }
+
+  /** The database has content. */
+  onOpened(database: number, name: string, store: PageStore): void {
+    if (this.#isReplicaAttached) this.#report(addressOf(database, name, store))
+    if ((this.#newest.get(name)?.database ?? 0) > database) return
+    this.#newest.set(name, { database, store })
+    if (!this.#isReplaying) this.#hostThread?.onStore(database, name, store)
+  }
+
+  /** Called before the pages are freed, and when an evicted database is dropped. */
+  onClosing(database: number, name: string, state: 'evicted' | undefined): void {
+    if (this.#isReplicaAttached) this.#report(addressOf(database, name, state))
+    if (this.#newest.get(name)?.database !== database) return
+    if (state) this.#newest.set(name, { database, store: state })
+    else this.#newest.delete(name)
+    this.#hostThread?.onStore(database, name, state)
+  }
+
+  /** All databases were dropped. The host thread gets no new ones until `endReplay`. */
+  beginReplay(): void {
+    this.#isReplaying = true
+  }
+
+  /** The databases are as the log says. */
+  endReplay(): void {
+    if (!this.#isReplaying) return
+    this.#isReplaying = false
+    for (const [name, { database, store }] of this.#newest) {
+      this.#hostThread?.onStore(database, name, store)
+    }
+  }
+}
+
+/** Attaches a reader of another thread to the shared memory. */
+function attachReader(engine: Engine, requestId: number): AddressReport {
+  const { sharing } = engine
+  if (sharing) return { kind: 'readerAttached', requestId, sharing, reader: engine.attachReader() }
+  const why = failure('UNAVAILABLE', 'the memory of the SQL worker is not shared')
+  return { kind: 'refused', requestId, failure: why }
+}
+
+/** Reports the stores of all databases to the host thread, and handles its commands. */
+export function connectHostThread(
+  port: Port<AddressReport, AddressCommand>,
+  engine: Engine,
+  loadDatabase: (database: number) => void,
+): StoreListener {
+  port.onBatch((batch) => {
+    for (const command of batch) {
+      if (command.kind === 'attachReader') port.post(attachReader(engine, command.requestId))
+      else if (command.kind === 'loadDatabase') loadDatabase(command.database)
+      else engine.detachReader(command.reader)
+    }
+  })
+  return { onStore: (...store) => port.post(addressOf(...store)) }
+}
+
+function addressOf(database: number, name: string, store: StoreState): DatabaseAddress {
+  const address = typeof store === 'object' ? store.address : store
+  return { kind: 'databaseAddress', database, name, store: address }
+}

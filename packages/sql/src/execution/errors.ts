@@ -1,0 +1,178 @@
+import { ClosedError, PageStoreError, ParameterError, SqliteError } from '@quorumlite/sqlite'
+import {
+  QuorumliteError,
+  ROW_BYTES_MAX,
+  errorToFailure,
+  type ErrorCode,
+  type Failure,
+} from '@quorumlite/wire'
+
+/** What is known about a statement that failed. */
+export interface FailureSource {
+  readonly sql?: string | undefined
+  /** The index of the statement in its batch. */
+  readonly statementIndex?: number
+  /** True for queries and read-only transactions. */
+  readonly readOnly?: boolean
+  /** Explains SQLITE_FULL and SQLITE_NOMEM, each of which has several causes. */
+  readonly capacity?: CapacityErrors
+}
+
+export interface CapacityErrors {
+  /** The limit behind SQLITE_FULL. */
+  fullError(): QuorumliteError
+  /** Undefined if the node has memory left, so that the statement itself asked for too much. */
+  noMemoryError(): QuorumliteError | undefined
+}
+
+const SQLITE_ABORT_ROLLBACK = 516
+const SQLITE_ERROR_SNAPSHOT = 769
+const SQLITE_PROTOCOL = 15
+const SQLITE_NOMEM = 7
+const SQLITE_READONLY = 8
+const SQLITE_INTERRUPT = 9
+const SQLITE_FULL = 13
+const SQLITE_TOOBIG = 18
+const TRANSACTION_HINT =
+  'Send the statements together with batch(), or use transaction(): one request makes at most one commit.'
+const READ_ONLY_HINT = 'Queries only read: use execute() for statements that write.'
+const REJOIN_HINT =
+  'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
+
+/** Converts an error that a statement can cause. Throws any other error: it fails the node. */
+export function toStatementFailure(error: unknown, source: FailureSource): Failure {
+  const known = toQuorumliteError(error, source)
+  return errorToFailure(withIndex(known, source.statementIndex))
+}
+
+/** Converts an error of a read in the host thread. Throws errors that no statement can cause. */
+export function readError(error: unknown, sql?: string): QuorumliteError {
+  return toQuorumliteError(error, { sql, readOnly: true })
+}
+
+/** A failure that no statement caused. */
+export function failure(code: ErrorCode, message: string): Failure {
+  return errorToFailure(new QuorumliteError(code, message))
+}
+
+/** The cause with which the SQL worker stops. */
+export function toNodeFailure(error: unknown): Failure {
+  if (error instanceof QuorumliteError) return errorToFailure(error)
+  const cause = error instanceof Error ? error : new Error(String(error))
+  const message = `the SQL worker failed: ${cause.name}: ${cause.message}`
+  return errorToFailure(new QuorumliteError('NODE_FAILED', message, { cause }))
+}
+
+/** The content of a database is not what the log says. */
+export function diverged(database: number, why: string): QuorumliteError {
+  return new QuorumliteError('DIVERGED', `database ${database} is not what the log says: ${why}`, {
+    hint: REJOIN_HINT,
+  })
+}
+
+/** Pages differ from what the log says, or from their checksums. */
+export function isCorruption(error: unknown): error is Error {
+  if (error instanceof QuorumliteError) return error.code === 'DIVERGED'
+  return error instanceof PageStoreError && CORRUPTION_CODES.has(error.code)
+}
+
+export function toCorruptionFailure(error: Error): Failure {
+  return errorToFailure(new QuorumliteError('DIVERGED', error.message, { cause: error }))
+}
+
+const CORRUPTION_CODES: ReadonlySet<string> = new Set(['DIVERGED', 'BASE_MISMATCH', 'PAGE_DAMAGED'])
+
+/** The page store found no memory, and has changed nothing. */
+export function isOutOfMemory(error: unknown): error is PageStoreError {
+  return error instanceof PageStoreError && error.code === 'NO_MEMORY'
+}
+
+/** Opens a connection. @throws QuorumliteError MEMORY_LOW, after which nothing is left open */
+export function connectOrRefuse<T>(connect: () => T): T {
+  try {
+    return connect()
+  } catch (error) {
+    if (!isOutOfMemory(error)) throw error
+    const message = 'there is no memory for a connection to the database'
+    throw new QuorumliteError('MEMORY_LOW', message, { cause: error })
+  }
+}
+
+export function writesRefused(): QuorumliteError {
+  const message = 'the statement writes, and this is a read'
+  return new QuorumliteError('STATEMENT_REFUSED', message, { hint: READ_ONLY_HINT })
+}
+
+function toQuorumliteError(error: unknown, source: FailureSource): QuorumliteError {
+  if (error instanceof QuorumliteError) return error
+  if (error instanceof ParameterError) {
+    return new QuorumliteError(error.code, error.message, { cause: error })
+  }
+  if (error instanceof SqliteError) return fromSqlite(error, source)
+  if (
+    source.readOnly &&
+    error instanceof ClosedError &&
+    error.reason !== 'disposed' &&
+    error.reason !== 'failed'
+  ) {
+    // The snapshot of the read was closed: its database was replaced, or memory was low.
+    return new QuorumliteError('SNAPSHOT_TOO_OLD', error.message, { cause: error })
+  }
+  throw error
+}
+
+function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError {
+  const details = {
+    sqliteCode: error.code,
+    ...(error.offset !== undefined &&
+      source.sql !== undefined && {
+        sqlOffset: Buffer.byteLength(source.sql.slice(0, error.offset)),
+      }),
+  }
+  const because = (why: QuorumliteError | undefined): QuorumliteError | undefined =>
+    why && new QuorumliteError(why.code, why.message, { cause: error, details, hint: why.hint })
+  const refuse = (code: ErrorCode, hint?: string): QuorumliteError =>
+    new QuorumliteError(code, error.message, { cause: error, details, ...(hint && { hint }) })
+
+  if (error.deniedReason !== undefined) {
+    if (isTransactionControl(error.deniedReason))
+      return refuse('STATEMENT_REFUSED', TRANSACTION_HINT)
+    return refuse('STATEMENT_REFUSED', source.readOnly ? READ_ONLY_HINT : undefined)
+  }
+  if (source.readOnly) {
+    // A reader thread gets these when its snapshot was evicted or its database dropped.
+    if (error.code === SQLITE_ERROR_SNAPSHOT || error.code === SQLITE_ABORT_ROLLBACK) {
+      return refuse('SNAPSHOT_TOO_OLD')
+    }
+    // Too many versions are pinned.
+    if (error.code === SQLITE_PROTOCOL) return refuse('TOO_MANY_REQUESTS')
+  }
+  switch (error.primaryCode) {
+    case SQLITE_READONLY:
+      return source.readOnly ? refuse('STATEMENT_REFUSED', READ_ONLY_HINT) : refuse('SQL_ERROR')
+    case SQLITE_INTERRUPT:
+      return refuse('INTERRUPTED')
+    case SQLITE_TOOBIG:
+      return refuse('SQL_ERROR', `One row takes at most ${ROW_BYTES_MAX} bytes.`)
+    case SQLITE_FULL:
+      return because(source.capacity?.fullError()) ?? refuse('DATABASE_FULL')
+    case SQLITE_NOMEM:
+      return because(source.capacity?.noMemoryError()) ?? refuse('SQL_ERROR')
+    default:
+      return refuse('SQL_ERROR')
+  }
+}
+
+function isTransactionControl(deniedReason: string): boolean {
+  return /\b(BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|transaction)\b/i.test(deniedReason)
+}
+
+function withIndex(error: QuorumliteError, statementIndex: number | undefined): QuorumliteError {
+  if (statementIndex === undefined) return error
+  return new QuorumliteError(error.code, error.message, {
+    cause: error.cause,
+    hint: error.hint,
+    retryable: error.retryable,
+    details: { ...error.details, statementIndex },
+  })
+}

@@ -1,0 +1,148 @@
+import { SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
+import {
+  QuorumliteError,
+  type Statement as StatementText,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
+import { firstWord, mayHoldOtherThanOne } from './sql-text.ts'
+
+const ROWS_MAX = 0x7fff_ffff
+/** The engine counts the header of its output as output. */
+const OUTPUT_SLACK_BYTES = 64
+
+/**
+ * The statement of a text, from the cache of the connection. Undefined if the text has none or
+ * several. A text that does not compile may be a script whose first statement creates a table for
+ * the second one.
+ * @throws SqliteError
+ */
+export function prepareOne(connection: Connection, sql: string): Statement | undefined {
+  try {
+    return connection.cached(sql)
+  } catch (error) {
+    if (!(error instanceof SqliteError) || !mayHoldOtherThanOne(sql)) throw error
+    return undefined
+  }
+}
+
+/** Runs all statements of a text. Throws errors that `toStatementFailure` converts. */
+export function executeStatement(
+  connection: Connection,
+  text: StatementText,
+  room: ResultBudget,
+): StatementResult {
+  const statement = prepareOne(connection, text.sql)
+  if (!statement) return runScript(connection, text, room)
+  return runPrepared(connection, statement, text, room)
+}
+
+/** `executeStatement` for the only statement of the text. */
+export function runPrepared(
+  connection: Connection,
+  statement: Statement,
+  { parameters }: StatementText,
+  room: ResultBudget,
+): StatementResult {
+  bindParameters(statement, parameters)
+  return run(connection, statement, room)
+}
+
+/** `executeStatement` for a prepared statement without columns. */
+export function runWithoutRows(
+  connection: Connection,
+  statement: Statement,
+  { parameters }: StatementText,
+): StatementResult {
+  bindParameters(statement, parameters)
+  statement.run()
+  return resultOf(connection, statement)
+}
+
+export function bindParameters(
+  statement: Statement,
+  parameters: StatementText['parameters'],
+): void {
+  const { cells, names } = parameters
+  if (cells.length === 0) return
+  statement.bindCells(cells, names.length === 0 ? undefined : names)
+}
+
+/** Runs several statements, or none. Returns the rows of the last one, and the changes of all. */
+function runScript(
+  connection: Connection,
+  { sql, parameters }: StatementText,
+  room: ResultBudget,
+): StatementResult {
+  if (parameters.cells.length > 0) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      'a text with parameters must hold exactly one statement',
+      { hint: 'Send each statement with its own parameters; batch() keeps them together.' },
+    )
+  }
+  let last = EMPTY_RESULT
+  let changes = 0
+  for (const statement of connection.statements(sql)) {
+    last = run(connection, statement, room)
+    changes += last.changes
+  }
+  return { ...last, changes }
+}
+
+function run(connection: Connection, statement: Statement, room: ResultBudget): StatementResult {
+  if (statement.columns.length === 0) {
+    statement.run()
+    return resultOf(connection, statement)
+  }
+  const { rowCount, cells, done } = statement.stepCells(
+    ROWS_MAX,
+    room.bytesLeft + OUTPUT_SLACK_BYTES,
+  )
+  if (!done) throw room.exceeded()
+  room.consume(cells.length)
+  return resultOf(connection, statement, rowCount, cells)
+}
+
+/** True for INSERT, UPDATE, and DELETE: they count changed rows, and can have conflicts. */
+export function changesRows(statement: Statement): boolean {
+  return effectOf(statement) !== 'none'
+}
+
+/** SQLite's counters keep the values of the last statement that changed rows. */
+function resultOf(
+  connection: Connection,
+  statement: Statement,
+  rowCount: number = 0,
+  cells: Uint8Array = EMPTY_RESULT.cells,
+): StatementResult {
+  const effect = effectOf(statement)
+  const changes = effect === 'none' ? 0 : connection.changes
+  const inserted = effect === 'inserts' && changes > 0
+  const lastInsertRowid = inserted
+    ? rowidCell(connection.lastInsertRowid())
+    : EMPTY_RESULT.lastInsertRowid
+  return { changes, lastInsertRowid, columns: statement.columns, rowCount, cells }
+}
+
+type RowEffect = 'inserts' | 'changes' | 'none'
+
+/** By prepared statement, so that its text is parsed once. */
+const rowEffects = new WeakMap<Statement, RowEffect>()
+
+function effectOf(statement: Statement): RowEffect {
+  let effect = rowEffects.get(statement)
+  if (effect === undefined) rowEffects.set(statement, (effect = readEffect(statement)))
+  return effect
+}
+
+function readEffect({ sql, readonly }: Statement): RowEffect {
+  // WITH can begin a SELECT.
+  if (readonly) return 'none'
+  const word = firstWord(sql)
+  if (INSERTING_WORDS.has(word)) return 'inserts'
+  return CHANGING_WORDS.has(word) ? 'changes' : 'none'
+}
+
+const INSERTING_WORDS: ReadonlySet<string> = new Set(['insert', 'replace', 'with'])
+const CHANGING_WORDS: ReadonlySet<string> = new Set(['update', 'delete'])

@@ -1,0 +1,197 @@
+// How the frequent messages of reads and writes are packed. All others are cloned.
+
+import { COALESCED_WRITES_BYTES_MAX } from '@quorumlite/wire'
+import { assert, type MessageCodec, type MessageReader } from '@quorumlite/runtime'
+import type { SqlCommand, SqlReport } from './messages.ts'
+import type { Executed, ExecutedAnswer } from './request-messages.ts'
+
+/** Larger values are transferred or cloned instead of copied into the shared buffer. */
+export const PACKED_BYTES_MAX: number = 16 * 1024
+/** For commits with the results of several requests, which cost more to clone than the pages cost to copy. */
+const PACKED_COMMIT_BYTES_MAX = 256 * 1024
+/** Long names of columns cost more to encode and decode than to clone. */
+const PACKED_TEXT_UNITS_MAX = 1024
+
+const Tag = {
+  execute: 1,
+  publishCommit: 2,
+  applyCommit: 3,
+  markApplied: 4,
+  query: 5,
+  executed: 6,
+  applied: 7,
+  rows: 8,
+} as const
+
+export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
+  encode(command, writer) {
+    switch (command.kind) {
+      case 'execute':
+        if (command.statements.length > COALESCED_WRITES_BYTES_MAX) return false
+        writer.u8(Tag.execute)
+        writer.number(command.requestId)
+        writer.number(command.database)
+        writer.count(command.count)
+        writer.bytes(command.statements)
+        return true
+      case 'publishCommit':
+        writer.u8(Tag.publishCommit)
+        writer.number(command.database)
+        writer.number(command.speculation)
+        return true
+      case 'applyCommit':
+        if (command.pages.length > PACKED_BYTES_MAX) return false
+        writer.u8(Tag.applyCommit)
+        writer.number(command.database)
+        writer.bytes(command.pages)
+        writer.flag(command.verify)
+        return true
+      case 'markApplied':
+        writer.u8(Tag.markApplied)
+        writer.number(command.index)
+        return true
+      case 'query': {
+        const { requestId, database, statement, credit } = command
+        if (statement.length > PACKED_BYTES_MAX) return false
+        writer.u8(Tag.query)
+        writer.number(requestId)
+        writer.number(database)
+        writer.bytes(statement)
+        writer.number(credit ?? UNLIMITED)
+        return true
+      }
+      default:
+        return false
+    }
+  },
+
+  decode(reader) {
+    const tag = reader.u8()
+    switch (tag) {
+      case Tag.execute:
+        return {
+          kind: 'execute',
+          requestId: reader.number(),
+          database: reader.number(),
+          count: reader.count(),
+          statements: reader.bytes(),
+        }
+      case Tag.publishCommit:
+        return { kind: 'publishCommit', database: reader.number(), speculation: reader.number() }
+      case Tag.applyCommit:
+        return {
+          kind: 'applyCommit',
+          database: reader.number(),
+          pages: reader.bytes(),
+          verify: reader.flag(),
+        }
+      case Tag.markApplied:
+        return { kind: 'markApplied', index: reader.number() }
+      default: {
+        assert(tag === Tag.query, 'a tag stands for a command')
+        const requestId = reader.number()
+        const database = reader.number()
+        const statement = reader.bytes()
+        const credit = reader.number()
+        const limit = credit === UNLIMITED ? {} : { credit }
+        return { kind: 'query', requestId, database, statement, ...limit }
+      }
+    }
+  },
+}
+
+export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
+  encode(report, writer) {
+    switch (report.kind) {
+      case 'executed':
+        if (!isSmallCommit(report)) return false
+        writer.u8(Tag.executed)
+        writer.number(report.requestId)
+        writer.number(report.database)
+        writer.number(report.epoch)
+        writer.number(report.term)
+        writer.number(report.speculation)
+        writer.bytes(report.pages)
+        writer.flag(report.isFragmented)
+        writer.bytes(report.result)
+        writer.count(report.others.length)
+        for (const { requestId, result } of report.others) {
+          writer.number(requestId)
+          writer.bytes(result)
+        }
+        return true
+      case 'applied':
+        writer.u8(Tag.applied)
+        writer.number(report.index)
+        return true
+      case 'rows':
+        if (report.cells.length > PACKED_BYTES_MAX || !areShort(report.columns)) return false
+        writer.u8(Tag.rows)
+        writer.number(report.requestId)
+        writer.texts(report.columns)
+        writer.number(report.rowCount)
+        writer.bytes(report.cells)
+        writer.flag(report.last)
+        return true
+      default:
+        return false
+    }
+  },
+
+  decode(reader) {
+    const tag = reader.u8()
+    switch (tag) {
+      case Tag.executed:
+        return {
+          kind: 'executed',
+          requestId: reader.number(),
+          database: reader.number(),
+          epoch: reader.number(),
+          term: reader.number(),
+          speculation: reader.number(),
+          pages: reader.bytes(),
+          isFragmented: reader.flag(),
+          result: reader.bytes(),
+          others: unpackAnswers(reader),
+        }
+      case Tag.applied:
+        return { kind: 'applied', index: reader.number() }
+      default:
+        assert(tag === Tag.rows, 'a tag stands for a report')
+        return {
+          kind: 'rows',
+          requestId: reader.number(),
+          columns: reader.texts(),
+          rowCount: reader.number(),
+          cells: reader.bytes(),
+          last: reader.flag(),
+        }
+    }
+  },
+}
+
+/** Stands for a missing credit. */
+const UNLIMITED = 0
+
+function isSmallCommit({ pages, result, others }: Executed): boolean {
+  const bytesMax = others.length > 0 ? PACKED_COMMIT_BYTES_MAX : PACKED_BYTES_MAX
+  return pages.length + result.length <= bytesMax && others.every(isSmallAnswer)
+}
+
+function isSmallAnswer({ result }: ExecutedAnswer): boolean {
+  return result.length <= PACKED_BYTES_MAX
+}
+
+function unpackAnswers(reader: MessageReader): ExecutedAnswer[] {
+  const answers: ExecutedAnswer[] = []
+  for (let left = reader.count(); left > 0; left--) {
+    answers.push({ requestId: reader.number(), result: reader.bytes() })
+  }
+  return answers
+}
+
+function areShort(texts: readonly string[]): boolean {
+  let units = 0
+  for (const text of texts) units += text.length
+  return units <= PACKED_TEXT_UNITS_MAX
+}

@@ -1,0 +1,186 @@
+import type { Failure } from '@quorumlite/wire'
+
+// Requests of clients: writes, interactive transactions, queries, and exports.
+
+export type RequestCommand =
+  | ExecuteCommand
+  | ImportCommand
+  | BeginCommand
+  | StepCommand
+  | CommitCommand
+  | RollbackCommand
+  | QueryCommand
+  | ExportCommand
+  | GrantCreditCommand
+  | CancelCommand
+
+export type RequestReport =
+  | Executed
+  | WritesSplit
+  | Refused
+  | Begun
+  | Stepped
+  | RolledBack
+  | TransactionEnded
+  | RowsReport
+  | ExportChunkReport
+
+/**
+ * Identifies what a writer executed. The replica keeps it with the log entry. If term or epoch are
+ * not current any more, the commit was aborted, and the result is ignored.
+ */
+export interface Execution {
+  readonly database: number
+  /** The term of the leader. */
+  readonly term: number
+  /** Counts the aborts of speculative commits in the database. */
+  readonly epoch: number
+  /** The number of the speculative commit. Increases within a database; 0 if no page changed. */
+  readonly speculation: number
+}
+
+/** One write, or coalesced writes. Answer: `executed`, `refused`, or `writesSplit`. */
+export interface ExecuteCommand {
+  readonly kind: 'execute'
+  readonly requestId: number
+  readonly database: number
+  /** As in EncodedWrites. */
+  readonly count: number
+  readonly statements: Uint8Array
+}
+
+/** Coalesced writes could not share one transaction. Each of them has its own answer. */
+export interface WritesSplit {
+  readonly kind: 'writesSplit'
+  readonly requestId: number
+}
+
+/** Writes ran in one transaction. They become one log entry, also if they failed or changed nothing. */
+export interface Executed extends Execution {
+  readonly kind: 'executed'
+  readonly requestId: number
+  /** Encoded page records; empty if no page was changed. */
+  readonly pages: Uint8Array
+  /** The commit is too large for one log entry: `encodeFragment` returns its pages. */
+  readonly isFragmented: boolean
+  /** An encoded RecordedResult, or for coalesced writes an encoded ResultList. */
+  readonly result: Uint8Array
+  /** Further requests that ran in the same transaction, in order. */
+  readonly others: readonly ExecutedAnswer[]
+}
+export interface ExecutedAnswer {
+  readonly requestId: number
+  readonly result: Uint8Array
+}
+
+/** Replaces the content of a database by that of an SQLite file. Answer: as for `execute`. */
+export interface ImportCommand {
+  readonly kind: 'import'
+  readonly requestId: number
+  readonly database: number
+  readonly file: Uint8Array
+}
+/** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; or `refused`. */
+export interface BeginCommand {
+  readonly kind: 'begin'
+  readonly requestId: number
+  readonly transaction: number
+  readonly database: number
+  readonly readOnly: boolean
+}
+/** Runs a statement in a transaction. Answer: `stepped` or `refused`. */
+export interface StepCommand {
+  readonly kind: 'step'
+  readonly requestId: number
+  readonly transaction: number
+  /** An encoded Statement. */
+  readonly statement: Uint8Array
+}
+/** Answer: `executed`; `rolledBack` for a read-only transaction; `refused` if the transaction has ended. */
+export interface CommitCommand {
+  readonly kind: 'commit'
+  readonly requestId: number
+  readonly transaction: number
+}
+/** Answer: `rolledBack`, also if the transaction has ended. A queued `begin` is refused with ABORTED. */
+export interface RollbackCommand {
+  readonly kind: 'rollback'
+  readonly requestId: number
+  readonly transaction: number
+}
+/** Reads the committed version. Answers: `rows`, until one has `last`. */
+export interface QueryCommand {
+  readonly kind: 'query'
+  readonly requestId: number
+  readonly database: number
+  /** An encoded Statement. */
+  readonly statement: Uint8Array
+  /** Chunks that may be sent before `grantCredit`. Absent: no limit. */
+  readonly credit?: number
+}
+/** Sends the committed version as an SQLite file. Answers: `exportChunk`, until one has `last`; or `refused`. */
+export interface ExportCommand {
+  readonly kind: 'export'
+  readonly requestId: number
+  readonly database: number
+  /** Chunks that may be sent before `grantCredit`. */
+  readonly credit: number
+}
+/** The reader of a query or an export accepts `count` more chunks. No answer. */
+export interface GrantCreditCommand {
+  readonly kind: 'grantCredit'
+  readonly requestId: number
+  readonly count: number
+}
+/**
+ * Cancels a request that waits, or a read that runs: it is refused with ABORTED. Has no effect on writes
+ * that have run. No answer of its own.
+ */
+export interface CancelCommand {
+  readonly kind: 'cancel'
+  readonly requestId: number
+}
+
+/** The request has changed nothing. The code says why, for example NOT_LEADER or TRANSACTION_LOST. */
+export interface Refused {
+  readonly kind: 'refused'
+  readonly requestId: number
+  readonly failure: Failure
+}
+export interface Begun {
+  readonly kind: 'begun'
+  readonly requestId: number
+  readonly transaction: number
+}
+export interface Stepped {
+  readonly kind: 'stepped'
+  readonly requestId: number
+  /** An encoded StatementResult. */
+  readonly result: Uint8Array
+}
+export interface RolledBack {
+  readonly kind: 'rolledBack'
+  readonly requestId: number
+}
+/** A transaction ended by a time limit, or because the leadership or its snapshot was lost. */
+export interface TransactionEnded {
+  readonly kind: 'transactionEnded'
+  readonly transaction: number
+  readonly failure: Failure
+}
+export interface RowsReport {
+  readonly kind: 'rows'
+  readonly requestId: number
+  readonly columns: readonly string[]
+  readonly rowCount: number
+  readonly cells: Uint8Array
+  readonly last: boolean
+}
+export interface ExportChunkReport {
+  readonly kind: 'exportChunk'
+  readonly requestId: number
+  /** The pages of the whole file. */
+  readonly pageCount: number
+  readonly data: Uint8Array
+  readonly last: boolean
+}

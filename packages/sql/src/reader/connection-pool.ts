@@ -1,0 +1,68 @@
+import type { Connection } from '@quorumlite/sqlite'
+import { QuorumliteError } from '@quorumlite/wire'
+import { connectOrRefuse } from '../execution/errors.ts'
+import type { SqlLimits } from '../execution/sql-limits.ts'
+import type { ReadableStore } from './snapshot-registry.ts'
+
+/** Connections to the committed version of a database. Each serves one read at a time, on its own snapshot. */
+export class ConnectionPool {
+  readonly store: ReadableStore
+  readonly #limits: SqlLimits
+  readonly #idle: Connection[] = []
+  #acquired = 0
+
+  constructor(store: ReadableStore, limits: SqlLimits) {
+    this.store = store
+    this.#limits = limits
+  }
+
+  /** No read is running. */
+  get isIdle(): boolean {
+    return this.#acquired === 0
+  }
+
+  /**
+   * `fresh`: a new connection, which has cached nothing of earlier versions.
+   *
+   * @throws QuorumliteError TOO_MANY_REQUESTS, MEMORY_LOW
+   */
+  acquire({ fresh = false }: { fresh?: boolean } = {}): Connection {
+    const { readersMax } = this.#limits
+    if (this.#acquired >= readersMax) {
+      const message = `${readersMax} reads of this database are running`
+      throw new QuorumliteError('TOO_MANY_REQUESTS', message)
+    }
+    const connection =
+      (fresh ? undefined : this.#takeIdle()) ??
+      connectOrRefuse(() => this.store.connect({ view: 'committed', profile: 'reader' }))
+    this.#acquired++
+    return connection
+  }
+
+  /** Ends the snapshot of the connection and resets its settings. */
+  release(connection: Connection): void {
+    this.#acquired--
+    if (connection.closed) return
+    if (this.#idle.length >= this.#limits.idleReadersMax) return connection[Symbol.dispose]()
+    connection.resetRequestState()
+    this.#idle.push(connection)
+  }
+
+  /** Closes the connection, to free its memory as well. */
+  discard(connection: Connection): void {
+    this.#acquired--
+    connection[Symbol.dispose]()
+  }
+
+  close(): void {
+    for (const connection of this.#idle.splice(0)) connection[Symbol.dispose]()
+  }
+
+  #takeIdle(): Connection | undefined {
+    for (;;) {
+      const connection = this.#idle.pop()
+      // An import closes connections that have cached the old schema.
+      if (!connection?.closed) return connection
+    }
+  }
+}

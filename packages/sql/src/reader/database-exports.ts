@@ -1,0 +1,124 @@
+import { ClosedError, type PageStore, type PinnedVersion } from '@quorumlite/sqlite'
+import {
+  EXPORT_CHUNK_BYTES_MAX,
+  PAGE_BYTES,
+  QuorumliteError,
+  errorToFailure,
+} from '@quorumlite/wire'
+import type { MemoryReclaimer } from '../execution/heap-usage.ts'
+import { transferable } from '../execution/result-encoding.ts'
+import type { SendReport } from '../protocol/messages.ts'
+import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
+
+const CHUNK_PAGES = EXPORT_CHUNK_BYTES_MAX / PAGE_BYTES
+/** The file format write and read versions of the header: https://sqlite.org/fileformat2.html#file_format_version_numbers */
+const FORMAT_VERSION_OFFSETS = [18, 19] as const
+const ROLLBACK_JOURNAL_MODE = 1
+
+interface RunningExport extends OpenSnapshot {
+  readonly requestId: number
+  readonly pin: PinnedVersion
+  nextPgno: number
+  /** Chunks that may be sent before the reader grants more. */
+  credit: number
+}
+
+/**
+ * Sends databases as SQLite files. An export reads one pinned version and blocks no other request.
+ * It ends, as any snapshot, when the old pages that it keeps take too much memory.
+ */
+export class DatabaseExports {
+  readonly #services: ReadServices
+  readonly #memory: MemoryReclaimer
+  readonly #report: SendReport
+  readonly #running = new Map<number, RunningExport>()
+
+  constructor(services: ReadServices, memory: MemoryReclaimer, report: SendReport) {
+    this.#services = services
+    this.#memory = memory
+    this.#report = report
+  }
+
+  start(requestId: number, store: PageStore, credit: number): void {
+    const running: RunningExport = {
+      requestId,
+      store,
+      pin: this.#memory.retry(() => store.pin()),
+      openedAtMs: this.#services.scheduler.clock.nowMs(),
+      ageMaxMs: this.#services.limits.exportAgeMaxMs,
+      nextPgno: 1,
+      credit,
+      evict: (why) => this.#refuse(running, why),
+    }
+    this.#running.set(requestId, running)
+    this.#services.snapshots.add(running)
+    this.#sendChunk(running)
+  }
+
+  /** The reader accepts `count` more chunks. */
+  grantCredit(requestId: number, count: number): void {
+    const running = this.#running.get(requestId)
+    if (!running) return
+    const wasBlocked = running.credit <= 0
+    running.credit += count
+    if (wasBlocked && running.credit > 0) this.#sendLater(running)
+  }
+
+  cancel(requestId: number): void {
+    const running = this.#running.get(requestId)
+    if (running) this.#refuse(running, new QuorumliteError('ABORTED', 'the export was cancelled'))
+  }
+
+  /** Sends one chunk in each time slice, so that commands and queries run in between. */
+  #sendLater(running: RunningExport): void {
+    this.#services.scheduler.defer(() => {
+      if (this.#running.get(running.requestId) === running) this.#sendChunk(running)
+    })
+  }
+
+  #sendChunk(running: RunningExport): void {
+    const { requestId, pin, nextPgno } = running
+    const { pageCount } = pin
+    const pages = Math.min(CHUNK_PAGES, pageCount - nextPgno + 1)
+    let data: Uint8Array
+    try {
+      data = readPages(pin, nextPgno, pages)
+    } catch (error) {
+      if (!(error instanceof ClosedError)) throw error
+      return this.#refuse(running, new QuorumliteError('SNAPSHOT_TOO_OLD', error.message))
+    }
+    running.nextPgno += pages
+    running.credit--
+    const last = running.nextPgno > pageCount
+    this.#report({ kind: 'exportChunk', requestId, pageCount, data, last }, transferable(data))
+    if (last) this.#end(running)
+    else if (running.credit > 0) this.#sendLater(running)
+  }
+
+  #refuse(running: RunningExport, why: QuorumliteError): void {
+    this.#end(running)
+    const failure = errorToFailure(why)
+    this.#report({ kind: 'refused', requestId: running.requestId, failure })
+  }
+
+  #end(running: RunningExport): void {
+    this.#running.delete(running.requestId)
+    this.#services.snapshots.remove(running)
+    running.pin.release()
+  }
+}
+
+/** Pages without content are zeros. The file is in rollback-journal mode, so that it can be opened on a read-only medium. */
+function readPages(pin: PinnedVersion, first: number, count: number): Uint8Array {
+  const { corrupt } = pin.verify(first, count)
+  if (corrupt.length > 0) {
+    throw new QuorumliteError('DIVERGED', `page ${corrupt[0]} does not match its hash`)
+  }
+  const data = new Uint8Array(count * PAGE_BYTES)
+  for (let i = 0; i < count; i++) {
+    const page = pin.page(first + i)
+    if (page) data.set(page, i * PAGE_BYTES)
+  }
+  if (first === 1) for (const at of FORMAT_VERSION_OFFSETS) data[at] = ROLLBACK_JOURNAL_MODE
+  return data
+}

@@ -1,0 +1,34 @@
+import { createReaderEngine, type EngineSharing, type ReaderEngine } from '@quorumlite/sqlite'
+import { systemClock, systemRandom } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+
+/** What `readerAttached` reports. */
+export interface AttachedReader {
+  readonly sharing: EngineSharing
+  readonly reader: number
+}
+
+/**
+ * Starts SQLite in this thread, on the pages of the SQL worker.
+ *
+ * @throws QuorumliteError UNAVAILABLE if the system has no address space for it
+ */
+export async function openReader(
+  { sharing, reader }: AttachedReader,
+  onPoll?: () => boolean,
+): Promise<ReaderEngine> {
+  try {
+    return await createReaderEngine({
+      sharing,
+      reader,
+      now: () => systemClock.wallMs(),
+      monotonicMs: () => systemClock.nowMs(),
+      random: (into) => into.set(systemRandom.bytes(into.length)),
+      ...(onPoll && { onPoll }),
+    })
+  } catch (cause) {
+    if (!(cause instanceof RangeError)) throw cause
+    const hint = 'Read with query(), which needs no memory here.'
+    throw new QuorumliteError('UNAVAILABLE', 'there is no memory for a reader', { hint, cause })
+  }
+}

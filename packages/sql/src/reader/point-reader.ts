@@ -1,0 +1,181 @@
+import {
+  ParameterError,
+  SqliteError,
+  type CellBatch,
+  type Connection,
+  type ReaderStore,
+  type Statement,
+} from '@quorumlite/sqlite'
+import type { Statement as StatementText } from '@quorumlite/wire'
+import { areNamesShort } from '../execution/result-encoding.ts'
+import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
+
+/** The whole result of a point read. */
+export interface PointRows extends Pick<CellBatch, 'rowCount' | 'cells'> {
+  readonly columns: readonly string[]
+}
+
+/** Limits of a read in a thread that must not be blocked. */
+export interface PointReadLimits {
+  /** Instructions of SQLite's virtual machine: at most some hundred microseconds. */
+  readonly stepsMax: number
+  /** A read of a longer text, blob, or row fails. */
+  readonly valueBytesMax: number
+  readonly rowsMax: number
+  readonly bytesMax: number
+  /** After `slowRunsMax` runs in a row that took longer, the text is not run here for a while. */
+  readonly timeMaxMs: number
+  readonly slowRunsMax: number
+}
+
+export const POINT_READ: PointReadLimits = {
+  stepsMax: 4_000,
+  valueBytesMax: 64 * 1024,
+  rowsMax: 256,
+  bytesMax: 32 * 1024,
+  timeMaxMs: 1,
+  slowRunsMax: 3,
+}
+
+/** Texts whose plans are remembered. */
+const PLANS_MAX = 256
+const TEXT_UNITS_MAX = 4 * 1024
+/** A text that is not a point read is checked again after so many queries. */
+const SKIPS = 1_000
+
+interface Plan {
+  readonly isPointRead: boolean
+  skipsLeft: number
+  /** Consecutive runs that were too slow, up to the last one. */
+  slowRuns: number
+}
+
+/**
+ * Runs reads that end within microseconds, on one database. `query` returns undefined for any other
+ * text and for errors: the SQL worker then runs the query, and reports its rows or its error.
+ */
+export class PointReader {
+  readonly #store: ReaderStore
+  readonly #nowMs: () => number
+  readonly #connection: Connection
+  readonly #plans = new Map<string, Plan>()
+  /** The schema for which the plans were made, and a version of the database that has it. */
+  #schemaCookie: unknown
+  #version = -1
+
+  /** `store`: of an engine with a step limit. @throws ClosedError, PageStoreError */
+  constructor(store: ReaderStore, nowMs: () => number) {
+    this.#store = store
+    this.#nowMs = nowMs
+    const { valueBytesMax } = POINT_READ
+    this.#connection = store.connect({ profile: 'reader', valueBytesMax })
+  }
+
+  /** @throws ClosedError if the engine has failed */
+  query(text: StatementText): PointRows | undefined {
+    const { sql } = text
+    if (sql.length > TEXT_UNITS_MAX) return undefined
+    const plan = this.#plans.get(sql)
+    if (plan && !plan.isPointRead && plan.skipsLeft-- > 0) return undefined
+    try {
+      const statement = prepareOne(this.#connection, sql)
+      if (!statement) return this.#skip(sql)
+      if (!plan?.isPointRead && !this.#isPointRead(statement, sql)) return this.#skip(sql)
+      return this.#run(statement, text)
+    } catch (error) {
+      if (error instanceof ParameterError) return undefined
+      if (!(error instanceof SqliteError)) throw error
+      return this.#skip(sql)
+    }
+  }
+
+  close(): void {
+    this.#connection[Symbol.dispose]()
+    this.#store[Symbol.dispose]()
+  }
+
+  #run(statement: Statement, text: StatementText): PointRows | undefined {
+    const startedMs = this.#nowMs()
+    bindParameters(statement, text.parameters)
+    const { rowCount, cells, done } = statement.stepCells(POINT_READ.rowsMax, POINT_READ.bytesMax)
+    if (!done) {
+      statement.reset()
+      return this.#skip(text.sql)
+    }
+    const { columns } = statement
+    if (!areNamesShort(columns)) return this.#skip(text.sql)
+    this.#noteTime(text.sql, this.#nowMs() - startedMs)
+    this.#checkSchema()
+    return { columns, rowCount, cells }
+  }
+
+  /** Ignores single slow runs, which other threads may have caused. */
+  #noteTime(sql: string, tookMs: number): void {
+    const plan = this.#plans.get(sql)
+    if (!plan) return
+    const { timeMaxMs, slowRunsMax } = POINT_READ
+    plan.slowRuns = tookMs > timeMaxMs ? plan.slowRuns + 1 : 0
+    if (plan.slowRuns === slowRunsMax) this.#skip(sql)
+  }
+
+  #isPointRead(statement: Statement, sql: string): boolean {
+    this.#checkSchema()
+    const isPointRead = hasBoundedSteps(this.#connection, statement)
+    if (isPointRead) this.#remember(sql, { isPointRead, skipsLeft: 0, slowRuns: 0 })
+    return isPointRead
+  }
+
+  /**
+   * Forgets all plans when the schema has changed. By then one read may have run on the new schema,
+   * within the limits of steps and values.
+   */
+  #checkSchema(): void {
+    if (this.#store.committedVersion === this.#version) return
+    const [cookie] = this.#connection.cached('PRAGMA schema_version').get() ?? []
+    this.#version = this.#store.committedVersion
+    if (cookie === this.#schemaCookie) return
+    this.#schemaCookie = cookie
+    this.#plans.clear()
+  }
+
+  #skip(sql: string): undefined {
+    this.#remember(sql, { isPointRead: false, skipsLeft: SKIPS, slowRuns: 0 })
+  }
+
+  #remember(sql: string, plan: Plan): void {
+    this.#plans.delete(sql)
+    this.#plans.set(sql, plan)
+    const [oldest] = this.#plans.keys()
+    if (this.#plans.size > PLANS_MAX && oldest !== undefined) this.#plans.delete(oldest)
+  }
+}
+
+/**
+ * True if every instruction of the statement's program takes little time, so that a step limit bounds
+ * its run time. Programs that call functions, sort, count tables, or use virtual tables do not
+ * qualify. https://sqlite.org/opcode.html
+ */
+function hasBoundedSteps(connection: Connection, statement: Statement): boolean {
+  const { statement: explain } = connection.prepare(`EXPLAIN ${statement.sql}`)
+  if (!explain) return false
+  try {
+    const program = explain.all(explain.parameterNames.map(() => null))
+    return program.every(([, opcode]) => BOUNDED_OPCODES.has(String(opcode)))
+  } finally {
+    explain[Symbol.dispose]()
+  }
+}
+
+/** Control flow, cursors, and values. */
+const BOUNDED_OPCODES: ReadonlySet<string> = new Set(
+  `Init Transaction Goto Halt Noop Explain Once Gosub Return BeginSubrtn InitCoroutine Yield EndCoroutine ResultRow
+  If IfNot IfPos IfNotZero IfNullRow IsNull NotNull IsType IsTrue DecrJumpZero OffsetLimit MustBeInt Jump
+  Eq Ne Lt Le Gt Ge ElseEq Compare Permutation CollSeq
+  OpenRead ReopenIdx Close ColumnsUsed CursorHint NullRow Rewind Last Next Prev SeekRowid NotExists SeekScan SeekHit
+  SeekGE SeekGT SeekLE SeekLT IfNoHope Found NotFound NoConflict IdxGE IdxGT IdxLE IdxLT DeferredSeek FinishSeek
+  IdxRowid Rowid Column ReadCookie OpenEphemeral IdxInsert
+  Variable Integer Int64 Real String8 String Blob Null SoftNull Copy SCopy IntCopy Move Affinity RealAffinity MakeRecord
+  Add Subtract Multiply Divide Remainder AddImm ZeroOrNull And Or Not BitAnd BitOr BitNot ShiftLeft ShiftRight`.split(
+    /\s+/,
+  ),
+)

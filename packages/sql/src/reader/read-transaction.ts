@@ -1,0 +1,91 @@
+import type { Connection } from '@quorumlite/sqlite'
+import type { QuorumliteError, Statement } from '@quorumlite/wire'
+import { failure, toStatementFailure } from '../execution/errors.ts'
+import type { OpenTransaction } from '../execution/open-transactions.ts'
+import { encodeStepped, ResultBudget, transferable } from '../execution/result-encoding.ts'
+import { executeStatement } from '../execution/statement-execution.ts'
+import type { ConnectionPool } from './connection-pool.ts'
+import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
+
+/** Begins a read-only transaction: several reads on one snapshot. */
+export function beginReadTransaction(
+  services: ReadServices,
+  requestId: number,
+  transaction: number,
+  pool: ConnectionPool,
+): void {
+  const { transactions, snapshots, report } = services
+  try {
+    const begun = new ReadTransaction(services, transaction, pool)
+    transactions.add(begun)
+    snapshots.add(begun)
+    report({ kind: 'begun', requestId, transaction })
+  } catch (error) {
+    report({ kind: 'refused', requestId, failure: toStatementFailure(error, { readOnly: true }) })
+  }
+}
+
+/** Blocks no other request, so the age of its snapshot is its only time limit. */
+class ReadTransaction implements OpenTransaction, OpenSnapshot {
+  readonly transaction: number
+  readonly openedAtMs: number
+  readonly ageMaxMs: number
+  readonly #services: ReadServices
+  readonly #pool: ConnectionPool
+  readonly #connection: Connection
+
+  /** Pins the committed version. Throws errors that `toStatementFailure` converts. */
+  constructor(services: ReadServices, transaction: number, pool: ConnectionPool) {
+    this.transaction = transaction
+    this.openedAtMs = services.scheduler.clock.nowMs()
+    this.ageMaxMs = services.limits.snapshotAgeMaxMs
+    this.#services = services
+    this.#pool = pool
+    this.#connection = pool.acquire()
+    try {
+      this.#connection.begin('deferred')
+      // A deferred transaction opens its snapshot with its first read.
+      this.#connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+    } catch (error) {
+      pool.release(this.#connection)
+      throw error
+    }
+  }
+
+  get store(): ReadableStore {
+    return this.#pool.store
+  }
+
+  step(requestId: number, statement: Statement): void {
+    const { report, transactions, limits } = this.#services
+    const { stepResultBytesMax } = limits
+    try {
+      const budget = new ResultBudget(stepResultBytesMax)
+      const rows = executeStatement(this.#connection, statement, budget)
+      const result = encodeStepped(rows, stepResultBytesMax)
+      report({ kind: 'stepped', requestId, result }, transferable(result))
+    } catch (error) {
+      const refusal = toStatementFailure(error, { sql: statement.sql, readOnly: true })
+      report({ kind: 'refused', requestId, failure: refusal })
+      if (!this.#connection.closed && !this.#connection.autocommit) return
+      transactions.end(this, failure('SNAPSHOT_TOO_OLD', 'the database was replaced by an import'))
+    }
+  }
+
+  /** Reported as a rollback: no result has to be recorded. */
+  commit(requestId: number): void {
+    this.rollback()
+    this.#services.report({ kind: 'rolledBack', requestId })
+  }
+
+  rollback(): void {
+    this.#services.transactions.remove(this)
+    this.#services.snapshots.remove(this)
+    this.#pool.release(this.#connection)
+  }
+
+  evict(why: QuorumliteError): void {
+    this.#connection[Symbol.dispose]()
+    this.#services.transactions.end(this, why)
+  }
+}

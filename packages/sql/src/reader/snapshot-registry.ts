@@ -1,0 +1,170 @@
+import type { Connection, ConnectOptions, PageStore, StoreInfo } from '@quorumlite/sqlite'
+import type { Timer } from '@quorumlite/runtime'
+import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { Scheduler } from '../execution/scheduler.ts'
+import type { SqlLimits } from '../execution/sql-limits.ts'
+import type { SendReaderReport } from '../protocol/reader-thread-messages.ts'
+
+/** Objects that the reads of one thread share. */
+export interface ReadServices {
+  readonly scheduler: Scheduler
+  readonly limits: SqlLimits
+  readonly snapshots: SnapshotRegistry
+  readonly transactions: OpenTransactions
+  readonly report: SendReaderReport
+}
+
+/** The part of a page store that reads use. The store may belong to another thread. */
+export interface ReadableStore {
+  connect(options: ConnectOptions): Connection
+  info(): Pick<StoreInfo, 'heldPages'>
+}
+
+/** A read that takes long, and keeps the pages of its version in memory. */
+export interface OpenSnapshot {
+  readonly openedAtMs: number
+  readonly ageMaxMs: number
+  readonly store: ReadableStore
+  /** Closes the snapshot, and reports `why` to its owner. */
+  evict(why: QuorumliteError): void
+}
+
+/** Readers in other threads: their snapshots are only visible as pinned versions. */
+export interface RemoteReaders {
+  stores(): Iterable<PageStore>
+  /** Frees what readers have released. */
+  collect(): void
+}
+
+/** The snapshots of all databases. Closes those that are too old or keep too much memory, oldest first. */
+export class SnapshotRegistry {
+  readonly #scheduler: Scheduler
+  readonly #limits: SqlLimits
+  readonly #remote: RemoteReaders | undefined
+  /** In the order in which they were opened. */
+  readonly #open = new Set<OpenSnapshot>()
+  readonly #remotePins = new Map<PageStore, RemotePin>()
+  #sweepTimer: Timer | undefined
+
+  constructor(scheduler: Scheduler, limits: SqlLimits, remote?: RemoteReaders) {
+    this.#scheduler = scheduler
+    this.#limits = limits
+    this.#remote = remote
+    if (remote) this.#scheduleSweep()
+  }
+
+  add(snapshot: OpenSnapshot): void {
+    this.#open.add(snapshot)
+    this.#scheduleSweep()
+  }
+
+  remove(snapshot: OpenSnapshot): void {
+    this.#open.delete(snapshot)
+  }
+
+  /** Returns false if there is none. */
+  evictOldest(why: QuorumliteError): boolean {
+    const [oldest] = this.#open
+    if (!oldest) return this.#evictRemote()
+    this.#open.delete(oldest)
+    oldest.evict(why)
+    return true
+  }
+
+  evictAllOf(store: ReadableStore, why: QuorumliteError): void {
+    for (const snapshot of this.#open) {
+      if (snapshot.store !== store) continue
+      this.#open.delete(snapshot)
+      snapshot.evict(why)
+    }
+  }
+
+  close(): void {
+    this.#sweepTimer?.cancel()
+  }
+
+  #scheduleSweep(): void {
+    this.#sweepTimer ??= this.#scheduler.setTimer(this.#limits.snapshotSweepMs, () => this.#sweep())
+  }
+
+  #sweep(): void {
+    this.#sweepTimer = undefined
+    this.#remote?.collect()
+    this.#evictAged()
+    this.#evictAgedRemote()
+    while (this.#heldBytes() > this.#limits.snapshotBytesMax) {
+      if (!this.evictOldest(tooExpensive())) break
+    }
+    if (this.#open.size > 0 || this.#remote) this.#scheduleSweep()
+  }
+
+  #evictAged(): void {
+    const nowMs = this.#scheduler.clock.nowMs()
+    for (const snapshot of this.#open) {
+      if (nowMs - snapshot.openedAtMs < snapshot.ageMaxMs) continue
+      this.#open.delete(snapshot)
+      snapshot.evict(tooOld(snapshot.ageMaxMs))
+    }
+  }
+
+  /** The age of a remote snapshot is counted from the first sweep that found it. */
+  #evictAgedRemote(): void {
+    const nowMs = this.#scheduler.clock.nowMs()
+    const pinned = new Set<PageStore>()
+    for (const store of this.#remote?.stores() ?? []) {
+      const version = store.info().oldestRemoteVersion
+      if (version === undefined) continue
+      pinned.add(store)
+      const pin = this.#remotePins.get(store)
+      if (pin?.version !== version) this.#remotePins.set(store, { version, sinceMs: nowMs })
+      else if (nowMs - pin.sinceMs >= this.#limits.snapshotAgeMaxMs) {
+        store.evictRemoteReaders(version)
+      }
+    }
+    for (const store of this.#remotePins.keys()) {
+      if (!pinned.has(store)) this.#remotePins.delete(store)
+    }
+  }
+
+  /** Returns whether there were any. */
+  #evictRemote(): boolean {
+    let found = false
+    for (const store of this.#remote?.stores() ?? []) {
+      if (store.info().oldestRemoteVersion === undefined) continue
+      store.evictRemoteReaders(Infinity)
+      found = true
+    }
+    return found
+  }
+
+  /** Counts databases with open snapshots only: pages that a checkpoint keeps are no reason to close a snapshot. */
+  #heldBytes(): number {
+    const stores = new Set<ReadableStore>([...this.#open].map(({ store }) => store))
+    for (const store of this.#remotePins.keys()) stores.add(store)
+    let pages = 0
+    for (const store of stores) pages += store.info().heldPages
+    return pages * PAGE_BYTES
+  }
+}
+
+/** The oldest version of a store that readers in other threads have pinned. */
+interface RemotePin {
+  readonly version: number
+  readonly sinceMs: number
+}
+
+export function outOfMemory(): QuorumliteError {
+  const message = 'the snapshot was closed because memory is low'
+  return new QuorumliteError('SNAPSHOT_TOO_OLD', message)
+}
+
+function tooOld(ageMaxMs: number): QuorumliteError {
+  const message = `the snapshot was closed: it was open for ${ageMaxMs} ms`
+  return new QuorumliteError('SNAPSHOT_TOO_OLD', message)
+}
+
+function tooExpensive(): QuorumliteError {
+  const message = 'the snapshot was closed: too much has changed since it was opened'
+  return new QuorumliteError('SNAPSHOT_TOO_OLD', message)
+}

@@ -1,0 +1,63 @@
+import type { Engine } from '@quorumlite/sqlite'
+import { decodeStatement, type Statement } from '@quorumlite/wire'
+import type { Database } from '../databases/database.ts'
+import { toStatementFailure } from '../execution/errors.ts'
+import type { QueryCommand } from '../protocol/request-messages.ts'
+import type { QueryRunner } from '../reader/query-runner.ts'
+import { beginReadTransaction } from '../reader/read-transaction.ts'
+import type { ReaderThreads } from '../reader/reader-threads.ts'
+import type { ReadServices } from '../reader/snapshot-registry.ts'
+
+/** Decides which thread runs a read. */
+export class ReadRouter {
+  readonly #engine: Engine
+  readonly #services: ReadServices
+  readonly #queries: QueryRunner
+  readonly #threads: ReaderThreads | undefined
+
+  /** Without `threads` all reads run in this thread. */
+  constructor(
+    engine: Engine,
+    services: ReadServices,
+    queries: QueryRunner,
+    threads: ReaderThreads | undefined,
+  ) {
+    this.#engine = engine
+    this.#services = services
+    this.#queries = queries
+    this.#threads = threads
+  }
+
+  /**
+   * Runs a short query at once: sending it to another thread would take longer. A query that turns out
+   * to be long starts again in a reader thread. Both see all commits published before the command.
+   */
+  query(
+    { requestId, statement: encoded, credit = Infinity }: QueryCommand,
+    { readers, store }: Database,
+  ): void {
+    const threads = this.#threads
+    let statement: Statement
+    try {
+      statement = decodeStatement(encoded)
+    } catch (error) {
+      const why = toStatementFailure(error, {})
+      return this.#services.report({ kind: 'refused', requestId, failure: why })
+    }
+    if (!threads) return this.#queries.start(requestId, readers, statement, credit)
+    if (threads.mayBeShort(statement.sql)) {
+      const { limits } = this.#services
+      this.#engine.setTimeLimit(limits.shortReadMs)
+      const isAnswered = this.#queries.tryShort(requestId, readers, statement)
+      this.#engine.setTimeLimit(limits.statementTimeLimitMs)
+      if (isAnswered) return
+    }
+    threads.query(requestId, store, statement, credit)
+  }
+
+  /** Begins a read-only transaction. */
+  begin(requestId: number, transaction: number, { readers, store }: Database): void {
+    if (this.#threads) this.#threads.begin(requestId, transaction, store)
+    else beginReadTransaction(this.#services, requestId, transaction, readers)
+  }
+}

@@ -1,0 +1,413 @@
+import { type Engine, type PageStore } from '@quorumlite/sqlite'
+import { type Clock, assert, type Port } from '@quorumlite/runtime'
+import { failureToError, type Failure } from '@quorumlite/wire'
+import { CheckpointReads } from '../databases/checkpoint-reads.ts'
+import { DatabaseFactory } from '../databases/database-factory.ts'
+import type { Database } from '../databases/database.ts'
+import { Databases } from '../databases/databases.ts'
+import { EvictedDatabases } from '../databases/evicted-databases.ts'
+import { Evictor } from '../databases/evictor.ts'
+import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
+import { PageAddresses, type StoreListener } from '../databases/page-addresses.ts'
+import { failure, isCorruption, toCorruptionFailure, toNodeFailure } from '../execution/errors.ts'
+import { measureMemory } from '../execution/heap-usage.ts'
+import { OpenTransactions } from '../execution/open-transactions.ts'
+import { Scheduler } from '../execution/scheduler.ts'
+import { SizeLimits } from '../execution/size-limits.ts'
+import { DEFAULT_SQL_LIMITS, checkedSqlLimits, type SqlLimits } from '../execution/sql-limits.ts'
+import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
+import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/replication-messages.ts'
+import type { RequestCommand } from '../protocol/request-messages.ts'
+import { DatabaseExports } from '../reader/database-exports.ts'
+import { QueryRunner } from '../reader/query-runner.ts'
+import { ReaderThreads, type ReaderThreadsOptions } from '../reader/reader-threads.ts'
+import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
+import { ReadRouter } from './read-router.ts'
+
+export interface SqlServiceOptions {
+  readonly port: Port<SqlReport, SqlCommand>
+  /** The service closes it. */
+  readonly engine: Engine
+  readonly clock: Clock
+  readonly limits?: Partial<SqlLimits>
+  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
+  readonly pipeline?: boolean
+  /** Runs long reads in threads. Needs an engine with shared memory. Default: they run in time slices. */
+  readonly readerThreads?: ReaderThreadsOptions | undefined
+  /** Reads the databases in the host thread. */
+  readonly storeListener?: StoreListener | undefined
+}
+
+/**
+ * Runs the commands of the replica in their order, and reports results. It works the same in a worker
+ * thread and in the thread of its caller. It never waits: work that cannot be done yet is kept until
+ * a command, a timer, or a later time slice continues it.
+ */
+export class SqlService {
+  readonly #port: Port<SqlReport, SqlCommand>
+  readonly #engine: Engine
+  readonly #report: SendReport
+  readonly #leadership = { term: 0 }
+  readonly #sizeLimits = new SizeLimits()
+  readonly #scheduler: Scheduler
+  readonly #transactions: OpenTransactions
+  readonly #addresses: PageAddresses
+  readonly #databases: Databases
+  readonly #factory: DatabaseFactory
+  readonly #evicted: EvictedDatabases
+  readonly #evictor: Evictor
+  readonly #checkpoints: CheckpointReads
+  readonly #scrubber: PageScrubber
+  readonly #snapshots: SnapshotRegistry
+  readonly #queries: QueryRunner
+  readonly #exports: DatabaseExports
+  readonly #threads: ReaderThreads | undefined
+  readonly #reads: ReadRouter
+  /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
+  #corruption: Failure | undefined
+
+  constructor(options: SqlServiceOptions) {
+    const { port, engine, clock, pipeline = true, readerThreads, storeListener } = options
+    const limits = checkedSqlLimits({ ...DEFAULT_SQL_LIMITS, ...options.limits })
+    const scheduler = new Scheduler(clock, limits.sliceMs, (error) => this.#onError(error))
+    const report: SendReport = (message, transfer) => {
+      if (!scheduler.isStopped) port.post(message, transfer)
+    }
+    const sizeLimits = this.#sizeLimits
+    this.#port = port
+    this.#engine = engine
+    this.#report = report
+    this.#scheduler = scheduler
+
+    this.#addresses = new PageAddresses(engine, report, storeListener)
+    const databases = new Databases({
+      scheduler,
+      sizeLimits,
+      addresses: this.#addresses,
+      connectedMax: limits.connectedDatabasesMax,
+      onClosing: (store, why) => this.#endReads(store, why),
+    })
+    this.#databases = databases
+    const remoteReaders = {
+      stores: () => databases.stores(),
+      collect: () => engine.collectReaders(),
+    }
+    const snapshots = new SnapshotRegistry(
+      scheduler,
+      limits,
+      engine.sharing ? remoteReaders : undefined,
+    )
+    this.#snapshots = snapshots
+    const transactions = new OpenTransactions(report)
+    this.#transactions = transactions
+    const readServices = { scheduler, limits, snapshots, transactions, report }
+    const threads =
+      readerThreads && engine.sharing
+        ? new ReaderThreads(engine, readServices, readerThreads)
+        : undefined
+    this.#threads = threads
+    const memory = new Evictor({
+      engine,
+      scheduler,
+      limits,
+      databases,
+      snapshots,
+      threads,
+      report,
+      onEvicted: (id, database) => this.#evicted.add(id, database),
+    })
+    this.#evictor = memory
+
+    const factory = new DatabaseFactory(databases, {
+      engine,
+      scheduler,
+      memory,
+      transactions,
+      limits,
+      sizeLimits,
+      leadership: this.#leadership,
+      pipeline,
+      report,
+    })
+    this.#factory = factory
+    this.#evicted = new EvictedDatabases({
+      databases,
+      factory,
+      memory,
+      limits,
+      report,
+      onReady: (command) => this.#handle(command),
+    })
+    this.#checkpoints = new CheckpointReads(databases, this.#evicted, memory, report)
+    this.#scrubber = new PageScrubber(() => databases.entries())
+
+    this.#queries = new QueryRunner(readServices)
+    this.#exports = new DatabaseExports(readServices, memory, report)
+    this.#reads = new ReadRouter(engine, readServices, this.#queries, threads)
+
+    port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#receive(command)))
+    port.onClosed(() => this.close())
+    scheduler.run(() => this.#start(limits))
+  }
+
+  /** Loads a database if it is evicted. */
+  loadDatabase(database: number): void {
+    this.#scheduler.run(() => this.#evicted.load(database))
+  }
+
+  /** Stops at once. Requests that run or wait get no answer. */
+  close(): void {
+    if (!this.#engine.closed) {
+      this.#scheduler.run(() => {
+        this.#stopTimers()
+        this.#threads?.close()
+        this.#reset()
+        this.#engine[Symbol.dispose]()
+      })
+    }
+    this.#scheduler.stop()
+    this.#port.close()
+  }
+
+  #start({ statementTimeLimitMs }: SqlLimits): void {
+    this.#engine.setTimeLimit(statementTimeLimitMs)
+    const blankPage1 = this.#engine.blankPage1()
+    using store = this.#engine.createStore('blank')
+    const restore = store.restore()
+    restore.put(1, blankPage1)
+    restore.finish(1)
+    const { sqliteVersion } = this.#engine
+    this.#report({ kind: 'started', sqliteVersion, blankPage1, blankChecksum: store.checksum })
+  }
+
+  #stopTimers(): void {
+    this.#snapshots.close()
+    this.#evictor.close()
+  }
+
+  /** Corruption costs the databases, any other error the node: its consequences are unknown. */
+  #onError(error: unknown): void {
+    try {
+      if (isCorruption(error)) return this.#discardDatabases(toCorruptionFailure(error))
+    } catch (cause) {
+      error = cause
+    }
+    this.#report({ kind: 'sqlFailed', failure: toNodeFailure(error) })
+    this.#stopTimers()
+    this.#scheduler.stop()
+  }
+
+  /** No request may read pages that are corrupt, or may be. */
+  #discardDatabases(why: Failure): void {
+    const pages = findCorruptPages(this.#databases.entries())
+    this.#corruption = why
+    this.#leadership.term = 0
+    this.#reset(why)
+    this.#report({ kind: 'corruption', failure: why, pages })
+  }
+
+  #receive(command: SqlCommand): void {
+    if (this.#corruption) this.#refuse(command, this.#corruption)
+    else this.#handle(command)
+  }
+
+  /** After corruption only `resetDatabases` runs. */
+  #refuse(command: SqlCommand, why: Failure): void {
+    if (command.kind === 'resetDatabases') {
+      this.#corruption = undefined
+      this.#reset()
+    } else if (
+      'requestId' in command &&
+      command.kind !== 'grantCredit' &&
+      command.kind !== 'cancel'
+    ) {
+      this.#report({ kind: 'refused', requestId: command.requestId, failure: why })
+    }
+  }
+
+  #handle(command: SqlCommand): void {
+    if (this.#evicted.hold(command)) return
+    const databases = this.#databases
+    switch (command.kind) {
+      case 'execute':
+        return this.#withDatabase(command, ({ writer }) => writer.execute(command))
+      case 'import':
+        return this.#withDatabase(command, ({ writer }) => writer.enqueue(command))
+      case 'begin':
+        return this.#withDatabase(command, (database) => {
+          const { requestId, transaction, readOnly } = command
+          if (readOnly) return this.#reads.begin(requestId, transaction, database)
+          database.writer.enqueue({ kind: 'begin', requestId, transaction })
+        })
+      case 'step':
+        if (this.#threads?.forward(command)) return
+        return this.#transactions.step(command)
+      case 'commit':
+        if (this.#threads?.forward(command)) return
+        return this.#transactions.commit(command.requestId, command.transaction)
+      case 'rollback':
+        if (this.#threads?.forward(command)) return
+        return this.#rollback(command.requestId, command.transaction)
+      case 'query':
+        return this.#withDatabase(command, (database) => this.#reads.query(command, database))
+      case 'export':
+        return this.#withDatabase(command, ({ store }) =>
+          this.#exports.start(command.requestId, store, command.credit),
+        )
+      case 'grantCredit':
+        if (this.#threads?.forward(command)) return
+        this.#queries.grantCredit(command.requestId, command.count)
+        return this.#exports.grantCredit(command.requestId, command.count)
+      case 'cancel':
+        if (this.#threads?.forward(command)) return
+        return this.#cancel(command.requestId)
+      case 'publishCommit':
+        return databases.get(command.database).writer.publish(command.speculation)
+      case 'applyCommit':
+        return databases.get(command.database).writer.apply(command.pages, command.verify)
+      case 'stageFragment':
+        return databases.get(command.database).writer.stageFragment(command.pages, command.first)
+      case 'applyStagedCommit':
+        return databases.get(command.database).writer.applyStaged(command.header, command.verify)
+      case 'discardStagedCommit':
+        return databases.get(command.database).writer.discardStaged()
+      case 'encodeFragment':
+        return this.#withDatabase(command, ({ writer }) => writer.encodeFragment(command))
+      case 'markApplied':
+        this.#addresses.endReplay()
+        return this.#report({ kind: 'applied', index: command.index })
+      case 'abortSpeculation':
+        return databases.find(command.database)?.writer.abort(command.epoch)
+      case 'setLeadership':
+        return this.#setLeadership(command)
+      default:
+        return this.#handleDatabaseCommand(command)
+    }
+  }
+
+  #handleDatabaseCommand(command: Exclude<SqlCommand, RequestCommand | ReplicationCommand>): void {
+    const databases = this.#databases
+    switch (command.kind) {
+      case 'createDatabase':
+        return this.#factory.create(command)
+      case 'copyDatabase':
+        this.#factory.copy(command)
+        return this.#evicted.onCopied(command.database)
+      case 'discardUnfinishedRestores':
+        return this.#factory.discardUnfinished((database) => this.#evicted.isPendingCopy(database))
+      case 'restorePages':
+        return this.#factory.restorePages(command.database, command.pages)
+      case 'finishRestore':
+        return this.#factory.finishRestore(command.database, command.pageCount, command.checksum)
+      case 'dropDatabase':
+        return databases.drop(command.database)
+      case 'resetDatabases':
+        return this.#reset()
+      case 'loadPages':
+        return this.#evicted.loadPages(command)
+      case 'failLoad':
+        return this.#evicted.failLoad(command)
+      case 'loadDatabase':
+        return this.#evicted.load(command.database)
+      case 'reserveMemory':
+        return this.#evicted.reserveMemory(command)
+      case 'checkpointFinished':
+        return this.#onCheckpointFinished()
+      case 'verifyDatabase':
+        return databases.verify(command.database, command.checksum)
+      case 'setSizeLimit':
+        return this.#sizeLimits.set(command.database, command.pagesMax)
+      case 'measureMemory': {
+        const { requestId } = command
+        const figures = measureMemory(this.#engine, databases.stores())
+        return this.#report({ kind: 'memory', requestId, ...figures })
+      }
+      case 'pinDatabases':
+        return this.#checkpoints.pin(command)
+      case 'readPinnedPages':
+        return this.#checkpoints.read(command)
+      case 'unpinDatabases':
+        databases.pins.unpin(command.pin, command.durable)
+        if (command.durable) this.#evictor.onDurable()
+        return
+      case 'scrubMemory': {
+        const pages = this.#scrubber.next(command.pagesMax)
+        return this.#report({ kind: 'scrubbed', requestId: command.requestId, pages })
+      }
+      case 'checkPages':
+        return this.#report(checkPages(this.#engine, command))
+      case 'attachReader':
+        return this.#addresses.attachReplica(command.requestId, databases.entries())
+      case 'detachReader':
+        return this.#engine.detachReader(command.reader)
+    }
+  }
+
+  /** Loads databases before writers run: writers may request the next checkpoint. */
+  #onCheckpointFinished(): void {
+    this.#evictor.onCheckpointFinished()
+    this.#evicted.onCheckpointFinished()
+    for (const { writer } of this.#databases.all()) writer.run()
+  }
+
+  #withDatabase(
+    { requestId, database }: { readonly requestId: number; readonly database: number },
+    work: (database: Database) => void,
+  ): void {
+    const found = this.#databases.use(database)
+    if (found) return work(found)
+    const why = failure('DATABASE_NOT_FOUND', `there is no database ${database} on this node`)
+    this.#report({ kind: 'refused', requestId, failure: why })
+  }
+
+  #setLeadership({ term, epochs }: SetLeadershipCommand): void {
+    const leadership = this.#leadership
+    assert(term === 0 || leadership.term === 0, 'a term ends before the next one begins')
+    leadership.term = 0
+    if (term === 0) {
+      const why = failure('NOT_LEADER', 'this node lost its leadership before the request ran')
+      for (const { writer } of this.#databases.all()) writer.failQueue(why)
+      this.#evicted.withdraw((_, role) => role === 'write', why)
+    }
+    for (const { database, epoch } of epochs) {
+      this.#databases.find(database)?.writer.abort(epoch)
+      this.#evicted.setEpoch(database, epoch)
+    }
+    for (const { writer } of this.#databases.all()) {
+      assert(!writer.isSpeculative, 'every speculative database gets a new epoch')
+    }
+    leadership.term = term
+    for (const { writer } of this.#databases.all()) writer.run()
+  }
+
+  /** The transaction may still wait in a queue. */
+  #rollback(requestId: number, transaction: number): void {
+    const why = failure('ABORTED', 'the transaction was rolled back before it began')
+    this.#withdraw((task) => task.kind === 'begin' && task.transaction === transaction, why)
+    this.#evicted.withdraw((it) => it.kind === 'begin' && it.transaction === transaction, why)
+    this.#transactions.rollback(requestId, transaction)
+  }
+
+  #cancel(requestId: number): void {
+    this.#queries.cancel(requestId)
+    this.#exports.cancel(requestId)
+    const why = failure('ABORTED', 'the request was cancelled')
+    this.#withdraw((task) => task.requestId === requestId, why)
+    this.#evicted.withdraw((it) => 'requestId' in it && it.requestId === requestId, why)
+  }
+
+  #withdraw(matches: Parameters<Database['writer']['withdraw']>[0], why: Failure): void {
+    for (const { writer } of this.#databases.all()) if (writer.withdraw(matches, why)) return
+  }
+
+  #reset(why = failure('UNAVAILABLE', 'a snapshot replaces all databases')): void {
+    this.#databases.reset(why)
+    this.#factory.discardUnfinished()
+    this.#evicted.reset(why)
+  }
+
+  #endReads(store: PageStore, why: Failure): void {
+    this.#threads?.closeStore(store, why)
+    this.#snapshots.evictAllOf(store, failureToError(why))
+  }
+}

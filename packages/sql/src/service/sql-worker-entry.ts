@@ -1,0 +1,44 @@
+// The SQL worker of a node. Started by start-sql-worker.ts.
+
+import { workerData } from 'node:worker_threads'
+import { createMemory, type WebAssemblyMemory } from '@quorumlite/sqlite'
+import {
+  systemClock,
+  systemRandom,
+  startBufferCollector,
+  createThreadPort,
+} from '@quorumlite/runtime'
+import type { AddressCommand, AddressReport } from '../protocol/address-messages.ts'
+import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
+import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
+import { startReaderThread } from '../reader/start-reader-thread.ts'
+import { startSqlService } from './start-sql-service.ts'
+import type { SqlWorkerData } from './start-sql-worker.ts'
+
+const data = workerData as SqlWorkerData
+
+startBufferCollector(systemClock)
+
+// An uncaught error ends this worker. The host thread then stops the node.
+await startSqlService({
+  port: createThreadPort<SqlReport, SqlCommand>(data.port, systemClock, {
+    out: SQL_REPORT_PACKING,
+    in: SQL_COMMAND_PACKING,
+  }),
+  options: data.options,
+  clock: systemClock,
+  random: systemRandom,
+  memory: sharedMemory(),
+  startReader: startReaderThread,
+  hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
+})
+
+/** Undefined if the system has no address space for it: then all reads run in this thread. */
+function sharedMemory(): WebAssemblyMemory | undefined {
+  try {
+    return createMemory({ shared: true })
+  } catch (error) {
+    if (error instanceof RangeError) return undefined
+    throw error
+  }
+}

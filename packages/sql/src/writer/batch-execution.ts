@@ -1,0 +1,134 @@
+import type { Connection } from '@quorumlite/sqlite'
+import {
+  QuorumliteError,
+  type StatementBatch,
+  type Failure,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encoding.ts'
+import { toStatementFailure, type FailureSource } from '../execution/errors.ts'
+import { isMaintenance, isVacuum } from '../execution/sql-text.ts'
+import {
+  changesRows,
+  prepareOne,
+  executeStatement,
+  runWithoutRows,
+} from '../execution/statement-execution.ts'
+import type { GrowthLimits } from './growth-limits.ts'
+
+export interface WriteOutcome {
+  /** An encoded RecordedResult. */
+  readonly result: Uint8Array
+  /** The request has changed nothing. */
+  readonly failed: boolean
+  /** It failed because memory is low, and may succeed later. */
+  readonly lackedMemory?: boolean
+}
+
+export function failedOutcome(failure: Failure): WriteOutcome {
+  const lackedMemory = failure.code === 'MEMORY_LOW'
+  return { result: encodeFailed(failure), failed: true, lackedMemory }
+}
+
+export interface WriteRules {
+  readonly recordedResultBytesMax: number
+  readonly batchTimeLimitMs: number
+  /** Runs a statement that reads the whole database, with a longer time limit. */
+  readonly maintain: <T>(run: () => T) => T
+  readonly nowMs: () => number
+  readonly growth: GrowthLimits
+}
+
+/**
+ * Runs one request as one transaction, with at most one commit. The caller resets the writer before
+ * and after it. Throws errors that no statement can cause.
+ */
+export function executeBatch(
+  writer: Connection,
+  batch: StatementBatch,
+  rules: WriteRules,
+): WriteOutcome {
+  const progress: Progress = { statementIndex: 0 }
+  try {
+    if (batch.foreignKeysOff) writer.setForeignKeys(false)
+    return { result: runAll(writer, batch.statements, rules, progress), failed: false }
+  } catch (error) {
+    const { statementIndex } = progress
+    const sql = batch.statements[statementIndex ?? -1]?.sql
+    const source: FailureSource = { sql, capacity: rules.growth }
+    const failure = toStatementFailure(
+      error,
+      statementIndex === undefined ? source : { ...source, statementIndex },
+    )
+    writer.rollback()
+    return failedOutcome(failure)
+  }
+}
+
+/** The index of the running statement; undefined during the commit. */
+interface Progress {
+  statementIndex: number | undefined
+}
+
+type Statements = StatementBatch['statements']
+
+function runAll(
+  writer: Connection,
+  statements: Statements,
+  rules: WriteRules,
+  progress: Progress,
+): Uint8Array {
+  const { recordedResultBytesMax } = rules
+  const only = statements.length === 1 ? statements[0] : undefined
+  const prepared = only && prepareOne(writer, only.sql)
+  if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
+    // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
+    // clause FAIL it would otherwise commit the rows changed before the error.
+    const run = (): StatementResult => runWithoutRows(writer, prepared, only)
+    if (isVacuum(prepared.sql)) rules.growth.checkVacuum(pagesInUse(writer))
+    const result = isMaintenance(prepared.sql) ? rules.maintain(run) : run()
+    return encodeOk([result], recordedResultBytesMax)
+  }
+  writer.begin()
+  const results = runEach(writer, statements, rules, progress)
+  progress.statementIndex = undefined
+  const encoded = encodeOk(results, recordedResultBytesMax)
+  writer.commit()
+  return encoded
+}
+
+function pagesInUse(writer: Connection): number {
+  const count = (pragma: string): number => Number(writer.cached(`PRAGMA ${pragma}`).get()?.[0])
+  return count('page_count') - count('freelist_count')
+}
+
+function runEach(
+  writer: Connection,
+  statements: Statements,
+  rules: WriteRules,
+  progress: Progress,
+): StatementResult[] {
+  const budget = new ResultBudget(rules.recordedResultBytesMax)
+  const results: StatementResult[] = []
+  const startedMs = rules.nowMs()
+  for (let index = 0; index < statements.length; index++) {
+    progress.statementIndex = index
+    results.push(executeStatement(writer, statements[index]!, budget))
+    if (writer.autocommit) throw endedTransaction()
+    if (rules.nowMs() - startedMs > rules.batchTimeLimitMs) throw tooLong(rules.batchTimeLimitMs)
+  }
+  return results
+}
+
+function endedTransaction(): QuorumliteError {
+  const message = 'the statement ended the transaction that it was part of'
+  return new QuorumliteError('STATEMENT_REFUSED', message)
+}
+
+function tooLong(limitMs: number): QuorumliteError {
+  return new QuorumliteError(
+    'INTERRUPTED',
+    `the statements of the batch ran longer than ${limitMs} ms together`,
+    { hint: 'Split the batch: it blocks all other requests of this node.' },
+  )
+}

@@ -1,0 +1,392 @@
+import type { PageStore } from '@quorumlite/sqlite'
+import {
+  decodeWrites,
+  encodeResultList,
+  type Failure,
+  type Statement,
+  type StatementBatch,
+} from '@quorumlite/wire'
+import { assert } from '@quorumlite/runtime'
+import { GrowthLimits } from './growth-limits.ts'
+import { importDatabase } from './database-import.ts'
+import { transferable } from '../execution/result-encoding.ts'
+import { connectOrRefuse, failure, toStatementFailure } from '../execution/errors.ts'
+import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
+import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
+import { executeShared, SHARED_REQUESTS_MAX } from './shared-transaction.ts'
+import { SpeculativeCommits } from './speculative-commits.ts'
+import { executeBatch, type WriteOutcome } from './batch-execution.ts'
+import { WriteTransaction, type TransactionHost } from './write-transaction.ts'
+import { WriterConnection } from './writer-connection.ts'
+import { WriterQueue, type ExecuteTask, type WriterTask } from './writer-queue.ts'
+import type { WriterServices } from './writer-services.ts'
+
+/** State of a writer that is kept while its database is evicted. */
+export interface WriterCounters {
+  readonly epoch: number
+  /** The number of the last speculative commit. */
+  readonly speculations: number
+}
+
+/** Changes one database: runs queued writes, and applies the commits of other nodes. */
+export class DatabaseWriter implements TransactionHost {
+  readonly services: WriterServices
+  readonly database: number
+  readonly store: PageStore
+  readonly growth: GrowthLimits
+  readonly #queue = new WriterQueue()
+  readonly #writer: WriterConnection
+  readonly #speculation: SpeculativeCommits
+  #epoch: number
+  #transaction: WriteTransaction | undefined
+  /** The queue pauses: the writer is being reset, or the next time slice is scheduled. */
+  #held = false
+  #closed = false
+  /** A queued task is running. */
+  #isRunning = false
+  /** A fragmented commit of another node is incomplete. */
+  #isStaging = false
+  /** The queue runs at the end of the time slice: writes that arrive together are shared. */
+  #isDue = false
+
+  constructor(
+    services: WriterServices,
+    database: { readonly id: number; readonly name: string },
+    store: PageStore,
+    { epoch, speculations }: WriterCounters = { epoch: 0, speculations: 0 },
+  ) {
+    this.services = services
+    this.database = database.id
+    this.store = store
+    this.#writer = new WriterConnection(store)
+    this.#epoch = epoch
+    this.#speculation = new SpeculativeCommits(store, speculations)
+    this.growth = new GrowthLimits(services, store, database.id, database.name)
+  }
+
+  /** There are commits that are not published. */
+  get isSpeculative(): boolean {
+    return !this.#speculation.isEmpty
+  }
+
+  get counters(): WriterCounters {
+    return { epoch: this.#epoch, speculations: this.#speculation.lastNumber }
+  }
+
+  /** Requests run or wait. */
+  get isBusy(): boolean {
+    return this.#isRunning || this.#transaction !== undefined || this.#queue.first !== undefined
+  }
+
+  /** No request and no commit is incomplete. */
+  get isIdle(): boolean {
+    return !this.isBusy && !this.isSpeculative && !this.#isStaging
+  }
+
+  enqueue(task: WriterTask): void {
+    this.#queue.push(task)
+    if (task.kind === 'execute') this.#runAtSliceEnd()
+    else this.run()
+  }
+
+  execute({ requestId, ...encoded }: ExecuteCommand): void {
+    let writes: StatementBatch[]
+    try {
+      writes = decodeWrites(encoded)
+    } catch (error) {
+      return this.services.report({
+        kind: 'refused',
+        requestId,
+        failure: toStatementFailure(error, {}),
+      })
+    }
+    this.enqueue({ kind: 'execute', requestId, writes })
+  }
+
+  /** Closes the connection if the database is idle. Returns whether it did. */
+  disconnect(): boolean {
+    if (!this.isIdle) return false
+    this.#writer.close()
+    return true
+  }
+
+  /** Refuses a task that has not run. Returns false if it is not queued. */
+  withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean {
+    const task = this.#queue.remove(matches)
+    if (task) this.#refuse(task, why)
+    return task !== undefined
+  }
+
+  /** Runs queued tasks until the time slice is over, or until a task has to wait. */
+  run(): void {
+    while (!this.#held && !this.#closed) {
+      const task = this.#queue.first
+      if (!task || !this.#mayRun(task)) return
+      if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
+      // After the awaited checkpoint the queue runs again.
+      if (!this.growth.apply()) return
+      this.#isRunning = true
+      if (!this.#connectFor(task)) this.#queue.shift()
+      else if (!this.#runTogether()) this.#runFirst()
+      this.#isRunning = false
+    }
+  }
+
+  publish(speculation: number): void {
+    this.#speculation.publish(speculation)
+    this.#runAtSliceEnd()
+  }
+
+  /** Applies the commit of another node. */
+  apply(pages: Uint8Array, verify: boolean): void {
+    assert(!this.isSpeculative && !this.#transaction, 'speculative commits are aborted before')
+    this.services.memory.retry(() => this.store.apply(pages, { verify }))
+    this.#speculation.reset()
+  }
+
+  /** Prepares a fragment of a commit of another node. Readers do not see it. */
+  stageFragment(pages: Uint8Array, first: boolean): void {
+    if (first) this.store.dropStaged()
+    this.#isStaging = true
+    this.services.memory.retry(() => this.store.stageFragment(pages))
+  }
+
+  discardStaged(): void {
+    this.store.dropStaged()
+    this.#isStaging = false
+  }
+
+  /** Publishes the staged fragments as one commit. */
+  applyStaged(header: Uint8Array, verify: boolean): void {
+    assert(!this.isSpeculative && !this.#transaction, 'speculative commits are aborted before')
+    this.services.memory.retry(() => this.store.applyStaged(header, { verify }))
+    this.#isStaging = false
+    this.#speculation.reset()
+  }
+
+  encodeFragment({ requestId, speculation }: EncodeFragmentCommand): void {
+    const { report, memory } = this.services
+    const fragments = this.#speculation.fragmentsOf(speculation)
+    if (!fragments) {
+      const why = failure('TRANSACTION_LOST', `commit ${speculation} was aborted`)
+      return report({ kind: 'refused', requestId, failure: why })
+    }
+    const fragment = memory.retry(() => fragments.next())
+    const header = fragment ? undefined : fragments.header
+    const transfer = fragment && transferable(fragment)
+    report({ kind: 'encodedFragment', requestId, fragment, header }, transfer)
+  }
+
+  /** Aborts the speculative commits and the open transaction. Queued tasks run in the new epoch. */
+  abort(epoch: number): void {
+    this.#held = true
+    this.#epoch = epoch
+    this.#endTransaction(failure('TRANSACTION_LOST', 'an earlier commit was aborted'))
+    this.store.abort()
+    this.#speculation.reset()
+    this.#held = false
+    this.#runAtSliceEnd()
+  }
+
+  /** Refuses all queued tasks. */
+  failQueue(why: Failure): void {
+    for (const task of this.#queue.drain()) this.#refuse(task, why)
+  }
+
+  /** Does not close the store. */
+  close(why: Failure): void {
+    this.#closed = true
+    this.#endTransaction(why)
+    this.failQueue(why)
+    this.#writer.close()
+  }
+
+  onTransactionEnd(): void {
+    this.#transaction = undefined
+    this.#writer.endRequest()
+    this.#runAtSliceEnd()
+  }
+
+  reportExecuted(
+    requestId: number,
+    outcome: WriteOutcome,
+    others: readonly ExecutedAnswer[] = ALONE,
+  ): void {
+    const { database } = this
+    const { leadership, memory, limits, report } = this.services
+    const written = memory.retry(() => this.#speculation.take(limits.fragmentBytesMax))
+    assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
+    const { result } = outcome
+    const pages = written?.commit.bytes ?? NO_PAGES
+    const speculation = written?.speculation ?? 0
+    report(
+      {
+        kind: 'executed',
+        requestId,
+        database,
+        epoch: this.#epoch,
+        term: leadership.term,
+        speculation,
+        pages,
+        isFragmented: written?.commit.fragments !== undefined,
+        result,
+        others,
+      },
+      transferable(pages, result),
+    )
+  }
+
+  readonly #maintain = <T>(run: () => T): T => {
+    const { engine, limits } = this.services
+    engine.setTimeLimit(limits.maintenanceTimeLimitMs)
+    try {
+      return run()
+    } finally {
+      engine.setTimeLimit(limits.statementTimeLimitMs)
+    }
+  }
+
+  #mayRun(task: WriterTask): boolean {
+    if (this.services.leadership.term === 0 || this.#transaction) return false
+    // A transaction must not show rows that can still be aborted. An import can only be aborted
+    // alone.
+    if (task.kind !== 'execute' || !this.services.pipeline) return this.#speculation.isEmpty
+    return this.#speculation.bytes < this.services.limits.speculativeBytesMax
+  }
+
+  /** Refuses the task and returns false if there is no memory for a connection. */
+  #connectFor(task: WriterTask): boolean {
+    try {
+      connectOrRefuse(() => this.services.memory.retry(() => this.#writer.connection))
+      return true
+    } catch (error) {
+      this.#refuse(task, toStatementFailure(error, {}))
+      return false
+    }
+  }
+
+  /** Runs queued writes in one transaction. Returns false if the first one has to run alone. */
+  #runTogether(): boolean {
+    if (!this.services.pipeline) return false
+    const queue = this.#queue
+    const requests = queue
+      .shareable(SHARED_REQUESTS_MAX)
+      .flatMap(({ writes }) => writes.map(sharedStatement))
+    if (requests.length < 2) return false
+    const { results, failedAt } = executeShared(this.#writer.connection, requests, {
+      isOver: () => this.services.scheduler.isSliceOver,
+    })
+    const next = queue.taskOf(failedAt ?? results.length)
+    if (next && (next.position > 0 || failedAt !== undefined)) this.#splitCoalesced(next.task)
+    const [first, ...others] = answersOf(queue.shareable(SHARED_REQUESTS_MAX), results)
+    // Otherwise a write that fails would undo the writes before it in each time slice.
+    const failed = failedAt === undefined ? undefined : queue.taskOf(failedAt)!.task
+    if (failed?.kind === 'execute') failed.runsAlone = true
+    if (first) {
+      queue.shift(1 + others.length)
+      this.reportExecuted(first.requestId, { result: first.result, failed: false }, others)
+    }
+    this.#writer.endRequest()
+    return first !== undefined || failed !== undefined
+  }
+
+  #runFirst(): void {
+    this.#splitCoalesced(this.#queue.first)
+    const task = this.#queue.first
+    assert(task, 'a task waits')
+    this.#queue.shift()
+    this.#runTask(task)
+  }
+
+  /** The writes of this task cannot share one transaction. */
+  #splitCoalesced(task: WriterTask | undefined): void {
+    if (task?.kind !== 'execute' || task.writes.length === 1) return
+    this.#queue.split(task)
+    this.services.report({ kind: 'writesSplit', requestId: task.requestId })
+  }
+
+  #runTask(task: WriterTask): void {
+    switch (task.kind) {
+      case 'execute': {
+        const { connection } = this.#writer
+        const { limits, scheduler } = this.services
+        const outcome = executeBatch(connection, task.writes[0]!, {
+          recordedResultBytesMax: limits.recordedResultBytesMax,
+          batchTimeLimitMs: limits.batchTimeLimitMs,
+          maintain: this.#maintain,
+          nowMs: () => scheduler.clock.nowMs(),
+          growth: this.growth,
+        })
+        this.#conclude(task, outcome)
+        return this.#writer.endRequest()
+      }
+      case 'import': {
+        const outcome = importDatabase(this.services, this.store, this.database, task.file)
+        return this.#conclude(task, outcome)
+      }
+      case 'begin': {
+        const { requestId, transaction } = task
+        this.#transaction = new WriteTransaction(this, transaction, this.#writer.connection)
+        return this.services.report({ kind: 'begun', requestId, transaction })
+      }
+    }
+  }
+
+  #conclude(task: WriterTask, outcome: WriteOutcome): void {
+    if (outcome.lackedMemory && !task.runsAgain && this.growth.reclaim()) {
+      task.runsAgain = true
+      this.#queue.putBack(task)
+    } else {
+      this.reportExecuted(task.requestId, outcome)
+    }
+  }
+
+  #runAtSliceEnd(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    this.services.scheduler.atSliceEnd(() => {
+      this.#isDue = false
+      this.run()
+    })
+  }
+
+  #runNextSlice(): void {
+    this.#held = true
+    this.services.scheduler.defer(() => {
+      this.#held = false
+      this.run()
+    })
+  }
+
+  #endTransaction(why: Failure): void {
+    if (this.#transaction) this.services.transactions.end(this.#transaction, why)
+  }
+
+  #refuse(task: WriterTask, why: Failure): void {
+    this.services.report({ kind: 'refused', requestId: task.requestId, failure: why })
+  }
+}
+
+/** The statement of a write that may share its transaction; undefined for any other write. */
+function sharedStatement({ statements, foreignKeysOff }: StatementBatch): Statement | undefined {
+  return statements.length === 1 && !foreignKeysOff ? statements[0] : undefined
+}
+
+/** The answers to the first tasks, whose writes have these results. */
+function answersOf(
+  tasks: readonly ExecuteTask[],
+  results: readonly Uint8Array[],
+): readonly ExecutedAnswer[] {
+  const answers: ExecutedAnswer[] = []
+  for (let at = 0; at < results.length;) {
+    const { requestId, writes } = tasks[answers.length]!
+    const result =
+      writes.length === 1 ? results[at]! : encodeResultList(results.slice(at, at + writes.length))
+    answers.push({ requestId, result })
+    at += writes.length
+  }
+  return answers
+}
+
+const NO_PAGES = new Uint8Array(0)
+const ALONE: readonly ExecutedAnswer[] = []

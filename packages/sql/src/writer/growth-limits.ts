@@ -1,0 +1,134 @@
+import type { PageStore } from '@quorumlite/sqlite'
+import { PAGE_BYTES, QuorumliteError, databaseFull, memoryLow, sizeOf } from '@quorumlite/wire'
+import type { CapacityErrors } from '../execution/errors.ts'
+import { heapCapacity, type HeapCapacity } from '../execution/heap-usage.ts'
+import type { WriterServices } from './writer-services.ts'
+
+/**
+ * Limits how far one database may grow, and how much one transaction may write: by the size limit of
+ * the database, the size of a commit, and the memory of the node. While memory is low no database
+ * grows, but rows can be changed and deleted.
+ */
+export class GrowthLimits implements CapacityErrors {
+  readonly #services: WriterServices
+  readonly #store: PageStore
+  readonly #database: number
+  readonly #name: string
+  /** The limits that the store has at the moment. */
+  #pagesMax = 0
+  #transactionPagesMax = 0
+  /** Pages by which databases may grow, and whether memory is low, as of the last refresh. */
+  #growthPages = Infinity
+  #isLow = false
+
+  constructor(services: WriterServices, store: PageStore, database: number, name: string) {
+    this.#services = services
+    this.#store = store
+    this.#database = database
+    this.#name = name
+  }
+
+  /** Sets the limits before a write. Returns false if the write has to wait for a checkpoint. */
+  apply(): boolean {
+    const { limits, sizeLimits, memory } = this.#services
+    const { transactionPages } = this.refresh()
+    if (memory.isAwaitingCheckpoint) return false
+    this.#setPagesMax(sizeLimits.of(this.#database))
+    const transactionPagesMax = Math.min(limits.transactionPagesMax, transactionPages)
+    if (transactionPagesMax !== this.#transactionPagesMax) {
+      this.#transactionPagesMax = transactionPagesMax
+      this.#store.setMaxTransactionBytes(transactionPagesMax * PAGE_BYTES)
+    }
+    return true
+  }
+
+  /** Measures the memory again, which earlier statements of a transaction have used. */
+  refresh(): HeapCapacity {
+    this.#services.memory.reserve()
+    const capacity = heapCapacity(this.#services.engine)
+    this.#growthPages = capacity.growthPages
+    this.#isLow = capacity.isLow
+    return capacity
+  }
+
+  /** Frees memory after a write that lacked it. Returns true if the write is worth another attempt. */
+  reclaim(): boolean {
+    const { engine, memory } = this.#services
+    const { growthPages } = heapCapacity(engine)
+    memory.reserve(Infinity)
+    if (heapCapacity(engine).growthPages > growthPages) return true
+    memory.awaitRunningCheckpoint()
+    return memory.isAwaitingCheckpoint
+  }
+
+  /**
+   * SQLite reports all limits by one code. A transaction adds at most as many pages as it writes: if
+   * the database could have grown by more, the transaction itself was too large.
+   */
+  fullError(): QuorumliteError {
+    const { limits, sizeLimits } = this.#services
+    const limit = sizeLimits.of(this.#database)
+    const pages = this.#store.info().speculativePageCount
+    if (this.#pagesMax - pages >= this.#transactionPagesMax) {
+      const { transactionPagesMax } = limits
+      const isMemory = this.#transactionPagesMax < transactionPagesMax
+      return isMemory ? this.#memoryLow() : transactionTooLarge(transactionPagesMax)
+    }
+    return this.#pagesMax < limit ? this.#memoryLow() : databaseFull(this.#name, pages, limit)
+  }
+
+  /** SQLite reports low memory and deeply nested SQL by the same code. */
+  noMemoryError(): QuorumliteError | undefined {
+    return this.#isLow ? this.#memoryLow() : undefined
+  }
+
+  /**
+   * VACUUM copies all used pages into memory, and writes them as one transaction. If that cannot
+   * succeed, it must not start: the WebAssembly memory that it takes is never returned.
+   *
+   * @throws QuorumliteError TRANSACTION_TOO_LARGE, MEMORY_LOW
+   */
+  checkVacuum(pagesInUse: number): void {
+    if (pagesInUse <= this.#transactionPagesMax) return
+    const what = `VACUUM of database '${this.#name}' writes ${sizeOf(pagesInUse)}`
+    const { transactionPagesMax } = this.#services.limits
+    if (pagesInUse <= transactionPagesMax) {
+      throw memoryLow(
+        `${what} twice, which is more than half of the memory left`,
+        this.#growthPages,
+      )
+    }
+    throw new QuorumliteError(
+      'TRANSACTION_TOO_LARGE',
+      `${what}, more than the ${sizeOf(transactionPagesMax)} of one transaction`,
+      {
+        hint: 'Free pages are used again without it. To make the file smaller, copy the rows into a new database.',
+      },
+    )
+  }
+
+  /** A database that is already above its limit keeps its size. */
+  #setPagesMax(limit: number): void {
+    if (this.#pagesMax === limit && this.#growthPages >= limit) return
+    const pages = this.#store.info().speculativePageCount
+    const pagesMax = Math.max(1, pages, Math.min(limit, pages + this.#growthPages))
+    if (pagesMax === this.#pagesMax) return
+    this.#pagesMax = pagesMax
+    this.#store.setMaxPages(pagesMax)
+  }
+
+  #memoryLow(): QuorumliteError {
+    const writable = sizeOf(this.#transactionPagesMax)
+    const what = `the write to database '${this.#name}' needs more memory than there is: one transaction can write ${writable}`
+    return memoryLow(what, this.#growthPages)
+  }
+}
+
+function transactionTooLarge(pagesMax: number): QuorumliteError {
+  const mib = Math.floor((pagesMax * PAGE_BYTES) / (1024 * 1024))
+  return new QuorumliteError(
+    'TRANSACTION_TOO_LARGE',
+    `the transaction would write more than ${pagesMax} pages (${mib} MiB)`,
+    { hint: 'Write less in one transaction: several smaller ones, for example by ranges of keys.' },
+  )
+}

@@ -1,0 +1,137 @@
+import { SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
+import type { Statement as StatementText } from '@quorumlite/wire'
+import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
+import { toStatementFailure } from '../execution/errors.ts'
+import { changesRows, prepareOne, runPrepared } from '../execution/statement-execution.ts'
+
+/** Requests in one transaction. The first one waits for the last one. */
+export const SHARED_REQUESTS_MAX = 512
+/** Their results together, which go into one log entry. */
+const SHARED_RESULT_BYTES_MAX = 64 * 1024
+/** Their parameters together. A large request would delay the others by the time of its commit. */
+const SHARED_PARAMETER_BYTES_MAX = 256 * 1024
+
+export interface SharedOutcome {
+  /** The encoded RecordedResults of the requests that were committed. */
+  readonly results: readonly Uint8Array[]
+  /** Nothing was committed. The request at this index has to run alone. */
+  readonly failedAt?: number
+}
+
+/**
+ * Runs the first of these requests in one transaction: as many as consist of one statement that
+ * changes rows. Undefined stands for any other request. Each request sees the changes of those
+ * before it.
+ * The conflict clauses FAIL and ROLLBACK can leave a statement half done, or undo others. So a
+ * request that fails rolls back the whole transaction, and has to run again alone.
+ * Most of the cost of a small write is its commit. Pages that several requests change are hashed,
+ * sent, and applied once.
+ */
+export function executeShared(
+  writer: Connection,
+  requests: readonly (StatementText | undefined)[],
+  { isOver }: { readonly isOver: () => boolean },
+): SharedOutcome {
+  const results: Uint8Array[] = []
+  if (!schemaMayShare(writer)) return { results }
+  let resultBytes = SHARED_RESULT_BYTES_MAX
+  let next = sharedStatement(writer, requests[0])
+  if (!next) return { results }
+  let parameterBytes = 0
+  let isComplete = false
+  try {
+    writer.begin()
+    while (next) {
+      const result = runPrepared(writer, next.statement, next.text, new ResultBudget(resultBytes))
+      writer.nextRequest()
+      const encoded = encodeOk([result], resultBytes)
+      resultBytes -= encoded.length
+      results.push(encoded)
+      parameterBytes += next.text.parameters.cells.length
+      // Stops before a request exceeds the limit: its error would roll back the others.
+      const isFull =
+        parameterBytes > SHARED_PARAMETER_BYTES_MAX || resultBytes < SHARED_RESULT_BYTES_MAX / 2
+      next = isFull || isOver() ? undefined : sharedStatement(writer, requests[results.length])
+    }
+    isComplete = true
+    writer.commit()
+    return { results }
+  } catch (error) {
+    // Throws errors that no statement can cause.
+    toStatementFailure(error, {})
+    writer.rollback()
+    return { results: [], failedAt: isComplete ? results.length >> 1 : results.length }
+  }
+}
+
+interface SharedStatement {
+  readonly statement: Statement
+  readonly text: StatementText
+}
+
+/** Undefined if the request cannot share a transaction. */
+function sharedStatement(
+  writer: Connection,
+  text: StatementText | undefined,
+): SharedStatement | undefined {
+  if (!text) return undefined
+  const statement = prepareOrNot(writer, text.sql)
+  return statement && mayShare(statement) ? { statement, text } : undefined
+}
+
+/** By prepared statement, so that its text is parsed once. */
+const shareable = new WeakMap<Statement, boolean>()
+
+function mayShare(statement: Statement): boolean {
+  let may = shareable.get(statement)
+  if (may === undefined) {
+    may = changesRows(statement) && !CHANGES.test(statement.sql)
+    shareable.set(statement, may)
+  }
+  return may
+}
+
+/** changes() would count the rows that FTS5 writes when the next statement begins. */
+const CHANGES = /\bchanges\b/i
+/**
+ * SQLite counts violations of deferred constraints for the whole transaction. If there were
+ * violations before, with foreign keys off, one request could make up for the violation of another.
+ */
+const TELLS_REQUESTS_APART = new RegExp(`\\bdeferred\\b|${CHANGES.source}`, 'i')
+
+interface KnownSchema {
+  readonly version: unknown
+  readonly mayShare: boolean
+}
+
+/**
+ * By connection, because a schema version can occur again after a rollback of speculative commits.
+ */
+const schemas = new WeakMap<Connection, KnownSchema>()
+
+/** Also triggers and defaults can call changes(). */
+function schemaMayShare(writer: Connection): boolean {
+  try {
+    const version = writer.cached('PRAGMA schema_version').get()?.[0]
+    let schema = schemas.get(writer)
+    if (schema?.version !== version) {
+      const texts = writer.cached('SELECT sql FROM sqlite_schema WHERE sql NOT NULL').all()
+      const mayShare = !texts.some(([sql]) => TELLS_REQUESTS_APART.test(String(sql)))
+      schemas.set(writer, (schema = { version, mayShare }))
+    }
+    return schema!.mayShare
+  } catch (error) {
+    if (error instanceof SqliteError) return false
+    throw error
+  }
+}
+
+/** The error of a text that does not compile is reported when it runs alone. */
+function prepareOrNot(writer: Connection, sql: string): Statement | undefined {
+  try {
+    return prepareOne(writer, sql)
+  } catch (error) {
+    if (error instanceof SqliteError) return undefined
+    throw error
+  }
+}

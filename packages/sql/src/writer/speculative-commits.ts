@@ -1,0 +1,78 @@
+import type { CommitFragments, EncodedCommit, PageStore } from '@quorumlite/sqlite'
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { assert } from '@quorumlite/runtime'
+
+interface SpeculativeCommit {
+  readonly speculation: number
+  readonly bytes: number
+  readonly fragments: CommitFragments | undefined
+}
+
+/** The largest record of one page in an encoded commit. */
+const PAGE_RECORD_BYTES = 8 + PAGE_BYTES
+
+/** The commits of one database that wait for their quorum. Numbers are never used twice. */
+export class SpeculativeCommits {
+  readonly #store: PageStore
+  #inFlight: SpeculativeCommit[] = []
+  #bytes = 0
+  #lastNumber: number
+
+  /** `lastNumber`: the last one that was used before the database was evicted. */
+  constructor(store: PageStore, lastNumber: number) {
+    this.#store = store
+    this.#lastNumber = lastNumber
+  }
+
+  get lastNumber(): number {
+    return this.#lastNumber
+  }
+
+  get isEmpty(): boolean {
+    return this.#inFlight.length === 0
+  }
+
+  /** Their encoded size. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /**
+   * Encodes the last commit of the writer. Undefined if it changed no page. A commit above
+   * `bytesMax`, or without memory for the whole, is fragmented.
+   */
+  take(
+    bytesMax: number,
+  ): { readonly speculation: number; readonly commit: EncodedCommit } | undefined {
+    const commit = this.#store.takeCommit(bytesMax)
+    if (!commit) return undefined
+    assert(commit.version === this.#store.speculativeVersion, 'a request makes at most one commit')
+    const speculation = ++this.#lastNumber
+    const { fragments } = commit
+    const bytes = fragments ? fragments.pagesWritten * PAGE_RECORD_BYTES : commit.bytes.length
+    this.#inFlight.push({ speculation, bytes, fragments })
+    this.#bytes += bytes
+    return { speculation, commit }
+  }
+
+  /** The fragments of a commit; undefined if it is not waiting any more. */
+  fragmentsOf(speculation: number): CommitFragments | undefined {
+    return this.#inFlight.find((commit) => commit.speculation === speculation)?.fragments
+  }
+
+  publish(speculation: number): void {
+    const lowest = this.#inFlight.shift()
+    assert(
+      lowest?.speculation === speculation,
+      `commit ${speculation} is published when ${lowest?.speculation ?? 'none'} is the lowest`,
+    )
+    this.#bytes -= lowest.bytes
+    this.#store.publish(1)
+  }
+
+  /** All speculative commits were aborted. */
+  reset(): void {
+    this.#inFlight = []
+    this.#bytes = 0
+  }
+}

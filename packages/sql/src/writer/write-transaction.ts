@@ -1,0 +1,107 @@
+import type { Connection } from '@quorumlite/sqlite'
+import { QuorumliteError, type Statement } from '@quorumlite/wire'
+import {
+  encodeFailed,
+  encodeOk,
+  encodeStepped,
+  ResultBudget,
+  transferable,
+} from '../execution/result-encoding.ts'
+import { failure, toStatementFailure } from '../execution/errors.ts'
+import { prepareOne, executeStatement } from '../execution/statement-execution.ts'
+import { TransactionDeadline, type OpenTransaction } from '../execution/open-transactions.ts'
+import type { GrowthLimits } from './growth-limits.ts'
+import type { WriteOutcome } from './batch-execution.ts'
+import type { WriterServices } from './writer-services.ts'
+
+/** The database writer that a transaction holds. */
+export interface TransactionHost {
+  readonly services: WriterServices
+  readonly growth: GrowthLimits
+  /** The transaction has ended: the next request may use the writer. */
+  onTransactionEnd(): void
+  reportExecuted(requestId: number, outcome: WriteOutcome): void
+}
+
+/** An interactive transaction. It holds the writer of its database until it ends. */
+export class WriteTransaction implements OpenTransaction {
+  readonly transaction: number
+  readonly #host: TransactionHost
+  readonly #writer: Connection
+  readonly #deadline: TransactionDeadline
+
+  constructor(host: TransactionHost, transaction: number, writer: Connection) {
+    this.transaction = transaction
+    this.#host = host
+    this.#writer = writer
+    writer.begin()
+    const { scheduler, limits, transactions } = host.services
+    this.#deadline = new TransactionDeadline(scheduler, limits, (error) =>
+      transactions.end(this, error),
+    )
+    transactions.add(this)
+  }
+
+  /** As in SQLite, a failed statement leaves the transaction open, unless the error has ended it. */
+  step(requestId: number, statement: Statement): void {
+    const { services, growth } = this.#host
+    const { stepResultBytesMax } = services.limits
+    this.#deadline.touch()
+    growth.refresh()
+    try {
+      const budget = new ResultBudget(stepResultBytesMax)
+      const rows = executeStatement(this.#writer, statement, budget)
+      const result = encodeStepped(rows, stepResultBytesMax)
+      if (this.#writer.autocommit) throw endedByStatement()
+      services.report({ kind: 'stepped', requestId, result }, transferable(result))
+    } catch (error) {
+      const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
+      services.report({ kind: 'refused', requestId, failure })
+      const isIncomplete = failure.code === 'RESULT_TOO_LARGE' && !this.#readsOnly(statement.sql)
+      if (isIncomplete || this.#writer.autocommit) this.#endLost()
+    }
+  }
+
+  commit(requestId: number): void {
+    const { services, growth } = this.#host
+    let outcome: WriteOutcome
+    try {
+      const result = encodeOk([], services.limits.recordedResultBytesMax)
+      this.#writer.commit()
+      outcome = { result, failed: false }
+    } catch (error) {
+      // For example a deferred constraint is violated.
+      this.#writer.rollback()
+      const failure = toStatementFailure(error, { capacity: growth })
+      outcome = { result: encodeFailed(failure), failed: true }
+    }
+    this.#unregister()
+    this.#host.reportExecuted(requestId, outcome)
+    this.#host.onTransactionEnd()
+  }
+
+  rollback(): void {
+    this.#writer.rollback()
+    this.#unregister()
+    this.#host.onTransactionEnd()
+  }
+
+  /** If a writing statement returns too many rows, SQLite keeps its changes until a rollback. */
+  #readsOnly(sql: string): boolean {
+    return prepareOne(this.#writer, sql)?.readonly ?? false
+  }
+
+  #endLost(): void {
+    const message = 'a statement rolled the transaction back'
+    this.#host.services.transactions.end(this, failure('TRANSACTION_LOST', message))
+  }
+
+  #unregister(): void {
+    this.#deadline.cancel()
+    this.#host.services.transactions.remove(this)
+  }
+}
+
+function endedByStatement(): QuorumliteError {
+  return new QuorumliteError('STATEMENT_REFUSED', 'the statement ended the transaction it was in')
+}

@@ -1,0 +1,22 @@
+import type { Engine } from '@quorumlite/sqlite'
+import type { MemoryReclaimer } from '../execution/heap-usage.ts'
+import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { Scheduler } from '../execution/scheduler.ts'
+import type { SizeLimits } from '../execution/size-limits.ts'
+import type { SqlLimits } from '../execution/sql-limits.ts'
+import type { SendReport } from '../protocol/messages.ts'
+
+/** Objects that the writers of all databases share. */
+export interface WriterServices {
+  readonly engine: Engine
+  readonly scheduler: Scheduler
+  readonly memory: MemoryReclaimer
+  readonly transactions: OpenTransactions
+  readonly limits: SqlLimits
+  readonly sizeLimits: SizeLimits
+  /** The term in which this node leads; 0: it does not lead, and writer queues pause. */
+  readonly leadership: { readonly term: number }
+  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
+  readonly pipeline: boolean
+  readonly report: SendReport
+}

@@ -1,0 +1,381 @@
+// One SQLite connection on a page store.
+import {
+  type Pointer,
+  OUTPUT_AUTOCOMMIT,
+  PROFILE_INTERNAL,
+  PROFILE_READER,
+  PROFILE_WRITER,
+  SQLITE_OK,
+  SQLITE_PREPARE_PERSISTENT,
+} from '../module/abi.ts'
+import { assert } from '../assert.ts'
+import { limitConnection } from './connection-limits.ts'
+import { type ClosedReason, type SqliteError, ClosedError } from '../errors.ts'
+import type { Runtime } from '../module/runtime.ts'
+import { SqlText } from './sql-text.ts'
+import { notOneStatement, sqliteError } from './sqlite-error.ts'
+import { StatementCache } from './statement-cache.ts'
+import { type Statement, type StatementConnection, WasmStatement } from './statement.ts'
+import type { IntegerMode } from './values.ts'
+
+/**
+ * Restricts SQL text.
+ * - `writer`: for a connection that runs the writes of all clients. Refuses SQL that would affect later requests.
+ * - `reader`: as `writer`, and refuses writes.
+ * - `unrestricted`: for tests and tools.
+ */
+export type ConnectionProfile = 'writer' | 'reader' | 'unrestricted'
+
+/** Whether a connection reads the committed version, or the newest speculative one. */
+export type ConnectionView = 'committed' | 'speculative'
+
+export interface ConnectOptions {
+  readonly view: ConnectionView
+  /** Default: false. Requires the speculative view, because a write is based on the newest version. */
+  readonly writable?: boolean
+  readonly profile: ConnectionProfile
+  /** How integers are decoded by default. Default: `number`. */
+  readonly integers?: IntegerMode
+  /**
+   * Maximum size of a text, blob or row; larger ones fail with SQLITE_TOOBIG. WebAssembly memory never shrinks.
+   * Default: 72 MiB; `unrestricted`: SQLite's limit of 1 GB.
+   */
+  readonly valueBytesMax?: number
+  /** Number of statements that `cached()` keeps. Default: 64. */
+  readonly cachedStatements?: number
+}
+
+export interface Prepared {
+  /** Undefined if the text contains only blanks, comments and semicolons. */
+  readonly statement: Statement | undefined
+  /** Offset of the next statement in UTF-16 code units: `sql.slice(tailOffset)` is the rest of the text. */
+  readonly tailOffset: number
+}
+
+/** Every method throws ClosedError once the connection or its store is closed. */
+export interface Connection extends Disposable {
+  readonly view: ConnectionView
+  readonly writable: boolean
+  readonly profile: ConnectionProfile
+  readonly closed: boolean
+  /** False inside a transaction. Check it after every statement: `INSERT OR ROLLBACK` and some errors end a transaction. */
+  readonly autocommit: boolean
+  /** Number of rows that the last completed INSERT, UPDATE or DELETE changed. */
+  readonly changes: number
+
+  /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
+  prepare(sql: string, fromOffset?: number): Prepared
+  /**
+   * Returns a cached statement for this text, reset and without bindings. Do not dispose it, and do not use it after the next
+   * call with the same text. Throws SqliteError, also if the text does not contain exactly one statement.
+   */
+  cached(sql: string): Statement
+  /**
+   * Prepares the statements of a script one at a time, so that each one sees the schema changes of the previous ones. A
+   * statement is closed when the next one is requested.
+   */
+  statements(sql: string): IterableIterator<Statement>
+  /** Runs all statements of `sql`, and discards rows. */
+  exec(sql: string): void
+  lastInsertRowid(): number | bigint
+
+  /** Begins a transaction, also if the profile refuses BEGIN in SQL text. Default: immediate. */
+  begin(mode?: 'deferred' | 'immediate'): void
+  commit(): void
+  /** Does nothing outside a transaction. */
+  rollback(): void
+  /** Applies until `resetRequestState`, which turns them on. Has no effect inside a transaction, as in SQLite. */
+  setForeignKeys(on: boolean): void
+  /** Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false; `unrestricted`: true. */
+  setAllowTransactions(allowed: boolean): void
+  /**
+   * Restores the initial state for the next request: rolls back an open transaction, closes running statements, turns foreign
+   * keys on, refuses transaction control in SQL text, sets last_insert_rowid() and changes() to 0.
+   */
+  resetRequestState(): void
+  /**
+   * Separates requests that share a transaction, each of which is a single INSERT, UPDATE or DELETE: sets last_insert_rowid()
+   * and changes() to 0. Throws SqliteError if the previous request violates a deferred constraint.
+   */
+  nextRequest(): void
+}
+
+const PROFILES: Readonly<Record<ConnectionProfile, number>> = {
+  writer: PROFILE_WRITER,
+  reader: PROFILE_READER,
+  unrestricted: PROFILE_INTERNAL,
+}
+
+const CACHED_STATEMENTS = 64
+/** Default of SQLITE_LIMIT_LENGTH. */
+export const ROW_BYTES_MAX: number = 72 * 1024 * 1024
+
+export class WasmConnection implements Connection, StatementConnection {
+  readonly view: ConnectionView
+  readonly writable: boolean
+  readonly profile: ConnectionProfile
+  readonly runtime: Runtime
+  readonly integers: IntegerMode
+
+  readonly #onClose: (connection: WasmConnection) => void
+  readonly #statements = new Set<WasmStatement>()
+  readonly #cache: StatementCache
+  /** Used while transaction control is allowed. A cached BEGIN must not be returned to a request that may not use it. */
+  readonly #transactionCache: StatementCache
+  #pointer: Pointer
+  #closed: ClosedReason | undefined
+  #allowTransactions: boolean
+  /** False after a run without output. The fields below are outdated then. */
+  #isStateCurrent = false
+  #autocommit = true
+  #changes = 0
+  #rowidLow = 0
+  #rowidHigh = 0
+
+  constructor(
+    runtime: Runtime,
+    pointer: Pointer,
+    options: ConnectOptions,
+    onClose: (connection: WasmConnection) => void,
+  ) {
+    this.runtime = runtime
+    this.view = options.view
+    this.writable = options.writable ?? false
+    this.profile = options.profile
+    this.integers = options.integers ?? 'number'
+    this.#cache = new StatementCache(options.cachedStatements ?? CACHED_STATEMENTS)
+    this.#transactionCache = new StatementCache(options.cachedStatements ?? CACHED_STATEMENTS)
+    this.#onClose = onClose
+    this.#pointer = pointer
+    this.#allowTransactions = options.profile === 'unrestricted'
+    const { exports } = runtime
+    const code = exports.ql_conn_profile(pointer, PROFILES[options.profile])
+    assert(code === SQLITE_OK, 'the profile is valid')
+    exports.ql_conn_allow_transactions(pointer, Number(this.#allowTransactions))
+    const { profile, valueBytesMax } = options
+    const valueLimit = profile === 'unrestricted' ? undefined : ROW_BYTES_MAX
+    limitConnection(exports, pointer, valueBytesMax ?? valueLimit)
+  }
+
+  get closed(): boolean {
+    return this.#closed !== undefined || this.runtime.closedReason !== undefined
+  }
+
+  get autocommit(): boolean {
+    this.#refreshState()
+    return this.#autocommit
+  }
+
+  get changes(): number {
+    this.#refreshState()
+    return this.#changes
+  }
+
+  lastInsertRowid(): number | bigint {
+    this.#refreshState()
+    const rowid = this.#rowidHigh * 2 ** 32 + (this.#rowidLow >>> 0)
+    if (Number.isSafeInteger(rowid)) return rowid
+    return (BigInt(this.#rowidHigh) << 32n) | BigInt(this.#rowidLow >>> 0)
+  }
+
+  /** The version that the open read transaction sees; undefined outside one. */
+  get pinnedVersion(): number | undefined {
+    const version = this.runtime.heap.f64(this.#queryState() + 32)
+    return version < 0 ? undefined : version
+  }
+
+  /** True if this connection has read a speculative version that was aborted. */
+  get sawAbortedVersion(): boolean {
+    return this.runtime.heap.u32(this.#queryState() + 8) !== 0
+  }
+
+  prepare(sql: string, fromOffset: number = 0): Prepared {
+    this.usePointer()
+    const text = new SqlText(this.runtime.heap, sql, fromOffset)
+    try {
+      const statement = this.#prepareNext(text, 0)
+      return { statement, tailOffset: text.offset }
+    } finally {
+      text.free()
+    }
+  }
+
+  *statements(sql: string): IterableIterator<Statement> {
+    this.usePointer()
+    const text = new SqlText(this.runtime.heap, sql, 0)
+    try {
+      for (;;) {
+        using statement = this.#prepareNext(text, 0)
+        if (statement === undefined) return
+        yield statement
+      }
+    } finally {
+      text.free()
+    }
+  }
+
+  cached(sql: string): Statement {
+    this.usePointer()
+    const cache = this.#allowTransactions ? this.#transactionCache : this.#cache
+    const known = cache.take(sql)
+    if (known !== undefined) {
+      known.clear()
+      return known
+    }
+    const statement = this.#prepareSingle(sql)
+    cache.put(sql, statement)
+    return statement
+  }
+
+  exec(sql: string): void {
+    for (const statement of this.statements(sql)) statement.run()
+  }
+
+  begin(mode: 'deferred' | 'immediate' = 'immediate'): void {
+    this.#controlTransaction(mode === 'immediate' ? 'BEGIN IMMEDIATE' : 'BEGIN DEFERRED')
+  }
+
+  commit(): void {
+    this.#controlTransaction('COMMIT')
+  }
+
+  rollback(): void {
+    if (!this.autocommit) this.#controlTransaction('ROLLBACK')
+  }
+
+  setForeignKeys(on: boolean): void {
+    this.cached(on ? 'PRAGMA foreign_keys = ON' : 'PRAGMA foreign_keys = OFF').run()
+  }
+
+  setAllowTransactions(allowed: boolean): void {
+    this.runtime.exports.ql_conn_allow_transactions(this.usePointer(), Number(allowed))
+    this.#allowTransactions = allowed
+  }
+
+  resetRequestState(): void {
+    const pointer = this.usePointer()
+    for (const statement of this.#statements) if (statement.running) statement[Symbol.dispose]()
+    this.rollback()
+    this.setAllowTransactions(this.profile === 'unrestricted')
+    const code = this.runtime.exports.ql_conn_reset(pointer)
+    this.invalidateState()
+    if (code !== SQLITE_OK) throw this.error(code)
+  }
+
+  nextRequest(): void {
+    const code = this.runtime.exports.ql_conn_next_request(this.usePointer())
+    this.invalidateState()
+    if (code !== SQLITE_OK) throw this.error(code)
+  }
+
+  [Symbol.dispose](): void {
+    this.close('disposed')
+  }
+
+  /** Closes the connection and its statements. Later calls throw ClosedError with this reason. */
+  close(reason: ClosedReason): void {
+    if (this.#closed !== undefined) return
+    this.#closed = reason
+    for (const statement of this.#statements) statement.close(reason)
+    this.#statements.clear()
+    this.#onClose(this)
+    if (this.runtime.closedReason === undefined) this.runtime.exports.ql_close(this.#pointer)
+    this.#pointer = 0
+  }
+
+  readState(output: Pointer): void {
+    const { i32 } = this.runtime.heap
+    const word = output >>> 2
+    this.#rowidLow = i32[word + 4] as number
+    this.#rowidHigh = i32[word + 5] as number
+    this.#changes = (i32[word + 6] as number) >>> 0
+    this.#autocommit = ((i32[word + 7] as number) & OUTPUT_AUTOCOMMIT) !== 0
+    this.#isStateCurrent = true
+  }
+
+  invalidateState(): void {
+    this.#isStateCurrent = false
+  }
+
+  error(code: number): SqliteError {
+    return sqliteError(this.runtime, this.#pointer, code)
+  }
+
+  forget(statement: WasmStatement): void {
+    this.#statements.delete(statement)
+    this.#cache.remove(statement)
+    this.#transactionCache.remove(statement)
+  }
+
+  usePointer(): Pointer {
+    if (this.#closed !== undefined) throw new ClosedError('connection', this.#closed)
+    this.runtime.assertOpen()
+    return this.#pointer
+  }
+
+  /** The next statement; undefined if only blanks, comments and semicolons are left. */
+  #prepareNext(text: SqlText, flags: number): WasmStatement | undefined {
+    const connection = this.usePointer()
+    const { exports, heap, interrupts } = this.runtime
+    while (text.bytes > 0) {
+      interrupts.begin()
+      const code = exports.ql_prepare(connection, text.address, text.bytes, flags, heap.out)
+      if (code !== SQLITE_OK) throw sqliteError(this.runtime, connection, code, text)
+      heap.refresh()
+      const pointer = heap.u32(heap.out)
+      const sql = text.read(heap.u32(heap.out + 4))
+      if (pointer === 0) continue
+      const statement = new WasmStatement(this, pointer, sql)
+      this.#statements.add(statement)
+      return statement
+    }
+    return undefined
+  }
+
+  #prepareSingle(sql: string): WasmStatement {
+    const text = new SqlText(this.runtime.heap, sql, 0)
+    let statement: WasmStatement | undefined
+    try {
+      statement = this.#prepareNext(text, SQLITE_PREPARE_PERSISTENT)
+      if (statement === undefined) throw notOneStatement('none', 0)
+      const { offset } = text
+      using more = this.#prepareNext(text, 0)
+      if (more !== undefined) throw notOneStatement('several', offset)
+      return statement
+    } catch (error) {
+      statement?.[Symbol.dispose]()
+      throw error
+    } finally {
+      text.free()
+    }
+  }
+
+  #controlTransaction(sql: string): void {
+    const allowed = this.#allowTransactions
+    this.setAllowTransactions(true)
+    try {
+      this.cached(sql).run()
+    } finally {
+      if (!this.closed) this.setAllowTransactions(allowed)
+    }
+  }
+
+  #refreshState(): void {
+    this.usePointer()
+    if (this.#isStateCurrent) return
+    const answer = this.#queryState()
+    const { heap } = this.runtime
+    this.#autocommit = heap.u32(answer) !== 0
+    this.#rowidLow = heap.view.getInt32(answer + 16, true)
+    this.#rowidHigh = heap.view.getInt32(answer + 20, true)
+    this.#changes = heap.view.getUint32(answer + 24, true) + heap.u32(answer + 28) * 2 ** 32
+    this.#isStateCurrent = true
+  }
+
+  #queryState(): Pointer {
+    const { exports, heap } = this.runtime
+    exports.ql_conn_state(this.usePointer(), heap.out)
+    heap.refresh()
+    return heap.out
+  }
+}

@@ -1,0 +1,71 @@
+// SQL text in WebAssembly memory, read one statement at a time. Converts between SQLite's offsets in UTF-8 bytes and
+// JavaScript's offsets in UTF-16 code units.
+import { type Pointer, SQLITE_ERROR } from '../module/abi.ts'
+import { SqliteError } from '../errors.ts'
+import type { Heap } from '../module/heap.ts'
+
+export class SqlText {
+  readonly #heap: Heap
+  readonly #sql: string
+  readonly #address: Pointer
+  readonly #bytes: number
+  readonly #ascii: boolean
+  #byteOffset = 0
+  #offset: number
+
+  /** Throws SqliteError for a NUL character: SQLite would ignore the rest of the text. The caller calls `free`. */
+  constructor(heap: Heap, sql: string, fromOffset: number) {
+    const nul = sql.indexOf('\0', fromOffset)
+    if (nul >= 0) {
+      throw new SqliteError('the SQL text contains a NUL character', {
+        code: SQLITE_ERROR,
+        offset: nul,
+      })
+    }
+    const rest = fromOffset === 0 ? sql : sql.slice(fromOffset)
+    const bytes = Buffer.byteLength(rest)
+    this.#heap = heap
+    this.#sql = sql
+    this.#offset = Math.min(fromOffset, sql.length)
+    this.#bytes = bytes
+    this.#ascii = bytes === rest.length
+    this.#address = heap.allocate(bytes + 1)
+    heap.text.write(rest, this.#address, bytes, 'utf8')
+    heap.u8[this.#address + bytes] = 0
+  }
+
+  /** Address of the unread text. */
+  get address(): Pointer {
+    return this.#address + this.#byteOffset
+  }
+
+  /** Length of the unread text. */
+  get bytes(): number {
+    return this.#bytes - this.#byteOffset
+  }
+
+  /** Offset of the unread text, in UTF-16 code units. */
+  get offset(): number {
+    return this.#offset
+  }
+
+  /** Converts an offset in the unread text to an offset in the whole text, in UTF-16 code units. */
+  offsetAt(byteOffset: number): number {
+    if (this.#ascii) return this.#offset + byteOffset
+    this.#heap.refresh()
+    const { address } = this
+    return this.#offset + this.#heap.text.toString('utf8', address, address + byteOffset).length
+  }
+
+  /** Reads and returns the next `bytes` bytes. */
+  read(bytes: number): string {
+    const begin = this.#offset
+    this.#offset = this.offsetAt(bytes)
+    this.#byteOffset += bytes
+    return this.#sql.slice(begin, this.#offset).trim()
+  }
+
+  free(): void {
+    this.#heap.free(this.#address)
+  }
+}

@@ -1,0 +1,397 @@
+// A prepared statement. Parameters and rows cross the WebAssembly boundary as encoded cells, one call for each batch of rows.
+import {
+  type Pointer,
+  OUTPUT_HEADER_BYTES,
+  QL_PARAM_COUNT,
+  QL_PARAM_MALFORMED,
+  QL_ROW_TOO_BIG,
+  SQLITE_DONE,
+  SQLITE_OK,
+  SQLITE_MISUSE,
+  SQLITE_ROW,
+  SQLITE_TOOBIG,
+} from '../module/abi.ts'
+import { assert } from '../assert.ts'
+import { copyOut } from '../module/heap.ts'
+import { decodeRows } from './decode-rows.ts'
+import {
+  type EncodedParameters,
+  encodeParameters,
+  joinCells,
+  orderByName,
+  splitCells,
+} from './encode-parameters.ts'
+import { type ClosedReason, ClosedError, ParameterError, SqliteError } from '../errors.ts'
+import type { Runtime } from '../module/runtime.ts'
+import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './values.ts'
+
+export interface CellBatch {
+  readonly rowCount: number
+  /** The cells of all rows, row after row; a copy. See "Statements" in wasm/include/quorumlite.h. */
+  readonly cells: Uint8Array
+  /** True if there are no more rows. The statement is reset then. */
+  readonly done: boolean
+}
+
+export interface RowBatch {
+  readonly rows: SqlValue[][]
+  readonly done: boolean
+}
+
+export interface StepOptions {
+  /** Default: the connection's `integers`. */
+  readonly integers?: IntegerMode
+}
+
+/** Every method throws ClosedError once the statement, its connection or its store is closed. */
+export interface Statement extends Disposable {
+  /** The SQL text without other statements. */
+  readonly sql: string
+  /** Column names; empty if the statement returns no rows. After a schema change, updated by the next step. */
+  readonly columns: readonly string[]
+  readonly parameterCount: number
+  /** By position, with their prefixes; undefined for a plain `?`. */
+  readonly parameterNames: readonly (string | undefined)[]
+  /** True if the statement does not change the database: https://sqlite.org/c3ref/stmt_readonly.html */
+  readonly readonly: boolean
+  /** True for `EXPLAIN` and `EXPLAIN QUERY PLAN`, which never change the database. */
+  readonly isExplain: boolean
+  readonly closed: boolean
+
+  /**
+   * Resets the statement and binds encoded parameters. With `names`, cell i is the parameter names[i]. Throws
+   * ParameterError if the cells do not fit the statement's parameters.
+   */
+  bindCells(cells: Uint8Array, names?: readonly string[]): void
+  /** The same with JavaScript values. */
+  bind(parameters: SqlParameters): void
+  /** Runs the statement to its end, discards rows, and resets it. */
+  run(parameters?: SqlParameters): void
+  /**
+   * Returns at most `maxRows` rows and about `maxBytes` bytes, but at least one row if there is one. The rows stay encoded, so
+   * that they can be sent to a client unchanged.
+   */
+  stepCells(maxRows: number, maxBytes: number): CellBatch
+  /** Returns at most `maxRows` decoded rows. */
+  step(maxRows: number, options?: StepOptions): RowBatch
+  /** Resets the statement, binds the parameters if given, and returns all rows. */
+  all(parameters?: SqlParameters, options?: StepOptions): SqlValue[][]
+  /** As `all`, but returns only the first row. */
+  get(parameters?: SqlParameters, options?: StepOptions): SqlValue[] | undefined
+  /** Ends the run. Bindings stay. */
+  reset(): void
+}
+
+/** The connection that a statement belongs to. */
+export interface StatementConnection {
+  readonly runtime: Runtime
+  readonly integers: IntegerMode
+  /** Reads autocommit state, changes and rowid from the header of an output. */
+  readState(output: Pointer): void
+  /** Called after a run without output: the connection has to query its state again. */
+  invalidateState(): void
+  /** Converts a result code of SQLite. */
+  error(code: number): Error
+  forget(statement: WasmStatement): void
+}
+
+/** Size of the rows that one call returns to be decoded. */
+const BATCH_BYTES = 256 * 1024
+const ROWS_MAX = 0x7fff_ffff
+const NO_PARAMETERS: EncodedParameters = { address: 0, bytes: 0 }
+
+export class WasmStatement implements Statement {
+  readonly sql: string
+  readonly #connection: StatementConnection
+  readonly #runtime: Runtime
+  #pointer: Pointer
+  #closed: ClosedReason | undefined
+  #running = false
+  /** True while `stepOnce` is in SQLite, which may call functions in JavaScript. */
+  #isExecuting = false
+  #bound = false
+  #columns: readonly string[] | undefined
+  /** `Runtime.generation` at the last run, and when `#columns` was read. */
+  #lastRunGeneration: number | undefined
+  #columnsGeneration: number | undefined
+  #parameterNames: readonly (string | undefined)[] | undefined
+  readonly #columnName = (column: number): string => this.columns[column] ?? String(column + 1)
+
+  constructor(connection: StatementConnection, pointer: Pointer, sql: string) {
+    this.#connection = connection
+    this.#runtime = connection.runtime
+    this.#pointer = pointer
+    this.sql = sql
+  }
+
+  get closed(): boolean {
+    return this.#closed !== undefined || this.#runtime.closedReason !== undefined
+  }
+
+  /** True between the first row and the end. The connection's read transaction stays open meanwhile. */
+  get running(): boolean {
+    return this.#running
+  }
+
+  get columns(): readonly string[] {
+    const pointer = this.usePointer()
+    const { exports, heap, generation } = this.#runtime
+    // A schema change does not make a statement return rows.
+    if (this.#columns?.length === 0) return this.#columns
+    // SQLite recompiles a statement when it runs, so its columns are current if it has run on this generation.
+    const isCurrent = generation !== undefined && this.#lastRunGeneration === generation
+    if (isCurrent && this.#columns && this.#columnsGeneration === generation) return this.#columns
+    const count = exports.sqlite3_column_count(pointer)
+    this.#columns = Array.from({ length: count }, (_, column) => {
+      return heap.readText(exports.sqlite3_column_name(pointer, column) >>> 0) ?? ''
+    })
+    this.#columnsGeneration = isCurrent ? generation : undefined
+    return this.#columns
+  }
+
+  get parameterNames(): readonly (string | undefined)[] {
+    const pointer = this.usePointer()
+    const { exports, heap } = this.#runtime
+    this.#parameterNames ??= Array.from(
+      { length: exports.sqlite3_bind_parameter_count(pointer) },
+      (_, index) => heap.readText(exports.sqlite3_bind_parameter_name(pointer, index + 1) >>> 0),
+    )
+    return this.#parameterNames
+  }
+
+  get parameterCount(): number {
+    return this.parameterNames.length
+  }
+
+  get readonly(): boolean {
+    return this.#runtime.exports.sqlite3_stmt_readonly(this.usePointer()) !== 0
+  }
+
+  get isExplain(): boolean {
+    return this.#runtime.exports.sqlite3_stmt_isexplain(this.usePointer()) !== 0
+  }
+
+  bindCells(cells: Uint8Array, names?: readonly string[]): void {
+    const pointer = this.usePointer()
+    const ordered = names === undefined ? cells : this.#orderCells(cells, names)
+    const address = this.#runtime.heap.writeBytes(ordered)
+    this.#bind(pointer, { address, bytes: ordered.length })
+  }
+
+  bind(parameters: SqlParameters): void {
+    this.#bind(this.usePointer(), this.#encode(parameters))
+  }
+
+  run(parameters?: SqlParameters): void {
+    const pointer = this.usePointer()
+    const { address, bytes } = this.#parametersOrBound(parameters)
+    if (bytes > 0) this.#bound = false
+    this.#runtime.interrupts.begin()
+    this.#readOutput(this.#runtime.exports.ql_run(pointer, address, bytes) >>> 0)
+  }
+
+  stepCells(maxRows: number, maxBytes: number): CellBatch {
+    const output = this.#stepRows(maxRows, maxBytes + OUTPUT_HEADER_BYTES)
+    const { heap } = this.#runtime
+    const used = heap.u32(output + 8)
+    return {
+      rowCount: heap.u32(output + 4),
+      cells: copyOut(heap, output + OUTPUT_HEADER_BYTES, output + used),
+      done: !this.#running,
+    }
+  }
+
+  /** Returns SQLITE_ROW, whose columns are then read from SQLite, or SQLITE_DONE. */
+  stepOnce(): number {
+    const pointer = this.usePointer()
+    const { exports, interrupts } = this.#runtime
+    interrupts.begin()
+    this.#isExecuting = true
+    const code = exports.sqlite3_step(pointer)
+    this.#isExecuting = false
+    this.#running = code === SQLITE_ROW
+    this.#connection.invalidateState()
+    if (this.#closed !== undefined) {
+      exports.sqlite3_finalize(pointer)
+      throw new ClosedError('statement', this.#closed)
+    }
+    if (code !== SQLITE_ROW && code !== SQLITE_DONE) throw this.#error(code)
+    return code
+  }
+
+  step(maxRows: number, options?: StepOptions): RowBatch {
+    const rows: SqlValue[][] = []
+    do {
+      this.#decode(this.#stepRows(maxRows - rows.length, BATCH_BYTES), rows, options)
+    } while (this.#running && rows.length < maxRows)
+    return { rows, done: !this.#running }
+  }
+
+  all(parameters?: SqlParameters, options?: StepOptions): SqlValue[][] {
+    const rows: SqlValue[][] = []
+    this.#decode(this.#query(parameters, ROWS_MAX), rows, options)
+    while (this.#running) this.#decode(this.#stepRows(ROWS_MAX, BATCH_BYTES), rows, options)
+    return rows
+  }
+
+  get(parameters?: SqlParameters, options?: StepOptions): SqlValue[] | undefined {
+    const rows: SqlValue[][] = []
+    this.#decode(this.#query(parameters, 1), rows, options)
+    this.reset()
+    return rows[0]
+  }
+
+  reset(): void {
+    const pointer = this.usePointer()
+    if (!this.#running) return
+    this.#running = false
+    this.#runtime.interrupts.begin()
+    const code = this.#runtime.exports.sqlite3_reset(pointer)
+    this.#connection.invalidateState()
+    if (code !== SQLITE_OK) throw this.#connection.error(code)
+  }
+
+  /** Resets the statement and clears its bindings. */
+  clear(): void {
+    this.reset()
+    if (!this.#bound) return
+    this.#runtime.exports.sqlite3_clear_bindings(this.#pointer)
+    this.#bound = false
+  }
+
+  [Symbol.dispose](): void {
+    this.close('disposed')
+    this.#connection.forget(this)
+  }
+
+  /** Finalises the statement. Later calls throw ClosedError with this reason. */
+  close(reason: ClosedReason): void {
+    if (this.#closed !== undefined) return
+    this.#closed = reason
+    // SQLite must not finalize a statement from within a function that it calls: stepOnce does so afterwards.
+    if (this.#runtime.closedReason === undefined && !this.#isExecuting) {
+      this.#runtime.exports.sqlite3_finalize(this.#pointer)
+    }
+    if (this.#running) this.#connection.invalidateState()
+    this.#pointer = 0
+    this.#running = false
+  }
+
+  usePointer(): Pointer {
+    if (this.#closed !== undefined) throw new ClosedError('statement', this.#closed)
+    this.#runtime.assertOpen()
+    if (this.#isExecuting) {
+      const message = 'a function cannot use the statement that calls it'
+      throw new SqliteError(message, { code: SQLITE_MISUSE })
+    }
+    return this.#pointer
+  }
+
+  #encode(parameters: SqlParameters): EncodedParameters {
+    const ordered = isPositional(parameters)
+      ? parameters
+      : orderByName(new Map(Object.entries(parameters)), this.parameterNames)
+    if (ordered.length !== this.parameterCount) throw this.#wrongCount(ordered.length)
+    return encodeParameters(this.#runtime.heap, ordered)
+  }
+
+  #parametersOrBound(parameters: SqlParameters | undefined): EncodedParameters {
+    if (parameters !== undefined) return this.#encode(parameters)
+    if (!this.#bound && this.parameterCount > 0) throw this.#wrongCount(0)
+    return NO_PARAMETERS
+  }
+
+  #orderCells(cells: Uint8Array, names: readonly string[]): Uint8Array {
+    const split = splitCells(cells)
+    const named = new Map(split.map((cell, index) => [names[index] ?? '', cell]))
+    if (named.size !== split.length || names.length !== split.length) {
+      throw new ParameterError('PARAMETER_COUNT', 'each parameter needs a unique name')
+    }
+    return joinCells(orderByName(named, this.parameterNames))
+  }
+
+  #bind(pointer: Pointer, { address, bytes }: EncodedParameters): void {
+    const given = this.#runtime.heap.u32(address)
+    const code = this.#runtime.exports.ql_bind(pointer, address, bytes)
+    this.#runtime.heap.trimScratch()
+    if (this.#running) this.#connection.invalidateState()
+    this.#running = false
+    this.#bound = code === SQLITE_OK
+    if (code === QL_PARAM_COUNT) throw this.#wrongCount(given)
+    if (code !== SQLITE_OK) throw this.#error(code)
+  }
+
+  #query(parameters: SqlParameters | undefined, maxRows: number): Pointer {
+    const pointer = this.usePointer()
+    if (this.#running) this.reset()
+    const { address, bytes } = this.#parametersOrBound(parameters)
+    const { exports, interrupts } = this.#runtime
+    if (bytes > 0) this.#bound = true
+    interrupts.begin()
+    return this.#readOutput(exports.ql_query(pointer, address, bytes, maxRows, BATCH_BYTES) >>> 0)
+  }
+
+  #stepRows(maxRows: number, maxBytes: number): Pointer {
+    assert(maxRows > 0, 'a step returns at least one row')
+    const pointer = this.usePointer()
+    if (!this.#running) this.#parametersOrBound(undefined)
+    const { exports, interrupts } = this.#runtime
+    interrupts.begin()
+    return this.#readOutput(exports.ql_step_rows(pointer, maxRows, maxBytes) >>> 0)
+  }
+
+  /** Processes the header of an output. Throws if the run failed. */
+  #readOutput(output: Pointer): Pointer {
+    const { heap } = this.#runtime
+    heap.trimScratch()
+    heap.refreshUpTo(output + OUTPUT_HEADER_BYTES)
+    const code = heap.i32[output >>> 2] as number
+    heap.refreshUpTo(output + heap.i32[(output >>> 2) + 2]!)
+    this.#lastRunGeneration = this.#runtime.generation
+    this.#connection.readState(output)
+    this.#running = code === SQLITE_ROW
+    if (code !== SQLITE_ROW && code !== SQLITE_DONE && code !== SQLITE_OK) throw this.#error(code)
+    return output
+  }
+
+  #decode(output: Pointer, rows: SqlValue[][], options: StepOptions | undefined): void {
+    const { heap } = this.#runtime
+    try {
+      const word = output >>> 2
+      const toDecode = {
+        address: output + OUTPUT_HEADER_BYTES,
+        rowCount: heap.i32[word + 1]!,
+        columnCount: heap.i32[word + 3]!,
+        integers: options?.integers ?? this.#connection.integers,
+        columnName: this.#columnName,
+      }
+      decodeRows(heap, toDecode, rows)
+    } catch (error) {
+      this.reset()
+      throw error
+    }
+  }
+
+  #error(code: number): Error {
+    switch (code) {
+      case QL_PARAM_MALFORMED:
+        return new ParameterError('MALFORMED', 'the parameter cells are malformed')
+      case QL_ROW_TOO_BIG:
+        return new SqliteError('a row is too big', { code: SQLITE_TOOBIG })
+      default:
+        return this.#connection.error(code)
+    }
+  }
+
+  #wrongCount(given: number): ParameterError {
+    const expected = this.parameterCount
+    return new ParameterError(
+      'PARAMETER_COUNT',
+      `the statement has ${expected} ${expected === 1 ? 'parameter' : 'parameters'}, not ${given}`,
+    )
+  }
+}
+
+function isPositional(parameters: SqlParameters): parameters is readonly SqlParameter[] {
+  return Array.isArray(parameters)
+}

@@ -1,0 +1,18 @@
+// SQL values as JavaScript values. @quorumlite/wire declares the same types; this package does not depend on it.
+
+/** One type for each storage class of SQLite. */
+export type SqlValue = null | number | bigint | string | Uint8Array
+
+/** SQLite has no boolean type: booleans are stored as 1 or 0. */
+export type SqlParameter = SqlValue | boolean
+
+/** Parameters by position, or by name with or without the prefix `:`, `@` or `$`. */
+export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>
+
+/**
+ * How 64-bit integers are decoded.
+ * - `number`: as number. Beyond 2^53-1, throws INTEGER_OUT_OF_RANGE.
+ * - `bigint`: as bigint.
+ * - `mixed`: as number if it is exact, otherwise as bigint.
+ */
+export type IntegerMode = 'number' | 'bigint' | 'mixed'

@@ -1,0 +1,105 @@
+// The common base of engines and reader engines.
+import { ROW_BYTES_MAX } from '../connection/connection.ts'
+import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
+import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
+import { assert } from '../assert.ts'
+import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
+import type { Runtime } from '../module/runtime.ts'
+
+export interface MemoryUsage {
+  /** Size of the WebAssembly memory, which never shrinks. */
+  readonly memoryBytes: number
+  /** Maximum of `memoryBytes`. */
+  readonly limitBytes: number
+  /** Allocated with malloc, without pages. */
+  readonly allocatedBytes: number
+  /** Free memory in blocks of at least 1 MiB. Smaller blocks may be useless for pages. */
+  readonly freeInLargeBlocksBytes: number
+  /** Page versions that are in use. */
+  readonly pageBytes: number
+  /** Reserved for future page versions. */
+  readonly freePageBytes: number
+  readonly connections: number
+}
+
+/** Every method throws ClosedError once the engine was disposed, or its module failed. */
+export interface EngineBase extends Disposable {
+  readonly sqliteVersion: string
+  readonly closed: boolean
+  memoryUsage(): MemoryUsage
+  /** Allocations fail if the memory would grow beyond this limit. */
+  setMemoryLimit(bytes: number): void
+  /** Maximum duration of one call of SQLite in milliseconds. Undefined: no limit. */
+  setTimeLimit(timeLimitMs: number | undefined): void
+  /**
+   * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands. Undefined: no limit. Most steps
+   * take a few tens of nanoseconds.
+   */
+  setStepLimit(stepsMax: number | undefined): void
+}
+
+export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
+  readonly sqliteVersion: string
+  readonly #runtime: Runtime
+  readonly #stores = new Set<WasmPageStore>()
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
+    runtime.exports.ql_set_row_limit(ROW_BYTES_MAX)
+    this.sqliteVersion = runtime.heap.readText(runtime.exports.sqlite3_libversion()) ?? ''
+  }
+
+  get closed(): boolean {
+    return this.#runtime.closedReason !== undefined
+  }
+
+  memoryUsage(): MemoryUsage {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    exports.ql_memory(heap.out)
+    heap.refresh()
+    const field = (index: number): number => heap.f64(heap.out + 8 * index)
+    return {
+      memoryBytes: field(0),
+      allocatedBytes: field(1),
+      pageBytes: field(2) * PAGE_BYTES,
+      freePageBytes: field(3) * PAGE_BYTES,
+      connections: field(6),
+      limitBytes: field(7),
+      freeInLargeBlocksBytes: field(8),
+    }
+  }
+
+  setMemoryLimit(bytes: number): void {
+    this.#runtime.assertOpen()
+    this.#runtime.exports.ql_set_memory_limit(bytes)
+  }
+
+  setTimeLimit(timeLimitMs: number | undefined): void {
+    assert(timeLimitMs === undefined || timeLimitMs > 0, 'a time limit is positive')
+    this.#runtime.assertOpen()
+    this.#runtime.interrupts.timeLimitMs = timeLimitMs
+  }
+
+  setStepLimit(stepsMax: number | undefined): void {
+    assert(stepsMax === undefined || stepsMax > 0, 'a step limit is positive')
+    this.#runtime.assertOpen()
+    const pollsMax = stepsMax === undefined ? Infinity : Math.ceil(stepsMax / POLL_EVERY_STEPS)
+    this.#runtime.interrupts.pollLimit = pollsMax
+  }
+
+  [Symbol.dispose](): void {
+    for (const store of this.#stores) store[Symbol.dispose]()
+    this.#runtime.close()
+  }
+
+  adopt(pointer: Pointer, name: string): WasmPageStore {
+    const store = new WasmPageStore(this.#runtime, pointer, name, this)
+    this.#stores.add(store)
+    return store
+  }
+
+  onClose(store: WasmPageStore): void {
+    this.#stores.delete(store)
+  }
+}

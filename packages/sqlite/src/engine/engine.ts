@@ -1,0 +1,144 @@
+// An instance of SQLite in WebAssembly, with all databases of one thread.
+import { PAGE_BYTES, SQLITE_OK } from '../module/abi.ts'
+import { assert } from '../assert.ts'
+import { type EngineBase, WasmEngineBase } from './engine-base.ts'
+import { PageStoreError } from '../errors.ts'
+import { isShared, loadModule } from '../module/instantiate.ts'
+import { copyIn, pageStoreError } from '../page-store/page-store-error.ts'
+import type { EngineSharing } from './page-reader.ts'
+import type { PageStore } from '../page-store/page-store.ts'
+import { Runtime } from '../module/runtime.ts'
+import type { WebAssemblyMemory, WebAssemblyModule } from '../module/web-assembly.ts'
+
+export interface EngineOptions {
+  /**
+   * The result of `loadModule`, which may be from another thread. It must be `shared` if the memory is. Default: the package's
+   * module, compiled once per thread.
+   */
+  readonly module?: WebAssemblyModule
+  /** The result of `createMemory`. Shared memory allows reader engines in other threads. */
+  readonly memory?: WebAssemblyMemory
+  /** The clock of `datetime('now')`, in milliseconds since 1970. Default: Date.now. */
+  readonly now?: () => number
+  /** Fills an array with random bytes for `random()` and rowids. Default: node:crypto. */
+  readonly random?: (into: Uint8Array) => void
+  /** While its first element is nonzero, running statements fail with SQLITE_INTERRUPT. Use a SharedArrayBuffer. */
+  readonly interrupt?: Int32Array
+  /** Called every thousand steps of SQLite's virtual machine. Returns true to interrupt. Must not call the engine or throw. */
+  readonly onPoll?: () => boolean
+  /** The clock of the time limit, in milliseconds. Default: performance.now. */
+  readonly monotonicMs?: () => number
+}
+
+/** Every method throws ClosedError once the engine was disposed, or its module failed. */
+export interface Engine extends EngineBase {
+  /**
+   * Creates an empty store, which cannot be read until it has a page 1: restore `blankPage1()` or a whole database.
+   * Throws PageStoreError EXISTS.
+   */
+  createStore(name: string): PageStore
+  /** Page 1 of an empty database in WAL mode. */
+  blankPage1(): Uint8Array
+  /** Whether the page matches this hash (8 bytes, from a pin). The hash depends on the page number. */
+  matchesHash(pgno: number, page: Uint8Array, hash: Uint8Array): boolean
+  /** An argument of `createReaderEngine`, to be posted to other threads. Undefined if the memory is not shared. */
+  readonly sharing: EngineSharing | undefined
+  /**
+   * Registers a reader engine, and returns its number for `createReaderEngine`. Throws PageStoreError STATE if there are 32
+   * already, or if the memory is not shared.
+   */
+  attachReader(): number
+  /**
+   * Releases everything that a reader engine has pinned. Call it only after the reader engine was disposed or its thread has
+   * exited, even during a read.
+   */
+  detachReader(reader: number): void
+  /** Frees page versions that readers in other threads have released. `publish` does the same. */
+  collectReaders(): void
+}
+
+/**
+ * @example
+ * const engine = await createEngine()
+ * const store = engine.createStore('main')
+ * const restore = store.restore()
+ * restore.put(1, engine.blankPage1())
+ * restore.finish(1)
+ * const writer = store.connect({ view: 'speculative', writable: true, profile: 'writer' })
+ * writer.exec('CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)')
+ * store.publish(1)
+ */
+export async function createEngine(options: EngineOptions = {}): Promise<Engine> {
+  const shared = options.memory !== undefined && isShared(options.memory)
+  return new WasmEngine(
+    new Runtime({
+      module: options.module ?? (await loadModule({ shared })),
+      memory: options.memory,
+      now: options.now,
+      random: options.random,
+      flag: options.interrupt,
+      onPoll: options.onPoll,
+      monotonicMs: options.monotonicMs ?? (() => performance.now()),
+    }),
+  )
+}
+
+class WasmEngine extends WasmEngineBase implements Engine {
+  readonly sharing: EngineSharing | undefined
+  readonly #runtime: Runtime
+  readonly #readers = new Set<number>()
+
+  constructor(runtime: Runtime) {
+    super(runtime)
+    this.#runtime = runtime
+    const { memory } = runtime.heap
+    if (isShared(memory)) this.sharing = { memory, address: runtime.exports.ql_share() >>> 0 }
+  }
+
+  createStore(name: string): PageStore {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    const code = exports.ql_store_create(heap.writeText(name).address, heap.out)
+    if (code !== SQLITE_OK) throw pageStoreError(code, `create the store ${name}`)
+    heap.refresh()
+    return this.adopt(heap.u32(heap.out), name)
+  }
+
+  blankPage1(): Uint8Array {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    const page = heap.scratch(PAGE_BYTES)
+    exports.ql_blank_page1(page)
+    return heap.readBytes(page, PAGE_BYTES)
+  }
+
+  matchesHash(pgno: number, page: Uint8Array, hash: Uint8Array): boolean {
+    this.#runtime.assertOpen()
+    if (page.length !== PAGE_BYTES) return false
+    const { exports, heap } = this.#runtime
+    exports.ql_page_hash(pgno, copyIn(heap, page, 'hash a page'), heap.out)
+    return Buffer.compare(heap.readBytes(heap.out, 8), hash) === 0
+  }
+
+  attachReader(): number {
+    this.#runtime.assertOpen()
+    let reader = 0
+    while (this.#readers.has(reader)) reader++
+    if (!this.sharing || this.#runtime.exports.ql_reader_attach(reader) !== SQLITE_OK) {
+      const why = this.sharing ? 'there are 32 readers' : 'the memory is not shared'
+      throw new PageStoreError('STATE', `cannot attach a reader: ${why}`)
+    }
+    this.#readers.add(reader)
+    return reader
+  }
+
+  detachReader(reader: number): void {
+    assert(this.#readers.delete(reader), 'a reader is attached before it is detached')
+    if (!this.closed) this.#runtime.exports.ql_reader_detach(reader)
+  }
+
+  collectReaders(): void {
+    this.#runtime.assertOpen()
+    this.#runtime.exports.ql_readers_collect()
+  }
+}

@@ -1,0 +1,157 @@
+// Reads pages of an engine in another thread. page-reader.wasm finds a page in the writer's shared memory, and this class
+// copies it to the reader's memory. See wasm/src/sharing.h.
+import { readFile } from 'node:fs/promises'
+import {
+  type PageReaderExports,
+  type Pointer,
+  PAGE_BYTES,
+  READERS_MAX,
+  READER_HOLE,
+  READER_MARK_BYTES,
+  READER_RECORD_BYTES,
+} from '../module/abi.ts'
+import { assert } from '../assert.ts'
+import {
+  type WebAssemblyMemory,
+  type WebAssemblyModule,
+  webAssembly,
+} from '../module/web-assembly.ts'
+
+/** Gives other threads access to the committed pages of an engine. It can be posted. */
+export interface EngineSharing {
+  readonly memory: WebAssemblyMemory
+  /** Address of the reader records. */
+  readonly address: number
+}
+
+/** Identifies a store for other threads. It can be posted. An `id` is never reused. */
+export interface StoreAddress {
+  readonly name: string
+  readonly pointer: number
+  readonly id: number
+}
+
+let compiled: Promise<WebAssemblyModule> | undefined
+
+function loadPageReader(): Promise<WebAssemblyModule> {
+  compiled ??= readFile(new URL('../../wasm/page-reader.wasm', import.meta.url)).then((bytes) =>
+    webAssembly.compile(bytes),
+  )
+  return compiled
+}
+
+export class RemotePages {
+  /** Changes when a read begins on another version than the previous one. The schema stays the same until then. */
+  generation = 0
+  readonly #exports: PageReaderExports
+  readonly #sharing: EngineSharing
+  readonly #reader: number
+
+  private constructor(sharing: EngineSharing, reader: number, module: WebAssemblyModule) {
+    assert(reader >= 0 && reader < READERS_MAX, 'the number is from attachReader')
+    const { exports } = new webAssembly.Instance(module, { env: { memory: sharing.memory } })
+    this.#exports = exports as unknown as PageReaderExports
+    this.#sharing = sharing
+    this.#reader = reader
+  }
+
+  static async open(sharing: EngineSharing, reader: number): Promise<RemotePages> {
+    return new RemotePages(sharing, reader, await loadPageReader())
+  }
+
+  /** Imports of the reader's module: see "Readers in other threads" in wasm/include/quorumlite.h. */
+  importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown> {
+    const { address: sharing } = this.#sharing
+    const reader = this.#reader
+    const exports = this.#exports
+    const views = new MemoryPair(this.#sharing.memory, memory)
+    const mark = sharing + READER_RECORD_BYTES * (1 + reader) + READER_MARK_BYTES
+    return {
+      remote_pin: (store: Pointer, id: number, to: Pointer): number => {
+        const pin = exports.ql_reader_pin(sharing, reader, store, id)
+        if (pin >= 0 && views.copyChanged(mark, to >>> 0, store)) this.generation++
+        return pin
+      },
+      remote_unpin: (store: Pointer, pin: number): void => exports.ql_reader_unpin(store, pin),
+      remote_read: (
+        store: Pointer,
+        id: number,
+        pin: number,
+        pgno: number,
+        within: number,
+        to: Pointer,
+        bytes: number,
+      ): number => {
+        const page = exports.ql_reader_find(sharing, reader, store, id, pin, pgno)
+        // The highest addresses are error codes, as no page fits there.
+        const isPage = page > 0 || page < -PAGE_BYTES
+        if (isPage) views.copy((page >>> 0) + within, to >>> 0, bytes)
+        exports.ql_reader_leave(sharing, reader)
+        return isPage ? 0 : page === 0 ? READER_HOLE : page
+      },
+    }
+  }
+}
+
+/** A mark begins with version and change id, which identify the content of the store. */
+const MARK_NAME_WORDS = 4
+
+/** Copies from the writer's memory to the reader's. */
+class MemoryPair {
+  readonly #from: WebAssemblyMemory
+  readonly #to: WebAssemblyMemory
+  #fromBytes: Uint8Array
+  #fromWords: Int32Array
+  #toBytes: Uint8Array
+  #toWords: Int32Array
+  #lastStore: Pointer = 0
+  readonly #lastMark = new Int32Array(MARK_NAME_WORDS)
+
+  constructor(from: WebAssemblyMemory, to: WebAssemblyMemory) {
+    this.#from = from
+    this.#to = to
+    this.#fromBytes = new Uint8Array(from.buffer)
+    this.#fromWords = new Int32Array(from.buffer)
+    this.#toBytes = new Uint8Array(to.buffer)
+    this.#toWords = new Int32Array(to.buffer)
+  }
+
+  /** Copies a mark. Returns whether mark or store differ from the last call. */
+  copyChanged(from: Pointer, to: Pointer, store: Pointer): boolean {
+    this.copy(from, to, READER_MARK_BYTES)
+    const at = to >>> 2
+    let changed = this.#lastStore !== store
+    this.#lastStore = store
+    for (let word = 0; word < MARK_NAME_WORDS; word++) {
+      const now = this.#toWords[at + word] as number
+      if (this.#lastMark[word] === now) continue
+      this.#lastMark[word] = now
+      changed = true
+    }
+    return changed
+  }
+
+  copy(from: Pointer, to: Pointer, bytes: number): void {
+    if (from + bytes > this.#fromBytes.length) {
+      this.#fromBytes = new Uint8Array(this.#from.buffer)
+      this.#fromWords = new Int32Array(this.#from.buffer)
+    }
+    // The reader's memory has grown, so the old views are detached and empty.
+    if (this.#toBytes.length === 0) {
+      this.#toBytes = new Uint8Array(this.#to.buffer)
+      this.#toWords = new Int32Array(this.#to.buffer)
+    }
+    if ((from | to | bytes) & 3) {
+      this.#toBytes.set(this.#fromBytes.subarray(from, from + bytes), to)
+      return
+    }
+    // A loop over words is faster than `set`, which copies from shared memory byte by byte.
+    const target = this.#toWords
+    const source = this.#fromWords
+    const begin = from >>> 2
+    const end = begin + (bytes >>> 2)
+    for (let at = begin, into = to >>> 2; at < end; at++, into++) {
+      target[into] = source[at] as number
+    }
+  }
+}

@@ -1,0 +1,129 @@
+// Runs SQLite on the committed pages of an engine in another thread, without sending messages to that thread.
+import {
+  QL_NOT_A_DATABASE,
+  SQLITE_ABORT_ROLLBACK,
+  SQLITE_OK,
+  SQLITE_PROTOCOL,
+} from '../module/abi.ts'
+import type { Connection, ConnectOptions } from '../connection/connection.ts'
+import { type EngineBase, WasmEngineBase } from './engine-base.ts'
+import type { EngineOptions } from './engine.ts'
+import { ClosedError, PageStoreError } from '../errors.ts'
+import { loadModule } from '../module/instantiate.ts'
+import { pageStoreError } from '../page-store/page-store-error.ts'
+import { type EngineSharing, type StoreAddress, RemotePages } from './page-reader.ts'
+import type { WasmPageStore } from '../page-store/wasm-page-store.ts'
+import { Runtime } from '../module/runtime.ts'
+
+export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory'> {
+  /** `Engine.sharing` of the engine that has the stores. */
+  readonly sharing: EngineSharing
+  /** The result of its `attachReader`. Only one reader engine may use it. */
+  readonly reader: number
+}
+
+/** A store of another engine. Each read transaction sees the version that is committed when it begins. */
+export interface ReaderStore extends Disposable {
+  readonly name: string
+  readonly closed: boolean
+  /** The version of the last read. */
+  readonly committedVersion: number
+  /**
+   * Reads fail with SQLITE_ERROR_SNAPSHOT if the store's engine has evicted the snapshot, and with SQLITE_ABORT_ROLLBACK if the
+   * store was disposed.
+   */
+  connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection
+}
+
+/** Every method throws ClosedError once the engine was disposed, or its module failed. */
+export interface ReaderEngine extends EngineBase {
+  /** Throws ClosedError if the store was disposed, PageStoreError STATE if it is empty. */
+  open(store: StoreAddress): ReaderStore
+}
+
+/**
+ * Creates an engine that reads the stores of another engine. It has its own memory, so its failures do not affect the stores.
+ * After disposing it, call `detachReader` of the other engine.
+ *
+ * @example
+ * // Where the stores are:
+ * const engine = await createEngine({ memory: createMemory({ shared: true }) })
+ * worker.postMessage({ sharing: engine.sharing, reader: engine.attachReader(), store: store.address })
+ * // In the worker:
+ * using reader = await createReaderEngine({ sharing, reader })
+ * const connection = reader.open(store).connect({ profile: 'reader' })
+ * connection.cached('SELECT count(*) FROM t').get()
+ */
+export async function createReaderEngine(options: ReaderEngineOptions): Promise<ReaderEngine> {
+  const runtime = new Runtime({
+    module: options.module ?? (await loadModule()),
+    remote: await RemotePages.open(options.sharing, options.reader),
+    now: options.now,
+    random: options.random,
+    flag: options.interrupt,
+    onPoll: options.onPoll,
+    monotonicMs: options.monotonicMs ?? (() => performance.now()),
+  })
+  return new WasmReaderEngine(runtime)
+}
+
+class WasmReaderEngine extends WasmEngineBase implements ReaderEngine {
+  readonly #runtime: Runtime
+  #opened = 0
+
+  constructor(runtime: Runtime) {
+    super(runtime)
+    this.#runtime = runtime
+  }
+
+  open({ name, pointer, id }: StoreAddress): ReaderStore {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    const own = heap.writeText(String(++this.#opened))
+    const code = exports.ql_remote_open(own.address, pointer, id, heap.out)
+    if (code !== SQLITE_OK) throw openError(code, name)
+    heap.refresh()
+    return new RemoteStore(this.adopt(heap.u32(heap.out), name))
+  }
+}
+
+class RemoteStore implements ReaderStore {
+  readonly #store: WasmPageStore
+
+  constructor(store: WasmPageStore) {
+    this.#store = store
+  }
+
+  get name(): string {
+    return this.#store.name
+  }
+
+  get closed(): boolean {
+    return this.#store.closed
+  }
+
+  get committedVersion(): number {
+    return this.#store.committedVersion
+  }
+
+  connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection {
+    return this.#store.connect({ ...options, view: 'committed' })
+  }
+
+  [Symbol.dispose](): void {
+    this.#store[Symbol.dispose]()
+  }
+}
+
+function openError(code: number, name: string): Error {
+  switch (code) {
+    case SQLITE_ABORT_ROLLBACK:
+      return new ClosedError(`store ${name}`, 'disposed')
+    case QL_NOT_A_DATABASE:
+      return new PageStoreError('STATE', `cannot open ${name}: it has no page 1 yet`)
+    case SQLITE_PROTOCOL:
+      return new PageStoreError('STATE', `cannot open ${name}: readers use too many versions`)
+    default:
+      return pageStoreError(code, `open ${name}`)
+  }
+}

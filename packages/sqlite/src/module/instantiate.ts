@@ -1,0 +1,171 @@
+// Compiles quorumlite.wasm, and instantiates it with memory, clock, randomness and a function that polls for interrupts.
+import { randomFillSync } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { type Exports, type Pointer, ABI_VERSION, SQLITE_OK } from './abi.ts'
+import { assert, AssertionError } from '../assert.ts'
+import type { RemotePages } from '../engine/page-reader.ts'
+import { type WebAssemblyMemory, type WebAssemblyModule, webAssembly } from './web-assembly.ts'
+
+export interface InstantiateOptions {
+  readonly module: WebAssemblyModule
+  readonly memory?: WebAssemblyMemory | undefined
+  readonly now?: (() => number) | undefined
+  readonly random?: ((into: Uint8Array) => void) | undefined
+  readonly poll: () => number
+  readonly callFunction: HostFunctionCall
+  /** Set in a reader engine, which reads the pages of another instance. */
+  readonly remote?: RemotePages | undefined
+  /** Called for every exception that the module throws. Its state is undefined afterwards. Returns the error to throw. */
+  readonly onTrap: (cause: unknown) => Error
+}
+
+/** SQLite calls the function that `ql_create_function` registered under `id`. It must not throw. */
+export type HostFunctionCall = (
+  id: number,
+  context: Pointer,
+  count: number,
+  values: Pointer,
+) => void
+
+export interface Instance {
+  readonly exports: Exports
+  readonly memory: WebAssemblyMemory
+}
+
+export interface ModuleOptions {
+  /** Whether the module will use shared memory. One compiled module cannot use both kinds. Default: false. */
+  readonly shared?: boolean
+}
+
+let compiled: Promise<WebAssemblyModule> | undefined
+let compiledShared: Promise<WebAssemblyModule> | undefined
+
+/** Compiles the package's module once per thread. The result can be posted to other threads. */
+export function loadModule(options: ModuleOptions = {}): Promise<WebAssemblyModule> {
+  if (options.shared) return (compiledShared ??= readModule().then(shareMemory).then(compile))
+  return (compiled ??= readModule().then(compile))
+}
+
+function readModule(): Promise<Uint8Array> {
+  return readFile(new URL('../../wasm/quorumlite.wasm', import.meta.url))
+}
+
+function compile(bytes: Uint8Array): Promise<WebAssemblyModule> {
+  return webAssembly.compile(bytes)
+}
+
+/** The bytes that import `env.memory` (kind 2), up to the flags of its limits. */
+const MEMORY_IMPORT = Buffer.from('\x03env\x06memory\x02', 'latin1')
+const LIMITS_WITH_MAXIMUM = 1
+const LIMITS_SHARED_WITH_MAXIMUM = 3
+
+/** The modules for shared and unshared memory differ only in this byte. */
+function shareMemory(bytes: Uint8Array): Uint8Array {
+  const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(MEMORY_IMPORT)
+  const flags = at + MEMORY_IMPORT.length
+  assert(at > 0 && bytes[flags] === LIMITS_WITH_MAXIMUM, 'the module imports its memory')
+  bytes[flags] = LIMITS_SHARED_WITH_MAXIMUM
+  return bytes
+}
+
+export function instantiate(options: InstantiateOptions): Instance {
+  const memory = options.memory ?? createMemory()
+  const random = options.random ?? fillRandomly
+  const instance = new webAssembly.Instance(options.module, {
+    env: {
+      memory,
+      now: options.now ?? Date.now,
+      poll: options.poll,
+      call_function: options.callFunction,
+      random: (address: number, bytes: number): void => {
+        // Copied, because some sources of randomness reject views of shared memory.
+        const fresh = new Uint8Array(bytes)
+        random(fresh)
+        new Uint8Array(memory.buffer, address >>> 0, bytes).set(fresh)
+      },
+      ...(options.remote?.importsFor(memory) ?? NO_REMOTE_PAGES),
+    },
+  })
+  const initialize = instance.exports['_initialize'] as (() => void) | undefined
+  initialize?.()
+  const exports = guardExports(instance.exports, options.onTrap)
+  assert(exports.ql_abi() === ABI_VERSION, 'module and package have the same ABI version')
+  assert(exports.sqlite3_initialize() === SQLITE_OK, 'SQLite initialises')
+  return { exports, memory }
+}
+
+/** Only reader engines have remote stores. */
+const NO_REMOTE_PAGES: Readonly<Record<string, () => never>> = {
+  remote_pin: unreachable,
+  remote_unpin: unreachable,
+  remote_read: unreachable,
+}
+
+function unreachable(): never {
+  throw new AssertionError('only reader engines read remote pages')
+}
+
+export interface MemoryOptions {
+  /** Initial size. 0 selects the minimum that the module needs. Default: 16 MiB. */
+  readonly initialBytes?: number
+  /** Allows other threads to read the pages: see `Engine.sharing`. Default: false. */
+  readonly shared?: boolean
+}
+
+/** Creates a memory with the limits that the module requires. Throws RangeError if the system has no address space. */
+export function createMemory(options: MemoryOptions = {}): WebAssemblyMemory {
+  const { initialBytes = INITIAL_BYTES, shared = false } = options
+  const initial = Math.max(MEMORY_PAGES_MIN, Math.ceil(initialBytes / WASM_PAGE_BYTES))
+  return new webAssembly.Memory({ initial, maximum: MEMORY_PAGES_MAX, shared })
+}
+
+export function isShared(memory: WebAssemblyMemory): boolean {
+  return memory.buffer instanceof SharedArrayBuffer
+}
+
+const WASM_PAGE_BYTES = 64 * 1024
+const INITIAL_BYTES = 16 << 20
+/** Static data and stack of the module, as linked by wasm/build.sh. */
+const MEMORY_PAGES_MIN = 18
+const MEMORY_PAGES_MAX = 65_536
+
+function fillRandomly(into: Uint8Array): void {
+  randomFillSync(into)
+}
+
+type AnyFunction = (...values: unknown[]) => unknown
+
+/** Wraps the exported functions to report traps. */
+function guardExports(
+  raw: Readonly<Record<string, unknown>>,
+  onTrap: (cause: unknown) => Error,
+): Exports {
+  const guarded: Record<string, AnyFunction> = {}
+  for (const [name, value] of Object.entries(raw)) {
+    if (typeof value !== 'function') continue
+    guarded[name] = guard(value as AnyFunction, onTrap)
+  }
+  return guarded as unknown as Exports
+}
+
+/** Fixed parameters are several times faster than a rest parameter. */
+const FIXED_PARAMETERS = 6
+
+function guard(call: AnyFunction, onTrap: (cause: unknown) => Error): AnyFunction {
+  if (call.length > FIXED_PARAMETERS) {
+    return (...values) => {
+      try {
+        return call(...values)
+      } catch (cause) {
+        throw onTrap(cause)
+      }
+    }
+  }
+  return (a, b, c, d, e, f) => {
+    try {
+      return call(a, b, c, d, e, f)
+    } catch (cause) {
+      throw onTrap(cause)
+    }
+  }
+}

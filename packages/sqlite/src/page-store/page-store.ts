@@ -1,0 +1,183 @@
+// The interfaces of a page store: one database in memory, with every version of a page that a reader can still see.
+import type { Connection, ConnectOptions } from '../connection/connection.ts'
+import type { StoreAddress } from '../engine/page-reader.ts'
+import type { Pointer } from '../module/abi.ts'
+import type { Runtime } from '../module/runtime.ts'
+import type { PinnedVersion } from './pinned-version.ts'
+
+export interface ApplyOptions {
+  /** Whether to verify the checksums before and after the commit. Default: true. */
+  readonly verify?: boolean
+}
+
+/** Every method throws ClosedError once the store is disposed. */
+export interface PageStore extends Disposable {
+  readonly name: string
+  readonly closed: boolean
+  /** The version that readers see. 0 in an empty store. */
+  readonly committedVersion: number
+  /** The version that the next write is based on. Equal to committedVersion if there are no speculative versions. */
+  readonly speculativeVersion: number
+  /** Number of versions that are neither published nor aborted. */
+  readonly speculativeCount: number
+  /** Of the committed version. */
+  readonly pageCount: number
+  /** Of the committed version, 16 hexadecimal digits. */
+  readonly checksum: string
+
+  /** Identifies the open store to reader engines in other threads. It can be posted to them. */
+  readonly address: StoreAddress
+  /** Limits the size of the database. Writes beyond it fail with SQLITE_FULL. */
+  setMaxPages(pages: number): void
+  /** Limits the pages that one transaction writes. Larger ones fail with SQLITE_FULL. Default: 256 MiB. */
+  setMaxTransactionBytes(bytes: number): void
+  /** The state of the store in one call. */
+  info(): StoreInfo
+
+  /** Throws PageStoreError STATE while the store is empty. */
+  connect(options: ConnectOptions): Connection
+  /**
+   * Encodes the oldest speculative version that was not taken yet; undefined if there is none. A commit longer than
+   * `bytesMax` is encoded in fragments of that size, one at a time. Throws PageStoreError PAGE_DAMAGED.
+   */
+  takeCommit(bytesMax?: number): EncodedCommit | undefined
+  /** Commits the oldest `count` speculative versions: new read transactions see them. */
+  publish(count: number): void
+  /** Discards all speculative versions, and closes the connections and statements that saw one. */
+  abort(): void
+  /**
+   * Makes an encoded commit of another store the next committed version. Open read transactions keep theirs.
+   * Throws PageStoreError; the store is unchanged then.
+   */
+  apply(bytes: Uint8Array, options?: ApplyOptions): void
+  /**
+   * Stores the next fragment of another store's commit. The commit is based on the committed version, which must not change
+   * until `applyStaged`. Throws PageStoreError; earlier fragments are kept then.
+   */
+  stageFragment(fragment: Uint8Array): void
+  /** Publishes the staged fragments, as `apply` does. Throws PageStoreError. */
+  applyStaged(header: Uint8Array, options?: ApplyOptions): void
+  /** Discards the staged fragments, if any. */
+  dropStaged(): void
+  beginImport(): ImportWriter
+  restore(options?: RestoreOptions): RestoreWriter
+  /**
+   * Creates a store with the content of the committed version. Pages are shared until one of the stores changes them, so this
+   * takes less than a millisecond. The first change in each 4 MiB of either store takes about 50 µs and 50 KB more.
+   * Throws PageStoreError EXISTS, STATE (this store is empty), NO_MEMORY.
+   */
+  fork(name: string): PageStore
+
+  /** Pins the committed version. */
+  pin(): PinnedVersion
+  /** Stops listing pages that were deleted at or before this version in `changedPages`. */
+  forgetDeletedPages(throughVersion: number): void
+  /**
+   * Closes all readers with a snapshot of this version or an older one, and frees the pages that only they used. Their
+   * methods throw ClosedError with reason `evicted`. Returns their number.
+   */
+  evictReaders(throughVersion: number): number
+  /**
+   * Releases snapshots of readers in other threads, up to this version but not the committed one. Their reads fail with
+   * SQLITE_ERROR_SNAPSHOT; the next read begins with a new snapshot.
+   */
+  evictRemoteReaders(throughVersion: number): void
+  /**
+   * Returns the numbers of pages that do not match their stored hashes. Throws PageStoreError DIVERGED if all pages match, but
+   * the hashes do not match the checksum of the database.
+   */
+  verify(): number[]
+  /** Replaces a corrupt page. Throws PageStoreError PAGE_DAMAGED if the new bytes do not match the stored hash. */
+  repairPage(pgno: number, page: Uint8Array): void
+}
+
+export interface StoreInfo {
+  readonly committedVersion: number
+  readonly speculativeVersion: number
+  readonly speculativeCount: number
+  /** Speculative versions that `takeCommit` has not returned yet. */
+  readonly untakenCount: number
+  /** `pageCount` and `checksum` are of the committed version, `speculative...` of the speculative one. */
+  readonly pageCount: number
+  readonly checksum: string
+  readonly speculativePageCount: number
+  readonly speculativeChecksum: string
+  readonly connections: number
+  /** The oldest version that a connection or a pin uses; undefined if there is none. */
+  readonly oldestPinnedVersion: number | undefined
+  readonly pinnedVersions: number
+  /** The oldest version that readers in other threads use. */
+  readonly oldestRemoteVersion: number | undefined
+  /** Snapshots of readers in other threads: those in use, and all that were ever taken (modulo 2^32). */
+  readonly remotePins: number
+  readonly remotePinsTaken: number
+  /** Pages that exist only for pinned versions. */
+  readonly heldPages: number
+  /** Whether a write transaction or an import is open. */
+  readonly writing: boolean
+  readonly maxPages: number
+  readonly maxTransactionBytes: number
+}
+
+/** One commit, encoded for other stores. */
+export interface EncodedCommit {
+  /** Versions are local to a store, and not comparable between nodes. */
+  readonly version: number
+  readonly pageCount: number
+  /** Checksums of the database, 16 hexadecimal digits. */
+  readonly checksumBefore: string
+  readonly checksumAfter: string
+  /** The argument of `apply`; a copy. Empty if the commit has fragments. */
+  readonly bytes: Uint8Array
+  /** Set if the commit is longer than the `bytesMax` of `takeCommit`, or than the free memory. */
+  readonly fragments: CommitFragments | undefined
+}
+
+/** The arguments of `stageFragment` and `applyStaged`, in this order. */
+export interface CommitFragments {
+  /** Pages that the commit wrote. Each takes at most 8 + 4096 bytes of a fragment. */
+  readonly pagesWritten: number
+  /**
+   * The next fragment, a copy; undefined after the last one. Throws PageStoreError STATE if the commit was published or
+   * aborted meanwhile, PAGE_DAMAGED if a page that it is based on is corrupt.
+   */
+  next(): Uint8Array | undefined
+  /** Available after the last fragment. */
+  readonly header: Uint8Array
+}
+
+/** Replaces the whole content by the pages of a database file, as one speculative version. */
+export interface ImportWriter {
+  /** Pages of 4096 bytes, in any order. Missing pages are zeros. */
+  put(pgno: number, page: Uint8Array): void
+  /**
+   * Creates the version. Closes each connection that would see the new content, because its schema or text encoding may
+   * differ. Throws PageStoreError UNSUPPORTED_DATABASE_FILE; the import stays open then.
+   */
+  finish(pageCount: number): void
+  /** Discards the import; the store is unchanged. */
+  cancel(): void
+}
+
+/** Fills an empty store with the pages of a checkpoint or a snapshot. To cancel, dispose the store. */
+export interface RestoreWriter {
+  /** Verifies the page if its `hash` (8 bytes, from `changedPages`) is given. Throws PageStoreError PAGE_DAMAGED. */
+  put(pgno: number, page: Uint8Array, hash?: Uint8Array): void
+  /**
+   * Makes the pages the committed version. If the checksum is not the expected one, disposes the store and throws
+   * PageStoreError DIVERGED.
+   */
+  finish(pageCount: number, expectedChecksum?: string): void
+}
+
+export interface RestoreOptions {
+  /** Stores of the same engine. Pages that one of them contains are shared instead of copied. Default: none. */
+  readonly sharePagesWith?: readonly PageStore[]
+}
+
+/** The store as seen by the classes that implement parts of it. */
+export interface StoreHandle extends PageStore {
+  readonly runtime: Runtime
+  /** Throws ClosedError. */
+  usePointer(): Pointer
+}

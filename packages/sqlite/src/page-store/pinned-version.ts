@@ -1,0 +1,166 @@
+// A pinned version of a store, for checkpoints, snapshots and exports: access to pages without SQL.
+import {
+  type Pointer,
+  PAGE_BYTES,
+  QL_DOOMED,
+  QL_HOLE,
+  QL_PAGE_DAMAGED,
+  SQLITE_OK,
+} from '../module/abi.ts'
+import { type ClosedReason, ClosedError } from '../errors.ts'
+import { pageStoreError } from './page-store-error.ts'
+import type { Runtime } from '../module/runtime.ts'
+
+export interface ChangedPage {
+  readonly pgno: number
+  /** 8 bytes; undefined if the page was deleted. */
+  readonly hash: Uint8Array | undefined
+  /** A view of the module's memory, valid until the next call of the engine. Undefined if the page was deleted. */
+  readonly data: Uint8Array | undefined
+}
+
+export interface ChangedPages {
+  /** In ascending order. */
+  readonly pages: readonly ChangedPage[]
+  /** Pass it as `fromPgno` to continue, even if `pages` is empty. Undefined at the end. */
+  readonly next: number | undefined
+}
+
+export interface VerifiedPages {
+  /** Pages that do not match their stored hashes. */
+  readonly corrupt: readonly number[]
+  /** The XOR of the computed hashes. The XOR over all pages is the database's checksum. */
+  readonly hash: bigint
+  readonly next: number | undefined
+}
+
+/** Every method throws ClosedError once the pin is released or its store is disposed. */
+export interface PinnedVersion extends Disposable {
+  readonly version: number
+  readonly pageCount: number
+  /** 16 hexadecimal digits. */
+  readonly checksum: string
+  /**
+   * Pages that changed after `sinceVersion` (0: all pages), from `fromPgno` on, at most `maxPages`. A call takes limited time,
+   * even in a large database.
+   */
+  changedPages(sinceVersion: number, fromPgno: number, maxPages: number): ChangedPages
+  /** A view of the page, valid until the next call of the engine. Undefined if the page does not exist. */
+  page(pgno: number): Uint8Array | undefined
+  /** Verifies the hashes of at most `maxPages` pages. */
+  verify(fromPgno: number, maxPages: number): VerifiedPages
+  release(): void
+}
+
+/** Page numbers that one call examines, which takes a few hundred microseconds. */
+const SCAN_PAGES_MAX = 65_536
+const CHANGE_RECORD_BYTES = 16
+const KIND_PAGE = 1
+
+export class WasmPinnedVersion implements PinnedVersion {
+  readonly version: number
+  readonly pageCount: number
+  readonly checksum: string
+
+  readonly #runtime: Runtime
+  readonly #onRelease: (pin: WasmPinnedVersion) => void
+  #pointer: Pointer
+  #closed: ClosedReason | undefined
+
+  constructor(runtime: Runtime, pointer: Pointer, onRelease: (pin: WasmPinnedVersion) => void) {
+    const { exports, heap } = runtime
+    const { out } = heap
+    exports.ql_pin_info(pointer, out)
+    heap.refresh()
+    this.version = heap.f64(out)
+    this.checksum = heap.hex64(out + 8)
+    this.pageCount = heap.u32(out + 16)
+    this.#runtime = runtime
+    this.#pointer = pointer
+    this.#onRelease = onRelease
+  }
+
+  changedPages(sinceVersion: number, fromPgno: number, maxPages: number): ChangedPages {
+    const pin = this.#use()
+    const { exports, heap } = this.#runtime
+    const since = sinceVersion === 0 ? -1 : sinceVersion
+    const records = heap.allocate(8 + CHANGE_RECORD_BYTES * maxPages)
+    try {
+      const code = exports.ql_pin_changes(pin, since, fromPgno, SCAN_PAGES_MAX, maxPages, records)
+      if (code !== SQLITE_OK) throw this.#error(code, 'list the changed pages')
+      heap.refresh()
+      const next = heap.u32(records)
+      const count = heap.u32(records + 4)
+      const pages = Array.from({ length: count }, (_, index) =>
+        this.#changedPage(records + 8 + CHANGE_RECORD_BYTES * index),
+      )
+      return { pages, next: next === 0 ? undefined : next }
+    } finally {
+      heap.free(records)
+    }
+  }
+
+  page(pgno: number): Uint8Array | undefined {
+    const pin = this.#use()
+    const { exports, heap } = this.#runtime
+    const code = exports.ql_pin_page(pin, pgno, heap.out)
+    if (code === QL_HOLE) return undefined
+    if (code !== SQLITE_OK) throw this.#error(code, `read page ${pgno}`)
+    heap.refresh()
+    const address = heap.u32(heap.out)
+    return heap.u8.subarray(address, address + PAGE_BYTES)
+  }
+
+  verify(fromPgno: number, maxPages: number): VerifiedPages {
+    const pin = this.#use()
+    const { exports, heap } = this.#runtime
+    const { out } = heap
+    const code = exports.ql_pin_verify(pin, fromPgno, maxPages, out)
+    heap.refresh()
+    const hash = heap.view.getBigUint64(out + 8, true)
+    if (code === QL_PAGE_DAMAGED) {
+      const corrupt = heap.u32(out + 4)
+      return { corrupt: [corrupt], hash, next: corrupt < this.pageCount ? corrupt + 1 : undefined }
+    }
+    if (code !== SQLITE_OK) throw this.#error(code, 'verify the pages')
+    const next = heap.u32(out)
+    return { corrupt: [], hash, next: next === 0 ? undefined : next }
+  }
+
+  release(): void {
+    this.close('disposed')
+  }
+
+  [Symbol.dispose](): void {
+    this.close('disposed')
+  }
+
+  close(reason: ClosedReason): void {
+    if (this.#closed !== undefined) return
+    this.#closed = reason
+    if (this.#runtime.closedReason === undefined)
+      this.#runtime.exports.ql_pin_release(this.#pointer)
+    this.#pointer = 0
+    this.#onRelease(this)
+  }
+
+  #use(): Pointer {
+    if (this.#closed !== undefined) throw new ClosedError('pinned version', this.#closed)
+    this.#runtime.assertOpen()
+    return this.#pointer
+  }
+
+  #changedPage(record: Pointer): ChangedPage {
+    const { heap } = this.#runtime
+    const pgno = heap.u32(record)
+    if (heap.u32(record + 4) !== KIND_PAGE) {
+      return { pgno, hash: undefined, data: undefined }
+    }
+    return { pgno, hash: heap.readBytes(record + 8, 8), data: this.page(pgno) }
+  }
+
+  #error(code: number, operation: string): Error {
+    if (code === QL_DOOMED) return new ClosedError('pinned version', 'aborted')
+    return pageStoreError(code, operation)
+  }
+}

@@ -1,0 +1,319 @@
+// The page store of the WebAssembly module (wasm/README.md).
+import { assert } from '../assert.ts'
+import { type Connection, type ConnectOptions, WasmConnection } from '../connection/connection.ts'
+import type { StoreAddress } from '../engine/page-reader.ts'
+import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
+import {
+  type Pointer,
+  APPLY_UNVERIFIED,
+  ENTRY_FLAG_IMPORT,
+  OPEN_SPECULATIVE,
+  OPEN_WRITABLE,
+  PAGE_BYTES,
+  QL_NOT_A_DATABASE,
+  SQLITE_OK,
+} from '../module/abi.ts'
+import type { Runtime } from '../module/runtime.ts'
+import { encodeNextCommit } from './encoded-commit.ts'
+import { copyIn, pageStoreError } from './page-store-error.ts'
+import type {
+  ApplyOptions,
+  EncodedCommit,
+  ImportWriter,
+  PageStore,
+  RestoreOptions,
+  RestoreWriter,
+  StoreHandle,
+  StoreInfo,
+} from './page-store.ts'
+import { WasmImport, WasmRestore } from './page-writers.ts'
+import { type PinnedVersion, WasmPinnedVersion } from './pinned-version.ts'
+
+/** The engine that the store belongs to. */
+export interface PageStoreOwner {
+  onClose(store: WasmPageStore): void
+  /** Wraps a store that the module has created. */
+  adopt(pointer: Pointer, name: string): WasmPageStore
+}
+
+const VERIFIED_PAGES_PER_CALL = 4096
+
+export class WasmPageStore implements StoreHandle {
+  readonly name: string
+  readonly runtime: Runtime
+
+  readonly #owner: PageStoreOwner
+  readonly #connections = new Set<WasmConnection>()
+  readonly #pins = new Set<WasmPinnedVersion>()
+  #pointer: Pointer
+  #closed: ClosedReason | undefined
+  #import: WasmImport | undefined
+  /** Speculative versions that imports created. */
+  #importedVersions: number[] = []
+
+  constructor(runtime: Runtime, pointer: Pointer, name: string, owner: PageStoreOwner) {
+    this.runtime = runtime
+    this.name = name
+    this.#pointer = pointer
+    this.#owner = owner
+  }
+
+  get closed(): boolean {
+    return this.#closed !== undefined || this.runtime.closedReason !== undefined
+  }
+
+  get committedVersion(): number {
+    return this.runtime.heap.f64(this.#readInfo())
+  }
+
+  get speculativeVersion(): number {
+    return this.runtime.heap.f64(this.#readInfo() + 8)
+  }
+
+  get speculativeCount(): number {
+    return this.runtime.heap.u32(this.#readInfo() + 40)
+  }
+
+  get pageCount(): number {
+    return this.runtime.heap.u32(this.#readInfo() + 32)
+  }
+
+  get checksum(): string {
+    return this.runtime.heap.hex64(this.#readInfo() + 16)
+  }
+
+  get address(): StoreAddress {
+    const pointer = this.usePointer()
+    return { name: this.name, pointer, id: this.runtime.exports.ql_store_id(pointer) >>> 0 }
+  }
+
+  info(): StoreInfo {
+    const at = this.#readInfo()
+    const { heap } = this.runtime
+    const oldest = heap.f64(at + 56)
+    const oldestRemote = heap.f64(at + 80)
+    return {
+      committedVersion: heap.f64(at),
+      speculativeVersion: heap.f64(at + 8),
+      checksum: heap.hex64(at + 16),
+      speculativeChecksum: heap.hex64(at + 24),
+      pageCount: heap.u32(at + 32),
+      speculativePageCount: heap.u32(at + 36),
+      speculativeCount: heap.u32(at + 40),
+      untakenCount: heap.u32(at + 44),
+      connections: heap.u32(at + 48),
+      pinnedVersions: heap.u32(at + 52),
+      oldestPinnedVersion: oldest < 0 ? undefined : oldest,
+      oldestRemoteVersion: oldestRemote < 0 ? undefined : oldestRemote,
+      remotePins: heap.u32(at + 88),
+      remotePinsTaken: heap.u32(at + 92),
+      heldPages: heap.u32(at + 64),
+      writing: heap.u32(at + 68) !== 0,
+      maxPages: heap.u32(at + 72),
+      maxTransactionBytes: heap.u32(at + 76) * PAGE_BYTES,
+    }
+  }
+
+  setMaxPages(pages: number): void {
+    assert(Number.isSafeInteger(pages) && pages > 0, 'the limit of pages is positive')
+    this.runtime.exports.ql_store_set_limits(this.usePointer(), pages, 0)
+  }
+
+  setMaxTransactionBytes(bytes: number): void {
+    assert(bytes >= PAGE_BYTES, 'a transaction may write at least one page')
+    this.runtime.exports.ql_store_set_limits(this.usePointer(), 0, Math.floor(bytes / PAGE_BYTES))
+  }
+
+  connect(options: ConnectOptions): Connection {
+    const store = this.usePointer()
+    const speculative = options.view === 'speculative'
+    assert(speculative || !options.writable, 'a writable connection has the speculative view')
+    const { exports, heap } = this.runtime
+    const flags = (speculative ? OPEN_SPECULATIVE : 0) | (options.writable ? OPEN_WRITABLE : 0)
+    const code = exports.ql_open(store, flags, heap.out)
+    if (code === QL_NOT_A_DATABASE) {
+      throw new PageStoreError('STATE', `cannot connect to ${this.name}: it has no page 1 yet`)
+    }
+    if (code !== SQLITE_OK) throw pageStoreError(code, `connect to ${this.name}`)
+    heap.refresh()
+    const pointer = heap.u32(heap.out)
+    const connection = new WasmConnection(this.runtime, pointer, options, (closed) =>
+      this.#connections.delete(closed),
+    )
+    this.#connections.add(connection)
+    return connection
+  }
+
+  takeCommit(bytesMax = 0): EncodedCommit | undefined {
+    return encodeNextCommit(this, bytesMax)
+  }
+
+  publish(count: number): void {
+    const published = this.runtime.exports.ql_publish(this.usePointer(), count)
+    assert(published === count, 'all published versions exist')
+    if (this.#importedVersions.length === 0) return
+    const { committedVersion } = this
+    const later = this.#importedVersions.filter((version) => version > committedVersion)
+    if (later.length < this.#importedVersions.length) this.#closeConnections('committed')
+    this.#importedVersions = later
+  }
+
+  abort(): void {
+    this.runtime.exports.ql_abort(this.usePointer())
+    this.#import?.invalidate('aborted')
+    this.#import = undefined
+    this.#importedVersions = []
+    for (const connection of this.#connections)
+      if (connection.sawAbortedVersion) connection.close('aborted')
+  }
+
+  apply(bytes: Uint8Array, options: ApplyOptions = {}): void {
+    this.#applyWith('ql_apply', bytes, options)
+  }
+
+  stageFragment(fragment: Uint8Array): void {
+    const store = this.usePointer()
+    const { exports, heap } = this.runtime
+    const operation = `stage a fragment of a commit to ${this.name}`
+    const code = exports.ql_stage_part(store, copyIn(heap, fragment, operation), fragment.length)
+    heap.trimScratch()
+    if (code !== SQLITE_OK) throw pageStoreError(code, operation)
+  }
+
+  applyStaged(header: Uint8Array, options: ApplyOptions = {}): void {
+    this.#applyWith('ql_stage_apply', header, options)
+  }
+
+  dropStaged(): void {
+    this.runtime.exports.ql_stage_drop(this.usePointer())
+  }
+
+  #applyWith(apply: 'ql_apply' | 'ql_stage_apply', bytes: Uint8Array, options: ApplyOptions): void {
+    const store = this.usePointer()
+    const { exports, heap } = this.runtime
+    const flags = options.verify === false ? APPLY_UNVERIFIED : 0
+    const operation = `apply a commit to ${this.name}`
+    const code = exports[apply](store, copyIn(heap, bytes, operation), bytes.length, flags)
+    heap.trimScratch()
+    if (code !== SQLITE_OK) throw pageStoreError(code, operation)
+    const isImport = ((bytes[1] ?? 0) & ENTRY_FLAG_IMPORT) !== 0
+    if (!isImport) return
+    this.#closeConnections('committed')
+    this.#closeConnections('speculative')
+  }
+
+  beginImport(): ImportWriter {
+    this.#import = new WasmImport(this, (finished) => this.#endImport(finished))
+    return this.#import
+  }
+
+  restore({ sharePagesWith = [] }: RestoreOptions = {}): RestoreWriter {
+    this.usePointer()
+    return new WasmRestore(this, sharePagesWith as readonly StoreHandle[])
+  }
+
+  fork(name: string): PageStore {
+    const { exports, heap } = this.runtime
+    const source = this.usePointer()
+    const code = exports.ql_store_fork(source, heap.writeText(name).address, heap.out)
+    if (code === QL_NOT_A_DATABASE) {
+      throw new PageStoreError('STATE', `cannot fork ${this.name}: it has no page 1 yet`)
+    }
+    if (code !== SQLITE_OK) throw pageStoreError(code, `fork ${this.name} as ${name}`)
+    heap.refresh()
+    return this.#owner.adopt(heap.u32(heap.out), name)
+  }
+
+  pin(): PinnedVersion {
+    const pointer = this.runtime.exports.ql_pin_take(this.usePointer(), 0) >>> 0
+    if (pointer === 0) throw new PageStoreError('NO_MEMORY', `no memory for a pin of ${this.name}`)
+    const pin = new WasmPinnedVersion(this.runtime, pointer, (released) =>
+      this.#pins.delete(released),
+    )
+    this.#pins.add(pin)
+    return pin
+  }
+
+  forgetDeletedPages(throughVersion: number): void {
+    this.runtime.exports.ql_forget_gone(this.usePointer(), throughVersion)
+  }
+
+  evictReaders(throughVersion: number): number {
+    this.usePointer()
+    let evicted = 0
+    for (const connection of this.#connections) {
+      if (connection.writable) continue
+      const { pinnedVersion } = connection
+      if (pinnedVersion === undefined || pinnedVersion > throughVersion) continue
+      connection.close('evicted')
+      evicted++
+    }
+    return evicted
+  }
+
+  evictRemoteReaders(throughVersion: number): void {
+    this.runtime.exports.ql_evict_readers(this.usePointer(), throughVersion)
+  }
+
+  verify(): number[] {
+    using pin = this.pin()
+    const corrupt: number[] = []
+    let hash = 0n
+    for (let next: number | undefined = 1; next !== undefined;) {
+      const verified = pin.verify(next, VERIFIED_PAGES_PER_CALL)
+      corrupt.push(...verified.corrupt)
+      hash ^= verified.hash
+      next = verified.next
+    }
+    if (corrupt.length === 0 && hash !== BigInt(`0x${pin.checksum}`)) {
+      throw new PageStoreError('DIVERGED', `the pages of ${this.name} do not match its checksum`)
+    }
+    return corrupt
+  }
+
+  repairPage(pgno: number, page: Uint8Array): void {
+    assert(page.length === PAGE_BYTES, 'a page has 4096 bytes')
+    const store = this.usePointer()
+    const { exports, heap } = this.runtime
+    const operation = `repair page ${pgno} of ${this.name}`
+    const code = exports.ql_repair_page(store, pgno, copyIn(heap, page, operation))
+    if (code !== SQLITE_OK) throw pageStoreError(code, operation)
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#closed !== undefined) return
+    this.#import?.invalidate('disposed')
+    for (const connection of this.#connections) connection.close('disposed')
+    for (const pin of this.#pins) pin.close('disposed')
+    this.#closed = 'disposed'
+    if (this.runtime.closedReason === undefined) this.runtime.exports.ql_store_drop(this.#pointer)
+    this.#pointer = 0
+    this.#owner.onClose(this)
+  }
+
+  usePointer(): Pointer {
+    if (this.#closed !== undefined) throw new ClosedError(`store ${this.name}`, this.#closed)
+    this.runtime.assertOpen()
+    return this.#pointer
+  }
+
+  #endImport(finished: boolean): void {
+    this.#import = undefined
+    if (!finished) return
+    this.#importedVersions.push(this.speculativeVersion)
+    this.#closeConnections('speculative')
+  }
+
+  #closeConnections(view: 'committed' | 'speculative'): void {
+    for (const connection of this.#connections) {
+      if (connection.view === view) connection.close('imported')
+    }
+  }
+
+  #readInfo(): Pointer {
+    const { exports, heap } = this.runtime
+    exports.ql_store_info(this.usePointer(), heap.out)
+    heap.refresh()
+    return heap.out
+  }
+}

@@ -1,0 +1,84 @@
+// SQL functions in JavaScript, as wa-sqlite's `create_function` registers them.
+import { type Pointer, SQLITE_OK } from './module/abi.ts'
+import type { WasmConnection } from './connection/connection.ts'
+import type { Runtime } from './module/runtime.ts'
+
+/** Reads its arguments with `value()` of wa-sqlite, and sets its result on the context with `result()`. */
+export type SqlFunction = (context: Pointer, values: Uint32Array) => void
+
+interface Definition {
+  readonly id: number
+  readonly name: string
+  readonly argumentCount: number
+  readonly flags: number
+}
+
+const RETURNED =
+  'an SQL function sets its result with result(context, value), at once: it must return nothing, and no promise'
+let lastId = 0
+
+export class SqlFunctions implements Disposable {
+  /** What a function threw last, for the `cause` of the error that SQLite makes of it. */
+  thrown: unknown
+  /** Of the function that runs. */
+  userData: unknown
+  readonly #runtime: Runtime
+  /** By name and number of arguments. */
+  readonly #definitions = new Map<string, Definition>()
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
+  }
+
+  /** Returns SQLite's code. */
+  add(
+    connection: WasmConnection,
+    description: Omit<Definition, 'id'>,
+    call: SqlFunction,
+    userData: unknown,
+  ): number {
+    const key = `${description.name.toLowerCase()}/${description.argumentCount}`
+    const definition = { ...description, id: this.#definitions.get(key)?.id ?? ++lastId }
+    const code = this.#register(connection, definition)
+    if (code !== SQLITE_OK) return code
+    this.#definitions.set(key, definition)
+    this.#runtime.functions.set(definition.id, (context, count, values) =>
+      this.#call(call, userData, { context, count, values }),
+    )
+    return SQLITE_OK
+  }
+
+  /** Registers all functions on another connection. */
+  copyTo(connection: WasmConnection): void {
+    for (const definition of this.#definitions.values()) this.#register(connection, definition)
+  }
+
+  [Symbol.dispose](): void {
+    for (const { id } of this.#definitions.values()) this.#runtime.functions.delete(id)
+  }
+
+  #register(connection: WasmConnection, { id, name, argumentCount, flags }: Definition): number {
+    const { exports, heap } = this.#runtime
+    const text = heap.writeText(name).address
+    return exports.ql_create_function(connection.usePointer(), text, argumentCount, flags, id)
+  }
+
+  #call(
+    call: SqlFunction,
+    userData: unknown,
+    { context, count, values }: { context: Pointer; count: number; values: Pointer },
+  ): void {
+    const { exports, heap } = this.#runtime
+    try {
+      heap.refresh()
+      this.userData = userData
+      const copy = new Uint32Array(heap.memory.buffer, values >>> 0, count).slice()
+      const returned: unknown = call(context, copy)
+      if (returned !== undefined) throw new TypeError(RETURNED)
+    } catch (error) {
+      this.thrown = error
+      const text = heap.writeText(error instanceof Error ? error.message : String(error))
+      exports.sqlite3_result_error(context, text.address, text.bytes)
+    }
+  }
+}

@@ -1,0 +1,147 @@
+// Verifies LevelDB's files before LevelDB opens them. When it opens, it silently drops log records that it cannot read, and
+// deletes the log. classic-level has no option for LevelDB's "paranoid checks".
+
+import { readdir, readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+
+import { corrupted, locked } from '../errors.ts'
+import { readLevelLog } from './leveldb-log.ts'
+import { type Manifest, readManifest } from './leveldb-manifest.ts'
+import { checkTables } from './table-check.ts'
+
+/**
+ * Throws STORAGE_DAMAGED if LevelDB would lose acknowledged writes by opening this directory, or if a table is corrupt.
+ * Accepts a directory that is empty or does not exist. Reads every file once.
+ */
+export async function verifyLevelDirectory(location: string): Promise<void> {
+  const before = await fingerprint(location)
+  try {
+    await verifyFiles(location)
+  } catch (error) {
+    // If the files changed meanwhile, another process is writing them, and they are not corrupt.
+    if ((await fingerprint(location)) !== before) throw locked(location, error)
+    throw error
+  }
+}
+
+/** Reports all errors instead of throwing the first one. Returns the tables that are in use. */
+export async function inspectLevelFiles(
+  location: string,
+  onError: (error: unknown) => void,
+  onFile: (done: number, total: number) => void,
+): Promise<{ readonly fingerprint: string; readonly tables: readonly string[] }> {
+  const before = await fingerprint(location)
+  const tables = await verifyFiles(location, onError, onFile).catch((error: unknown) => {
+    onError(error)
+    return []
+  })
+  return { fingerprint: before, tables }
+}
+
+async function verifyFiles(
+  location: string,
+  onError: (error: unknown) => void = rethrow,
+  onFile: (done: number, total: number) => void = () => undefined,
+): Promise<string[]> {
+  const names = await list(location)
+  if (!names.includes('CURRENT')) {
+    const orphan = names.find((name) => /\.(ldb|sst|log)$/.test(name))
+    if (orphan === undefined) return []
+    throw corrupted(`file CURRENT in ${location}`, `it is missing, but ${orphan} exists`)
+  }
+  const { logNumber, tableNumbers } = await readCurrentManifest(location)
+  await verifyLogs(location, names, logNumber)
+  const tables: string[] = []
+  for (const number of tableNumbers) {
+    const stem = String(number).padStart(6, '0')
+    const name = names.find(
+      (candidate) => candidate === `${stem}.ldb` || candidate === `${stem}.sst`,
+    )
+    if (name === undefined) {
+      onError(corrupted(`table ${stem}.ldb in ${location}`, 'it is missing'))
+    } else {
+      tables.push(name)
+    }
+  }
+  let checked = 0
+  for await (const { file, corruption } of checkTables(
+    tables.map((name) => join(location, name)),
+  )) {
+    if (corruption !== undefined) onError(corrupted(`table ${file}`, corruption))
+    onFile(++checked, tables.length)
+  }
+  return tables
+}
+
+function rethrow(error: unknown): never {
+  throw error
+}
+
+async function verifyLogs(
+  location: string,
+  names: readonly string[],
+  logNumber: number,
+): Promise<void> {
+  const logs = names
+    .map((name) => ({ name, number: Number(/^(\d+)\.log$/.exec(name)?.[1] ?? Number.NaN) }))
+    .filter(({ number }) => number >= logNumber)
+    .sort((a, b) => b.number - a.number)
+  if (logNumber > 0 && logs.at(-1)?.number !== logNumber) {
+    // LevelDB would ignore this. It happens when the last edit of the MANIFEST is corrupt and looks like a torn write.
+    throw corrupted(`log file ${logNumber} in ${location}`, 'it is missing')
+  }
+  let newerRecords = 0
+  for (const { name } of logs) {
+    newerRecords += await verifyLog(join(location, name), newerRecords > 0)
+  }
+}
+
+/** Returns the number of records. Only the last record of the newest file with records may be torn. */
+async function verifyLog(file: string, hasSuccessor: boolean): Promise<number> {
+  const { records, corruption } = readLevelLog(await readFile(file))
+  if (corruption !== undefined && (corruption.isFollowed || hasSuccessor)) {
+    throw corrupted(`the record at offset ${corruption.offset} of ${file}`, corruption.reason)
+  }
+  return records.length
+}
+
+async function readCurrentManifest(location: string): Promise<Manifest> {
+  const current = await readFile(join(location, 'CURRENT'), 'latin1')
+  const name = /^(MANIFEST-\d+)\n$/.exec(current)?.[1]
+  if (name === undefined) throw corrupted(`file CURRENT in ${location}`, 'it names no MANIFEST')
+  const file = join(location, name)
+  const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') throw corrupted(`file ${file}`, 'it is missing')
+    throw error
+  })
+  const manifest = readManifest(bytes)
+  if (bytes.length === 0) throw corrupted(`file ${file}`, 'it is empty')
+  const { corruption } = manifest
+  if (corruption?.isFollowed === true || corruption?.offset === 0) {
+    throw corrupted(`the edit at offset ${corruption.offset} of ${file}`, corruption.reason)
+  }
+  return manifest
+}
+
+async function list(location: string): Promise<string[]> {
+  return await readdir(location).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return []
+    throw error
+  })
+}
+
+/** Names and sizes of all files. If they are equal before and after, no other process wrote in between. */
+export async function fingerprint(location: string, ignoredPrefix?: string): Promise<string> {
+  const names = (await list(location))
+    .filter((name) => ignoredPrefix === undefined || !name.startsWith(ignoredPrefix))
+    .sort()
+  const sizes = await Promise.all(
+    names.map((name) =>
+      stat(join(location, name)).then(
+        (found) => found.size,
+        () => -1,
+      ),
+    ),
+  )
+  return JSON.stringify([names, sizes])
+}

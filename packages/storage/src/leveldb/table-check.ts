@@ -1,0 +1,78 @@
+// Verifies tables in a separate thread: it takes about a second for each few hundred megabytes, and would block the thread
+// that starts the node.
+
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { Worker } from 'node:worker_threads'
+
+import { findTableCorruption } from './leveldb-table.ts'
+
+/** Fewer bytes are verified faster than a thread starts. */
+const THREAD_BYTES_MIN = 8 * 1024 * 1024
+
+export interface TableCheck {
+  readonly file: string
+  /** Undefined if all blocks match their checksums. */
+  readonly corruption: string | undefined
+}
+
+/** Returns the results in the order of the files. Rejects if a file cannot be read. */
+export async function* checkTables(files: readonly string[]): AsyncGenerator<TableCheck> {
+  if ((await totalBytes(files)) < THREAD_BYTES_MIN) {
+    for (const file of files) yield checkTable(file)
+    return
+  }
+  yield* checkInThread(files)
+}
+
+/** Synchronous, with one buffer for all files, which is faster: nothing else runs in this thread. */
+export function checkTable(file: string): TableCheck {
+  const descriptor = openSync(file, 'r')
+  try {
+    const length = fstatSync(descriptor).size
+    if (buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
+    let read = 0
+    for (let count = -1; count !== 0 && read < length; read += count) {
+      count = readSync(descriptor, buffer, read, length - read, read)
+    }
+    return { file, corruption: findTableCorruption(buffer.subarray(0, read)) }
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+let buffer = Buffer.alloc(0)
+
+/** If the thread ends early, for example for lack of memory, this thread verifies the remaining files. */
+async function* checkInThread(files: readonly string[]): AsyncGenerator<TableCheck> {
+  const entry = import.meta.url.endsWith('.ts')
+    ? '../../dist/leveldb/table-check-entry.js'
+    : './table-check-entry.js'
+  const worker = new Worker(new URL(entry, import.meta.url), { workerData: files })
+  const arrived: TableCheck[] = []
+  let ended = false
+  let wake: () => void = () => undefined
+  const end = (): void => {
+    ended = true
+    wake()
+  }
+  worker.on('message', (check: TableCheck) => {
+    arrived.push(check)
+    wake()
+  })
+  worker.on('error', end)
+  worker.on('exit', end)
+  try {
+    for (const file of files) {
+      if (arrived.length === 0 && !ended) await new Promise<void>((resolve) => (wake = resolve))
+      yield arrived.shift() ?? checkTable(file)
+    }
+  } finally {
+    await worker.terminate()
+  }
+}
+
+async function totalBytes(files: readonly string[]): Promise<number> {
+  const sizes = await Promise.all(files.map(async (file) => (await stat(file)).size))
+  return sizes.reduce((sum, size) => sum + size, 0)
+}

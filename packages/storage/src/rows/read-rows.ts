@@ -1,0 +1,62 @@
+// Reads rows from LevelDB. Errors of LevelDB become QuorumliteErrors that name the row.
+
+import { readFailed } from '../errors.ts'
+import type { StorageLevel } from '../storage.ts'
+import { type KeyRange, describeKey } from './keys.ts'
+
+const READ_ROWS = 256
+// An option of classic-level that abstract-level's types do not have. By default, four pages would be read at a time.
+const READ_AHEAD = { highWaterMarkBytes: 1024 * 1024 }
+
+export async function getRow(
+  level: StorageLevel,
+  key: Uint8Array,
+): Promise<Uint8Array | undefined> {
+  try {
+    return await level.get(key)
+  } catch (error) {
+    throw readFailed(describeKey(key), error)
+  }
+}
+
+export async function firstKey(
+  level: StorageLevel,
+  range: KeyRange,
+): Promise<Uint8Array | undefined> {
+  const found = await level.keys({ ...range, limit: 1 }).all()
+  return found[0]
+}
+
+export async function* readRange(
+  level: StorageLevel,
+  range: KeyRange,
+): AsyncGenerator<[Uint8Array, Uint8Array]> {
+  for await (const rows of readBatches(level, range)) yield* rows
+}
+
+/** Reads the next batch while the caller processes the current one. */
+export async function* readBatches(
+  level: StorageLevel,
+  range: KeyRange,
+  rowsMax: number = READ_ROWS,
+): AsyncGenerator<[Uint8Array, Uint8Array][]> {
+  const iterator = level.iterator({ ...range, ...READ_AHEAD })
+  const read = (): Promise<[Uint8Array, Uint8Array][]> => {
+    const rows = iterator.nextv(rowsMax).catch((error: unknown) => {
+      throw readFailed(`a row after ${describeKey(range.gte)}`, error)
+    })
+    // The caller may stop before it awaits this batch. Otherwise the error is thrown below.
+    rows.catch(() => undefined)
+    return rows
+  }
+  try {
+    for (let next = read(); ;) {
+      const rows = await next
+      if (rows.length === 0) return
+      next = read()
+      yield rows
+    }
+  } finally {
+    await iterator.close()
+  }
+}

@@ -1,0 +1,178 @@
+// A network inside one process, with simulated faults. It is deterministic with a virtual clock and seeded randomness. Only
+// byte streams are simulated: channels and handshakes are the same code as over TCP.
+
+import assert from 'node:assert'
+import { type Clock, type Random, randomBetween } from '@quorumlite/runtime'
+import { connectionReset } from './simulated-connection.ts'
+import { type NetworkRouter, SimulatedTransport } from './simulated-transport.ts'
+import type { Transport } from '@quorumlite/transport'
+
+export interface Delay {
+  readonly minMs: number
+  readonly maxMs: number
+}
+
+export interface SimulatedNetworkOptions {
+  readonly clock: Clock
+  readonly random: Random
+  /** Delay of a packet in one direction. Default: 0.1 to 1 ms. */
+  readonly delay?: Delay
+}
+
+export interface SimulatedNetwork {
+  /**
+   * Starts a process with the address `/memory/<peerId>/p2p/<peerId>`. A peer id is any text without slashes, spaces and `>`.
+   * After `kill` or `loseMachine`, the same id may start again.
+   */
+  createTransport(peerId: string, options?: { readonly listen?: boolean }): Transport
+
+  /** Blocks one direction: delays packets of existing connections, and drops those of new ones. */
+  partition(from: string, to: string): void
+  /** Ends a partition; delayed packets arrive. Default: all partitions. */
+  heal(from?: string, to?: string): void
+  /** Sets the delay of one direction, or the default of all directions. */
+  setDelay(delay: Delay, from?: string, to?: string): void
+  /** Breaks all connections between two peers. Packets are lost, and both ends get an error. */
+  resetConnections(a: string, b: string): void
+  /** As `kill -9`: connections close, and dials are refused. */
+  kill(peerId: string): void
+  /** As a power failure: peers are not notified, and dials time out until the peer id starts again. */
+  loseMachine(peerId: string): void
+  /** As `SIGSTOP`: connections stay open, but no packets pass, and dials time out. */
+  freeze(peerId: string): void
+  thaw(peerId: string): void
+}
+
+/**
+ * @example
+ * const clock = createVirtualClock()
+ * const network = createSimulatedNetwork({ clock, random: createSeededRandom(1) })
+ * const a = network.createTransport('a')
+ * const b = network.createTransport('b')
+ */
+export function createSimulatedNetwork(options: SimulatedNetworkOptions): SimulatedNetwork {
+  return new FaultyNetwork(options)
+}
+
+class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
+  readonly clock: Clock
+  readonly random: Random
+  readonly #transports = new Map<string, SimulatedTransport>()
+  readonly #partitions = new Set<string>()
+  readonly #frozen = new Set<string>()
+  readonly #lost = new Set<string>()
+  readonly #delays = new Map<string, Delay>()
+  #defaultDelay: Delay
+
+  constructor(options: SimulatedNetworkOptions) {
+    this.clock = options.clock
+    this.random = options.random
+    this.#defaultDelay = options.delay ?? { minMs: 0.1, maxMs: 1 }
+  }
+
+  createTransport(peerId: string, options: { readonly listen?: boolean } = {}): Transport {
+    assert(/^[^/\s>]+$/.test(peerId), `not a peer id of the simulated network: ${peerId}`)
+    assert(!this.#transports.has(peerId), `${peerId} is running`)
+    const transport = new SimulatedTransport(this, peerId, options.listen ?? true)
+    this.#transports.set(peerId, transport)
+    this.#lost.delete(peerId)
+    this.#frozen.delete(peerId)
+    this.#wake()
+    return transport
+  }
+
+  partition(from: string, to: string): void {
+    this.#partitions.add(direction(from, to))
+  }
+
+  heal(from?: string, to?: string): void {
+    for (const each of this.#partitions) {
+      const [eachFrom, eachTo] = each.split('>')
+      if (from !== undefined && from !== eachFrom) continue
+      if (to !== undefined && to !== eachTo) continue
+      this.#partitions.delete(each)
+    }
+    this.#wake()
+  }
+
+  setDelay(delay: Delay, from?: string, to?: string): void {
+    assert((from === undefined) === (to === undefined), 'a delay is for one direction or for all')
+    if (from === undefined || to === undefined) this.#defaultDelay = delay
+    else this.#delays.set(direction(from, to), delay)
+  }
+
+  resetConnections(a: string, b: string): void {
+    for (const [peerId, other] of [
+      [a, b],
+      [b, a],
+    ]) {
+      for (const end of this.#transports.get(peerId!)?.ends ?? []) {
+        if (end.remotePeer !== other) continue
+        end.losePackets()
+        end.other.losePackets()
+        end.finish(connectionReset())
+        end.other.finish(connectionReset())
+      }
+    }
+  }
+
+  kill(peerId: string): void {
+    this.#transports.get(peerId)?.shutDown((end, error) => end.close(error))
+  }
+
+  loseMachine(peerId: string): void {
+    this.#lost.add(peerId)
+    this.#transports.get(peerId)?.shutDown((end, error) => {
+      end.losePackets()
+      end.finish(error)
+    })
+  }
+
+  freeze(peerId: string): void {
+    this.#frozen.add(peerId)
+  }
+
+  thaw(peerId: string): void {
+    this.#frozen.delete(peerId)
+    this.#wake()
+  }
+
+  isBlocked(from: string, to: string): boolean {
+    if (this.#frozen.has(from) || this.#frozen.has(to)) return true
+    if (this.#lost.has(from) || this.#lost.has(to)) return true
+    return this.#partitions.has(direction(from, to))
+  }
+
+  delayMs(from: string, to: string): number {
+    const { minMs, maxMs } = this.#delays.get(direction(from, to)) ?? this.#defaultDelay
+    return randomBetween(this.random, minMs, maxMs)
+  }
+
+  transmit(from: string, to: string, packet: () => void): void {
+    this.clock.setTimer(this.delayMs(from, to), () => {
+      if (!this.isBlocked(from, to)) packet()
+    })
+  }
+
+  listener(endpoint: string): SimulatedTransport | undefined {
+    const transport = this.#transports.get(endpoint)
+    return transport !== undefined && transport.addresses.length > 0 ? transport : undefined
+  }
+
+  closed(transport: SimulatedTransport): void {
+    this.#transports.delete(transport.peerId)
+  }
+
+  #wake(): void {
+    for (const transport of this.#transports.values()) {
+      for (const end of transport.ends) {
+        end.wake()
+        end.other.wake()
+      }
+    }
+  }
+}
+
+function direction(from: string, to: string): string {
+  return `${from}>${to}`
+}

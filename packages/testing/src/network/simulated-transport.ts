@@ -1,0 +1,246 @@
+// A process in the simulated network.
+
+import { QuorumliteError } from '@quorumlite/wire'
+import {
+  createFramedChannel,
+  DIAL_TIMEOUT_MS,
+  DialError,
+  type Channel,
+  type OpenOptions,
+  type Transport,
+} from '@quorumlite/transport'
+import {
+  type ConnectionEnd,
+  type ConnectionOwner,
+  connectEnds,
+  type NetworkConditions,
+} from './simulated-connection.ts'
+import type { SimulatedStream } from './simulated-stream.ts'
+
+/** The network as used by one process. */
+export interface NetworkRouter extends NetworkConditions {
+  /** Runs `packet` after the network's delay, or never if this direction is blocked. */
+  transmit(from: string, to: string, packet: () => void): void
+  /** The process that listens at an endpoint, if any. */
+  listener(endpoint: string): SimulatedTransport | undefined
+  closed(transport: SimulatedTransport): void
+}
+
+interface Target {
+  readonly endpoint: string
+  readonly peerId: string | undefined
+}
+
+export class SimulatedTransport implements Transport, ConnectionOwner {
+  readonly peerId: string
+  readonly addresses: readonly string[]
+  readonly #router: NetworkRouter
+  readonly #handlers = new Map<string, (channel: Channel) => void>()
+  readonly #ends = new Set<ConnectionEnd>()
+  readonly #dialing = new Map<string, Promise<ConnectionEnd>>()
+  readonly #disconnectListeners: ((peerId: string) => void)[] = []
+  #closed = false
+
+  constructor(router: NetworkRouter, peerId: string, listens: boolean) {
+    this.#router = router
+    this.peerId = peerId
+    this.addresses = listens ? [`/memory/${peerId}/p2p/${peerId}`] : []
+  }
+
+  get ends(): Iterable<ConnectionEnd> {
+    return this.#ends
+  }
+
+  handle(protocol: string, accept: (channel: Channel) => void): Promise<void> {
+    if (this.#closed) return Promise.reject(closedError())
+    this.#handlers.set(protocol, accept)
+    return Promise.resolve()
+  }
+
+  async open(address: string, protocol: string, options: OpenOptions = {}): Promise<Channel> {
+    if (this.#closed) throw closedError()
+    const target = parseAddress(address, options.anyPeer === true)
+    if ((target.peerId ?? target.endpoint) === this.peerId) {
+      throw new QuorumliteError('INVALID_ARGUMENT', `${address} is the address of this process`)
+    }
+    const attempt = new OpenAttempt(this.#router, address, protocol, options)
+    return attempt.run(
+      () => this.#connect(target, address, protocol),
+      (stream, end) => this.#wrap(stream, protocol, end.remotePeer),
+    )
+  }
+
+  onPeerDisconnect(listener: (peerId: string) => void): void {
+    this.#disconnectListeners.push(listener)
+  }
+
+  close(): Promise<void> {
+    this.shutDown((end, error) => end.close(error))
+    return Promise.resolve()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Closes all connections. `closeEnd` determines whether the peers are notified. */
+  shutDown(closeEnd: (end: ConnectionEnd, error: Error) => void): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#router.closed(this)
+    for (const end of this.#ends) closeEnd(end, closedError())
+  }
+
+  acceptStream(stream: SimulatedStream, protocol: string, remotePeer: string): boolean {
+    const accept = this.#handlers.get(protocol)
+    if (accept === undefined) return false
+    accept(this.#wrap(stream, protocol, remotePeer))
+    return true
+  }
+
+  connectionClosed(end: ConnectionEnd): void {
+    if (!this.#ends.delete(end) || this.#closed) return
+    for (const other of this.#ends) if (other.remotePeer === end.remotePeer) return
+    for (const listener of this.#disconnectListeners) listener(end.remotePeer)
+  }
+
+  /** Adds this process's end of a new connection. */
+  addEnd(end: ConnectionEnd): void {
+    // The peer may have closed the connection meanwhile. Later dials must not reuse it.
+    if (!end.isClosed) this.#ends.add(end)
+  }
+
+  #wrap(stream: SimulatedStream, protocol: string, remotePeer: string): Channel {
+    return createFramedChannel(stream, { remotePeer, protocol, clock: this.#router.clock })
+  }
+
+  async #connect(target: Target, address: string, protocol: string): Promise<ConnectionEnd> {
+    for (const end of this.#ends) if (end.remotePeer === target.peerId) return end
+    const key = `${target.endpoint} ${target.peerId ?? ''}`
+    const current = this.#dialing.get(key)
+    if (current !== undefined) return current
+    const dial = this.#dial(target, address, protocol).finally(() => this.#dialing.delete(key))
+    this.#dialing.set(key, dial)
+    return dial
+  }
+
+  #dial(target: Target, address: string, protocol: string): Promise<ConnectionEnd> {
+    const router = this.#router
+    const { endpoint } = target
+    let made: ConnectionEnd | undefined
+    return new Promise<ConnectionEnd>((resolve, reject) => {
+      const timer = router.clock.setTimer(DIAL_TIMEOUT_MS, () => {
+        made?.close(undefined)
+        reject(new DialError('TIMEOUT', address, protocol))
+      })
+      const settle = (act: () => void): void => {
+        timer.cancel()
+        act()
+      }
+      router.transmit(this.peerId, endpoint, () => {
+        const listener = router.listener(endpoint)
+        if (listener === undefined) {
+          router.transmit(endpoint, this.peerId, () =>
+            settle(() => reject(new DialError('REFUSED', address, protocol))),
+          )
+          return
+        }
+        const { dialerEnd, targetEnd } = connectEnds(router, this, listener)
+        listener.addEnd(targetEnd)
+        made = dialerEnd
+        router.transmit(endpoint, this.peerId, () => {
+          this.addEnd(dialerEnd)
+          if (this.#closed) dialerEnd.close(undefined)
+          settle(() => resolve(dialerEnd))
+        })
+      })
+    }).then((end) => {
+      if (target.peerId === undefined || end.remotePeer === target.peerId) return end
+      end.close(undefined)
+      throw new QuorumliteError('WRONG_PEER', `another peer answers at ${address}`)
+    })
+  }
+}
+
+/** One call of `open`, with its timeout and abort signal. Aborts a stream that opens too late. */
+class OpenAttempt {
+  readonly #router: NetworkRouter
+  readonly #address: string
+  readonly #protocol: string
+  readonly #options: OpenOptions
+
+  constructor(router: NetworkRouter, address: string, protocol: string, options: OpenOptions) {
+    this.#router = router
+    this.#address = address
+    this.#protocol = protocol
+    this.#options = options
+  }
+
+  run(
+    connect: () => Promise<ConnectionEnd>,
+    wrap: (stream: SimulatedStream, end: ConnectionEnd) => Channel,
+  ): Promise<Channel> {
+    const { signal, timeoutMs = DIAL_TIMEOUT_MS } = this.#options
+    return new Promise((resolve, reject) => {
+      let connected: ConnectionEnd | undefined
+      let settled = false
+      const settle = (act: () => void): void => {
+        if (settled) return
+        settled = true
+        timer.cancel()
+        signal?.removeEventListener('abort', onAbort)
+        act()
+      }
+      const onAbort = (): void => settle(() => reject(this.#abortedError()))
+      const timer = this.#router.clock.setTimer(timeoutMs, () => {
+        settle(() => reject(this.#error('TIMEOUT')))
+        // As over TCP: the next attempt must not reuse a dead connection.
+        if (timeoutMs >= DIAL_TIMEOUT_MS) connected?.close(undefined)
+      })
+      signal?.addEventListener('abort', onAbort)
+      if (signal?.aborted === true) onAbort()
+      void (async () => {
+        try {
+          connected = await connect()
+          const stream = await connected.openStream(this.#protocol)
+          if (stream === undefined) throw this.#error('UNSUPPORTED')
+          const end = connected
+          if (settled) stream.abort(this.#abortedError())
+          else settle(() => resolve(wrap(stream, end)))
+        } catch (error) {
+          const typed = (error as QuorumliteError).code === 'CLOSED' ? this.#error('BROKEN') : error
+          settle(() => reject(typed as Error))
+        }
+      })()
+    })
+  }
+
+  #error(failure: 'TIMEOUT' | 'UNSUPPORTED' | 'BROKEN'): DialError {
+    return new DialError(failure, this.#address, this.#protocol)
+  }
+
+  #abortedError(): QuorumliteError {
+    return new QuorumliteError(
+      'ABORTED',
+      `opening ${this.#protocol} to ${this.#address} was aborted`,
+    )
+  }
+}
+
+function parseAddress(address: string, anyPeer: boolean): Target {
+  const [, endpoint, peerId] = /^\/memory\/([^/]+)(?:\/p2p\/([^/]+))?$/.exec(address) ?? []
+  if (endpoint === undefined) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `not an address of the simulated network: ${address}`,
+    )
+  }
+  if (peerId === undefined && !anyPeer) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${address} does not end in /p2p/<peer id>`)
+  }
+  return { endpoint, peerId }
+}
+
+function closedError(): QuorumliteError {
+  return new QuorumliteError('CLOSED', 'the transport was closed')
+}

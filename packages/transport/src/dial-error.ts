@@ -1,0 +1,37 @@
+// The error of a channel that could not be opened. Redialing of peers depends on the kind of failure.
+
+import { QuorumliteError } from '@quorumlite/wire'
+
+/**
+ * - `REFUSED`: the machine refused the connection, because no process listens on the port.
+ * - `TIMEOUT`: no response in time: a hanging process, a lost machine or a partition.
+ * - `UNREACHABLE`: no route, or no such host name.
+ * - `BROKEN`: the connection failed before the stream was open.
+ * - `UNSUPPORTED`: the peer does not handle the protocol.
+ */
+export type DialFailure = 'REFUSED' | 'TIMEOUT' | 'UNREACHABLE' | 'BROKEN' | 'UNSUPPORTED'
+
+const SUMMARIES: Record<DialFailure, string> = {
+  REFUSED: 'the connection was refused',
+  TIMEOUT: 'there was no response in time',
+  UNREACHABLE: 'the host cannot be reached',
+  BROKEN: 'the connection failed while it was set up',
+  UNSUPPORTED: 'the peer does not handle this protocol',
+}
+
+const OTHER_VERSION =
+  'The number at its end is the version: upgrade the older side, or correct the address if no node of quorumlite is there.'
+
+/** Has the code UNAVAILABLE and the kind of failure. */
+export class DialError extends QuorumliteError {
+  override readonly name: string = 'DialError'
+  readonly failure: DialFailure
+
+  constructor(failure: DialFailure, address: string, protocol: string, cause?: unknown) {
+    super('UNAVAILABLE', `cannot open ${protocol} to ${address}: ${SUMMARIES[failure]}`, {
+      cause,
+      ...(failure === 'UNSUPPORTED' && { hint: OTHER_VERSION }),
+    })
+    this.failure = failure
+  }
+}

@@ -1,0 +1,145 @@
+// One connection for Raft messages between each pair of nodes.
+//
+// Both ends dial, the peer with the lower id first, so that usually one connection is opened. If there are two, both ends
+// keep the same one (see `PeerConnection.addChannel`).
+//
+// When a connection is lost, the peer is dialled immediately. If the dial is refused, the machine runs but the process has
+// ended: `onProcessGone` reports it. A dial that times out proves nothing: the peer may be slow, or this node partitioned.
+
+import assert from 'node:assert'
+import { QuorumliteError } from '@quorumlite/wire'
+import { acceptHandshake, type HandshakeResult } from '../handshake.ts'
+import { type Peer, PeerConnection, type PeerConnectionsOptions } from './peer-connection.ts'
+import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
+
+/** Accepts connections from now on. Dials other nodes after `setPeers`. */
+export async function createPeerConnections(
+  options: PeerConnectionsOptions,
+): Promise<PeerConnections> {
+  assert(options.self.nodeId > 0 && options.self.clusterId.byteLength > 0)
+  const connections = new PeerConnections(options)
+  await options.transport.handle(RAFT_PROTOCOL, (channel) => connections.accept(channel))
+  return connections
+}
+
+export class PeerConnections implements AsyncDisposable {
+  readonly #options: PeerConnectionsOptions
+  readonly #connections = new Map<number, PeerConnection>()
+  #closed = false
+
+  constructor(options: PeerConnectionsOptions) {
+    this.#options = options
+  }
+
+  /** Sets the nodes to dial. Connections that other nodes have opened remain, unless the node was removed. */
+  setPeers(peers: readonly Peer[]): void {
+    if (this.#closed) return
+    const listed = new Set<number>()
+    for (const peer of peers) {
+      if (peer.nodeId === this.#options.self.nodeId) continue
+      listed.add(peer.nodeId)
+      this.#connection(peer.nodeId, peer.peerId).setPeer(peer)
+    }
+    for (const [nodeId, connection] of this.#connections) {
+      if (listed.has(nodeId)) continue
+      connection.setPeer(undefined)
+      if (!connection.isConnected || this.#isRemoved(nodeId)) this.#drop(nodeId, connection)
+    }
+  }
+
+  /**
+   * Sends a frame. During the first dial, or if the peer is slow, queues it, up to `PEER_QUEUE_BYTES_MAX` bytes. Returns false
+   * if the frame was dropped. A frame may also be lost later, with its connection.
+   */
+  send(nodeId: number, frame: Uint8Array): boolean {
+    return this.#connections.get(nodeId)?.send(frame) ?? false
+  }
+
+  isConnected(nodeId: number): boolean {
+    return this.#connections.get(nodeId)?.isConnected ?? false
+  }
+
+  /** Bytes of all frames that were sent to a node. */
+  sentBytes(nodeId: number): number {
+    return this.#connections.get(nodeId)?.sentBytes ?? 0
+  }
+
+  /** Aborts the current connection and dials again, for a peer that is connected but does not respond. */
+  reconnect(nodeId: number): void {
+    this.#connections.get(nodeId)?.reconnect('it was reset')
+  }
+
+  /** Sends queued frames and closes all connections, within `PEER_CLOSE_TIMEOUT_MS`. */
+  async close(): Promise<void> {
+    this.#closed = true
+    const connections = [...this.#connections.values()]
+    this.#connections.clear()
+    await Promise.all(connections.map((connection) => connection.close()))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  accept(channel: Channel): void {
+    if (this.#closed) {
+      channel.abort(new QuorumliteError('CLOSED', 'the connections were closed'))
+      return
+    }
+    const { transport, self, key, clock, random } = this.#options
+    acceptHandshake(channel, {
+      localPeer: transport.peerId,
+      side: self,
+      clock,
+      random,
+      credentials: [{ role: 'member', key }],
+      admit: (result) => this.#admit(result),
+    }).then(
+      ({ remote }) => {
+        if (this.#closed)
+          channel.abort(new QuorumliteError('CLOSED', 'the connections were closed'))
+        else this.#connection(remote.nodeId, remote.peerId).addChannel(channel, 'accepted')
+      },
+      () => {
+        // The other end was informed of the refusal.
+      },
+    )
+  }
+
+  /** Accepts every node that knows the secret, because the local list of members may be outdated, unless its ids conflict. */
+  #admit({ remote }: HandshakeResult): QuorumliteError | undefined {
+    const { self } = this.#options
+    const { nodeId } = remote
+    if (nodeId === 0 || nodeId === self.nodeId || remote.clusterId.byteLength === 0) {
+      return new QuorumliteError(
+        'NOT_A_MEMBER',
+        `node ${nodeId} is not another member of this cluster`,
+      )
+    }
+    if (this.#isRemoved(nodeId)) {
+      return new QuorumliteError('REMOVED', `node ${nodeId} was removed from the cluster`)
+    }
+    return this.#connections.get(nodeId)?.checkIdentity(remote)
+  }
+
+  #connection(nodeId: number, peerId: string): PeerConnection {
+    const existing = this.#connections.get(nodeId)
+    if (existing !== undefined && existing.peerId === peerId) return existing
+    if (existing !== undefined) this.#drop(nodeId, existing)
+    const connection: PeerConnection = new PeerConnection(nodeId, peerId, this.#options, () => {
+      // The node is not among those of `setPeers`.
+      if (this.#connections.get(nodeId) === connection) this.#drop(nodeId, connection)
+    })
+    this.#connections.set(nodeId, connection)
+    return connection
+  }
+
+  #isRemoved(nodeId: number): boolean {
+    return this.#options.isRemoved?.(nodeId) ?? false
+  }
+
+  #drop(nodeId: number, connection: PeerConnection): void {
+    this.#connections.delete(nodeId)
+    void connection.close()
+  }
+}

@@ -1,0 +1,52 @@
+// The first frames of every stream.
+
+import { malformed } from '../errors.ts'
+import type { HandshakeFrame, HandshakeFrames } from '../messages/handshake-frame.ts'
+import { readBytes, readNumber, readOneOf, readText } from '../protobuf/fields.ts'
+import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
+
+export const NONCE_BYTES = 32
+export const MAC_BYTES = 32
+
+export function encodeHandshakeFrame(frame: HandshakeFrame): Uint8Array {
+  return encodeMessage(pb.HandshakeFrame, { [frame.kind]: frame.value }, FRAME_BYTES)
+}
+
+/** Byte fields are views of `bytes`. */
+export function decodeHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
+  const frame = decodeMessage(pb.HandshakeFrame, bytes)
+  return readOneOf<pb.HandshakeFrame.$Properties, HandshakeFrames>(
+    frame,
+    frame.body,
+    FRAMES,
+    'the body of a handshake frame',
+  )
+}
+
+const FRAMES: {
+  readonly [Kind in keyof HandshakeFrames]: (
+    value: NonNullable<pb.HandshakeFrame.$Properties[Kind]>,
+  ) => HandshakeFrames[Kind]
+} = {
+  hello: (value) => ({
+    version: readNumber(value.version),
+    versionMin: readNumber(value.versionMin),
+    clusterId: readBytes(value.clusterId),
+    nodeId: readNumber(value.nodeId),
+    storageId: readText(value.storageId),
+    nonce: exactly(readBytes(value.nonce), NONCE_BYTES, 'a nonce'),
+  }),
+  proof: (value) => ({ mac: exactly(readBytes(value.mac), MAC_BYTES, 'a proof') }),
+  refusal: (value) => ({
+    code: readText(value.code),
+    message: readText(value.message),
+    hint: readText(value.hint),
+  }),
+}
+
+const FRAME_BYTES = 256
+
+function exactly(bytes: Uint8Array, length: number, name: string): Uint8Array {
+  if (bytes.length !== length) throw malformed(`${name} of ${bytes.length} bytes`)
+  return bytes
+}

@@ -1,0 +1,125 @@
+// Encoding of the replicated state, for checkpoints and snapshots, and of its parts.
+
+import { checksumFromHex, checksumToHex } from '../checksum.ts'
+import { readConfState } from './raft-codec.ts'
+import { malformed, unknownFormat } from '../errors.ts'
+import type {
+  DatabaseState,
+  Member,
+  ReplicatedState,
+  SessionState,
+} from '../messages/replicated-state.ts'
+import {
+  readBytes,
+  readFlag,
+  readList,
+  readNumber,
+  readPlainList,
+  readRequired,
+  readText,
+} from '../protobuf/fields.ts'
+import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
+
+/** The format version of the replicated state. */
+export const REPLICATED_STATE_FORMAT = 2
+
+export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
+  return encodeMessage(
+    pb.ReplicatedState,
+    { ...state, databases: state.databases.map(writeDatabaseState) },
+    stateCapacity(state),
+  )
+}
+
+/**
+ * Byte fields are views of `bytes`. The number of fields is not limited. Throws MALFORMED, and FORMAT_VERSION for an unknown
+ * format.
+ */
+export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
+  const state = decodeMessage(pb.ReplicatedState, bytes, Infinity)
+  const format = readNumber(state.format)
+  if (format === 0) throw malformed('a replicated state without a format')
+  if (format !== REPLICATED_STATE_FORMAT) {
+    throw unknownFormat('the replicated state', format, REPLICATED_STATE_FORMAT)
+  }
+  return {
+    format,
+    appliedIndex: readNumber(state.appliedIndex),
+    appliedTerm: readNumber(state.appliedTerm),
+    confState: readRequired(state.confState, readConfState, 'the configuration of a state'),
+    logClockMs: readNumber(state.logClockMs),
+    databases: readList(state.databases, readDatabaseState),
+    sessions: readList(state.sessions, readSessionState),
+    members: readList(state.members, readMember),
+    nextDatabaseId: readNumber(state.nextDatabaseId),
+    nextNodeId: readNumber(state.nextNodeId),
+    removedNodes: readPlainList(state.removedNodes),
+    clusterId: readBytes(state.clusterId),
+    timelineId: readBytes(state.timelineId),
+    databasePagesMax: readNumber(state.databasePagesMax),
+  }
+}
+
+export function encodeMember(member: Member): Uint8Array {
+  return encodeMessage(pb.Member, member, MEMBER_BYTES)
+}
+
+export function decodeMember(bytes: Uint8Array): Member {
+  return readMember(decodeMessage(pb.Member, bytes))
+}
+
+export function readMember(member: pb.Member.$Properties): Member {
+  return {
+    nodeId: readNumber(member.nodeId),
+    peerId: readText(member.peerId),
+    storageId: readText(member.storageId),
+    addresses: readPlainList(member.addresses),
+    name: readText(member.name),
+    staysLearner: readFlag(member.staysLearner),
+  }
+}
+
+export function writeDatabaseState(state: DatabaseState): pb.DatabaseState.$Properties {
+  return { ...state, checksum: checksumFromHex(state.checksum) }
+}
+
+export function readDatabaseState(state: pb.DatabaseState.$Properties): DatabaseState {
+  return {
+    id: readNumber(state.id),
+    name: readText(state.name),
+    sequence: readNumber(state.sequence),
+    checksum: checksumToHex(readBytes(state.checksum)),
+    pageCount: readNumber(state.pageCount),
+    createdIndex: readNumber(state.createdIndex),
+    family: readNumber(state.family),
+    pagesMax: readNumber(state.pagesMax),
+  }
+}
+
+function readSessionState(state: pb.SessionState.$Properties): SessionState {
+  return {
+    id: readNumber(state.id),
+    ttlMs: readNumber(state.ttlMs),
+    lastActiveMs: readNumber(state.lastActiveMs),
+    lowWatermark: readNumber(state.lowWatermark),
+    records: readList(state.records, (record) => ({
+      sequenceNumber: readNumber(record.sequenceNumber),
+      index: readNumber(record.index),
+      result: readBytes(record.result),
+    })),
+  }
+}
+
+const MEMBER_BYTES = 512
+const DATABASE_BYTES = 160
+const SESSION_BYTES = 48
+const RECORD_BYTES = 24
+
+function stateCapacity(state: ReplicatedState): number {
+  let bytes = MEMBER_BYTES * (1 + state.members.length) + DATABASE_BYTES * state.databases.length
+  for (const session of state.sessions) {
+    bytes += SESSION_BYTES
+    for (const record of session.records) bytes += RECORD_BYTES + record.result.length
+  }
+  return bytes
+}

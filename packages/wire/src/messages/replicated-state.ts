@@ -1,0 +1,67 @@
+// The replicated state, as checkpoints and snapshots hold it.
+
+import type { ConfState } from '@quorumlite/raft'
+/** The state that results from applying the log, without the pages. */
+export interface ReplicatedState {
+  readonly format: number
+  readonly appliedIndex: number
+  readonly appliedTerm: number
+  readonly confState: ConfState
+  readonly logClockMs: number
+  readonly databases: readonly DatabaseState[]
+  readonly sessions: readonly SessionState[]
+  readonly members: readonly Member[]
+  readonly nextDatabaseId: number
+  readonly nextNodeId: number
+  readonly removedNodes: readonly number[]
+  readonly clusterId: Uint8Array
+  readonly timelineId: Uint8Array
+  /** The default size limit; 0: not set. */
+  readonly databasePagesMax: number
+}
+
+export interface DatabaseState {
+  readonly id: number
+  readonly name: string
+  readonly sequence: number
+  /** XOR of the hashes of all pages, 16 hex digits. */
+  readonly checksum: string
+  readonly pageCount: number
+  /** Index of the entry that created it. */
+  readonly createdIndex: number
+  /**
+   * The id of the original of a copy, also of a copy of a copy; its own id if it is not a copy. Databases of one family may
+   * share pages.
+   */
+  readonly family: number
+  /** Size limit; 0: the default applies. */
+  readonly pagesMax: number
+}
+
+export interface SessionState {
+  readonly id: number
+  readonly ttlMs: number
+  readonly lastActiveMs: number
+  readonly lowWatermark: number
+  readonly records: readonly SessionRecord[]
+}
+
+export interface SessionRecord {
+  readonly sequenceNumber: number
+  /** Index of the entry that recorded the result. It is the position in the response. */
+  readonly index: number
+  /** An encoded RecordedResult. */
+  readonly result: Uint8Array
+}
+
+/** A member of the cluster. Every configuration change that adds or changes one has it as context. */
+export interface Member {
+  readonly nodeId: number
+  readonly peerId: string
+  /** Id of the data directory. */
+  readonly storageId: string
+  readonly addresses: readonly string[]
+  readonly name: string
+  /** The node is to remain a learner. All others become voters when they have caught up. */
+  readonly staysLearner: boolean
+}

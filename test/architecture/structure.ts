@@ -1,0 +1,99 @@
+// Rules for folders and imports within the packages. Each function returns the violations.
+
+import { dirname, join } from 'node:path/posix'
+import { findCycle } from '../checkers/graph.ts'
+import { filesBelow, importsOf, read } from './sources.ts'
+
+/** A folder imports only folders below it in this list. `.` is the folder `src` itself. */
+const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
+  node: [
+    '.',
+    'host',
+    'startup',
+    'server',
+    'replica',
+    'replica/snapshot',
+    'replica/integrity',
+    'replica/apply',
+    'replica/leadership',
+    'replica/membership',
+    'replica/writes',
+    'replica/reads',
+    'replica/checkpoint',
+    'replica/raft',
+    'replica/state-machine',
+    'monitoring',
+    'api',
+  ],
+  sql: ['.', 'service', 'client', 'databases', 'writer', 'reader', 'execution', 'protocol'],
+}
+
+const SOURCES = filesBelow('packages', '.ts').filter((path) => /^packages\/[^/]+\/src\//.test(path))
+
+export function sourcesOf(name: string): string[] {
+  return SOURCES.filter((path) => path.startsWith(`packages/${name}/src/`))
+}
+
+/** The files of its own package that a file imports, also for types only. */
+function dependenciesOf(path: string): string[] {
+  return importsOf(path).flatMap(({ from }) =>
+    from.startsWith('.') ? [join(dirname(path), from)] : [],
+  )
+}
+
+/** The files of one import cycle in this package, also of types; undefined if there is none. */
+export function findImportCycle(name: string): string[] | undefined {
+  const files = sourcesOf(name)
+  const ids = new Map(files.map((path, id) => [path, id]))
+  const graph = new Map(
+    files.map((path, id) => [
+      id,
+      new Set(dependenciesOf(path).flatMap((each) => ids.get(each) ?? [])),
+    ]),
+  )
+  return findCycle(graph)?.map((id) => files[id]!)
+}
+
+/** Imports of a folder above, and folders that are not listed. */
+export function findUpwardImports(name: string): string[] {
+  const order = FOLDER_ORDER[name]
+  if (!order) return []
+  const folderOf = (path: string): string =>
+    dirname(path).slice(`packages/${name}/src/`.length) || '.'
+  return sourcesOf(name).flatMap((path) => {
+    const rank = order.indexOf(folderOf(path))
+    if (rank < 0) return [`${path} is in a folder without a rank`]
+    return dependenciesOf(path)
+      .filter((other) => order.indexOf(folderOf(other)) < rank)
+      .map((other) => `${path} imports ${other}`)
+  })
+}
+
+/** Folders with more than this number of files. */
+export function findLargeFolders(filesMax: number): string[] {
+  const counts = new Map<string, number>()
+  const others = ['test/sim', 'test/checkers', 'bench'].flatMap((folder) =>
+    filesBelow(folder, '.ts'),
+  )
+  for (const path of [...SOURCES, ...others]) {
+    counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1)
+  }
+  return [...counts].filter(([, count]) => count > filesMax).map(([folder]) => folder)
+}
+
+/** Imports of files that the `exports` of their package do not list. */
+export function findDeepImports(): string[] {
+  const entries = new Set(
+    filesBelow('packages', '.json')
+      .filter((path) => /^packages\/[^/]+\/package\.json$/.test(path))
+      .flatMap((path) => {
+        const { name, exports } = JSON.parse(read(path)) as { name: string; exports: object }
+        return Object.keys(exports).map((entry) => join(name, entry))
+      }),
+  )
+  return SOURCES.flatMap((path) =>
+    importsOf(path)
+      .filter(({ from }) => /^(@quorumlite|quorumlite)\b/.test(from) && !entries.has(from))
+      .map(({ from }) => `${path} imports ${from}`),
+  )
+}

@@ -1,0 +1,280 @@
+// Observes Raft messages, roles, logs and write requests of all nodes. Counts what happened and checks invariants. It does not
+// change what the nodes do.
+
+import type { InlineNode } from '@quorumlite/node'
+import {
+  EntryType,
+  type MessageType,
+  MessageType as Types,
+  type RawNode,
+  type Ready,
+} from '@quorumlite/raft'
+import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { ClusterObserver } from '../../../support/inline-cluster.ts'
+import { messageName } from '../../core/format.ts'
+import type { Coverage } from '../../coverage.ts'
+import { DurabilityChecker, FIRST_GROUP } from '../checks/durability-checker.ts'
+import { checkRecordedResult, outcomesOf } from '../checks/recorded-results.ts'
+import { observeSnapshots } from './snapshot-observer.ts'
+
+type Replica = InlineNode['server']['replica']
+
+/** A running node, and its state when it was last observed. */
+interface ObservedNode {
+  readonly replica: Replica
+  appliedTerm: number
+  /** First index of the incomplete fragmented commit; Infinity if there is none. */
+  fragmentsFrom: number
+  checkpointIndex: number
+  firstIndex: number
+}
+
+/** Events in Raft after which a crash is most likely to reveal a bug. */
+export type RaftEvent = 'commit' | 'configuration' | 'conflict' | 'election' | 'install' | 'vote'
+
+export interface NodeObserverOptions {
+  readonly coverage: Coverage
+  readonly nowMs: () => number
+  /** Highest rate of a machine's clock: 1.1 gains six minutes in an hour. */
+  readonly rateMax: number
+}
+
+export class NodeObserver implements ClusterObserver {
+  readonly #options: NodeObserverOptions
+  readonly #coverage: Coverage
+  readonly #nodes: ObservedNode[] = []
+  readonly #logs: GroupStorage[] = []
+  readonly #durability = new DurabilityChecker()
+  readonly #violations: string[] = []
+  /** Called when a node begins to send a snapshot. */
+  onSnapshot: () => void = () => undefined
+  onRaftEvent: (machine: number, event: RaftEvent) => void = () => undefined
+
+  constructor(options: NodeObserverOptions) {
+    this.#options = options
+    this.#coverage = options.coverage
+  }
+
+  get violations(): readonly string[] {
+    return [...this.#violations, ...this.#durability.violations]
+  }
+
+  onStorage(machine: number, storage: NodeStorage): void {
+    this.#durability.onStorage(storage)
+    this.#logs[machine] = storage.group(FIRST_GROUP)
+  }
+
+  onTransport(machine: number, transport: Parameters<ClusterObserver['onTransport']>[1]): void {
+    observeSnapshots(transport, this.#coverage, {
+      isCommitIncomplete: () => {
+        const state = this.#nodes[machine]?.replica.state
+        return state !== undefined && !state.isAtCommitBoundary
+      },
+      onBegin: () => this.onSnapshot(),
+    })
+  }
+
+  onNode(machine: number, { server: { replica } }: InlineNode): void {
+    const { raft } = replica
+    const { checkpointIndex, firstIndex } = replica.status()
+    this.#nodes[machine] = {
+      replica,
+      appliedTerm: replica.state.appliedTerm,
+      fragmentsFrom: replica.state.fragments.firstIndex,
+      checkpointIndex,
+      firstIndex,
+    }
+    if (checkpointIndex > 0) this.#coverage.count('start from a checkpoint')
+    if (raft.lastIndex > checkpointIndex) this.#coverage.count('start with a log to replay')
+    // The log may have been truncated before this object observed the node.
+    this.#durability.onTruncate(raft.id, raft.term, raft.lastIndex)
+    this.#observeMessages(raft)
+    this.#observeReady(machine, raft)
+    this.#observeRequests(replica)
+  }
+
+  /** The applied index of this machine has changed. */
+  onApplied(machine: number): void {
+    const node = this.#nodes[machine]
+    if (!node) return
+    const { fragments, appliedTerm, logClockMs } = node.replica.state
+    const { firstIndex } = fragments
+    this.#checkLogClock(logClockMs)
+    this.#checkFirstEntry(machine)
+    if (firstIndex !== node.fragmentsFrom) {
+      const isLaterTerm = appliedTerm !== node.appliedTerm
+      if (node.fragmentsFrom !== Infinity) {
+        this.#coverage.count(`fragmented commit ${isLaterTerm ? 'discarded' : 'completed'}`)
+      }
+      if (firstIndex !== Infinity) this.#coverage.count('fragmented commit begun')
+    }
+    node.fragmentsFrom = firstIndex
+    node.appliedTerm = appliedTerm
+  }
+
+  /** Counts changes that nodes do not report. Called regularly, with the machines that run. */
+  pollStatus(running: readonly number[]): void {
+    for (const machine of running) {
+      const node = this.#nodes[machine]
+      if (!node) continue
+      const { checkpointIndex, firstIndex, storage, confState } = node.replica.status()
+      if (checkpointIndex > node.checkpointIndex) this.#coverage.count('checkpoint')
+      if (firstIndex > node.firstIndex) this.#coverage.count('log trimmed')
+      if (storage.checkpointRunning) this.#coverage.count('checkpoint running')
+      if (confState.learners.length > 0) this.#coverage.count('learner')
+      node.checkpointIndex = checkpointIndex
+      node.firstIndex = firstIndex
+    }
+  }
+
+  /** Terms never decrease along a log, also where a snapshot has replaced its beginning. */
+  #checkFirstEntry(machine: number): void {
+    const log = this.#logs[machine]
+    if (!log) return
+    const first = log.firstIndex()
+    if (log.lastIndex() < first || log.term(first) >= log.term(first - 1)) return
+    this.#violations.push(
+      `the log of machine ${machine} begins with entry ${first} of term ${log.term(first)}, after one of term ${log.term(first - 1)}`,
+    )
+  }
+
+  /** The log clock adds up the time that leaders measured, so it cannot be ahead of the fastest clock. */
+  #checkLogClock(logClockMs: number): void {
+    const limitMs = this.#options.nowMs() * this.#options.rateMax
+    if (logClockMs <= limitMs) return
+    this.#violations.push(`the log clock is at ${logClockMs} after ${limitMs.toFixed(0)} ms`)
+  }
+
+  #observeMessages(raft: RawNode): void {
+    const step = raft.step.bind(raft)
+    raft.step = (message) => {
+      this.#durability.onMessage(message)
+      const outcome = step(message)
+      this.#coverage.count(outcome === 'accepted' ? RECEIVED[message.type]! : `message ${outcome}`)
+      return outcome
+    }
+  }
+
+  #observeReady(machine: number, raft: RawNode): void {
+    const coverage = this.#coverage
+    const takeReady = raft.ready.bind(raft)
+    let { role, lastIndex } = raft
+    raft.ready = () => {
+      const ready = takeReady()
+      const { messages, messagesAfterAppend, entries, snapshot, softState } = ready
+      for (const { type } of messages) coverage.count(SENT[type]!)
+      for (const { type } of messagesAfterAppend) coverage.count(SENT[type]!)
+      const events = raftEventsOf(ready, raft, role)
+      if (snapshot) {
+        coverage.count('snapshot installed')
+        if (snapshot.metadata.index < lastIndex) coverage.count('snapshot into a longer log')
+        lastIndex = snapshot.metadata.index
+        this.#durability.onTruncate(raft.id, raft.term, lastIndex)
+      }
+      const first = entries[0]
+      if (first) {
+        if (first.index <= lastIndex) {
+          coverage.count('log truncated by a conflict')
+          events.push('conflict')
+          this.#durability.onTruncate(raft.id, raft.term, first.index - 1)
+        }
+        lastIndex = entries.at(-1)!.index
+      }
+      if (softState && softState.role !== role) {
+        coverage.count(`${role} becomes ${softState.role}`)
+        ;({ role } = softState)
+      }
+      coverage.count('read confirmed', ready.readStates.length)
+      coverage.count('read dropped', ready.droppedReads.length)
+      for (const { type, index } of ready.committedEntries)
+        if (type === EntryType.confChange) this.#durability.onConfiguration(index)
+      for (const event of events) this.onRaftEvent(machine, event)
+      return ready
+    }
+  }
+
+  #observeRequests(replica: Replica): void {
+    const { writes } = replica
+    const submit = writes.submit.bind(writes)
+    let last = { index: 0, sequenceNumber: 0 }
+    writes.submit = (key, operation, respond) => {
+      const { kind } = replica.state.sessions.lookup(key.session, key.sequenceNumber)
+      let isAnswered = false
+      const isRun = submit(key, operation, (outcome, position) => {
+        isAnswered = true
+        if (outcome.kind === 'recorded') {
+          const { index } = outcome
+          const isShared = index === last.index && key.sequenceNumber !== last.sequenceNumber
+          if (isShared) this.#coverage.count('request shared its entry')
+          last = { index, sequenceNumber: key.sequenceNumber }
+        }
+        for (const each of outcomesOf(key, operation, outcome, position)) {
+          const violation = checkRecordedResult(replica, each.key, each.outcome)
+          if (violation) this.#violations.push(violation)
+        }
+        respond(outcome, position)
+      })
+      if (kind === 'completed') this.#coverage.count('request answered from its session')
+      else if (kind === 'belowWatermark') this.#coverage.count('request below the low watermark')
+      else if (kind === 'unknownSession') this.#coverage.count('request of an unknown session')
+      else if (!isRun && !isAnswered) this.#coverage.count('request joined one in flight')
+      return isRun
+    }
+  }
+}
+
+/** `role` is the node's role before this Ready. */
+function raftEventsOf(ready: Ready, raft: RawNode, role: string): RaftEvent[] {
+  const { committedEntries, messagesAfterAppend, snapshot, softState } = ready
+  const events: RaftEvent[] = []
+  if (softState?.role === 'leader' && role !== 'leader') events.push('election')
+  if (raft.role === 'leader' && committedEntries.length > 0) events.push('commit')
+  if (committedEntries.some(({ type }) => type === EntryType.confChange))
+    events.push('configuration')
+  if (messagesAfterAppend.some(({ type, reject }) => type === Types.voteResponse && !reject))
+    events.push('vote')
+  if (snapshot) events.push('install')
+  return events
+}
+
+/** Counter names by message type, built once. */
+const SENT = namesOf('sent')
+const RECEIVED = namesOf('received')
+
+function namesOf(what: string): readonly string[] {
+  const length = Math.max(...Object.values(Types)) + 1
+  return Array.from({ length }, (_, type) => `${what} ${messageName(type as MessageType)}`)
+}
+
+/** Without `transferLeader`, which nodes never send: a transfer is requested from the leader directly. */
+const MESSAGE_COUNTERS = Object.values(Types).flatMap((type) =>
+  type === Types.transferLeader ? [] : [SENT[type]!, RECEIVED[type]!],
+)
+
+export const OBSERVER_COUNTERS: readonly string[] = [
+  ...MESSAGE_COUNTERS,
+  'candidate becomes follower',
+  'candidate becomes leader',
+  'checkpoint',
+  'checkpoint running',
+  'follower becomes candidate',
+  'follower becomes preCandidate',
+  'fragmented commit begun',
+  'fragmented commit completed',
+  'fragmented commit discarded',
+  'leader becomes follower',
+  'learner',
+  'log trimmed',
+  'log truncated by a conflict',
+  'preCandidate becomes candidate',
+  'preCandidate becomes follower',
+  'read confirmed',
+  'read dropped',
+  'request answered from its session',
+  'request below the low watermark',
+  'request joined one in flight',
+  'request shared its entry',
+  'snapshot installed',
+  'start from a checkpoint',
+  'start with a log to replay',
+]

@@ -1,0 +1,20 @@
+/** Error codes that clients may get while faults are injected. Any other code is a violation. */
+export const EXPECTED_CODES: ReadonlySet<string> = new Set([
+  'ABORTED',
+  'CLOSED',
+  'DATABASE_EXISTS',
+  'DATABASE_NOT_FOUND',
+  'DISK_LOW',
+  'NO_LEADER',
+  'NOT_A_MEMBER',
+  'NOT_EXECUTED',
+  'NOT_LEADER',
+  'OUTCOME_UNKNOWN',
+  'REMOVED',
+  'SNAPSHOT_TOO_OLD',
+  'STALE',
+  'TIMEOUT',
+  'TRANSACTION_LOST',
+  'TRANSACTION_TIMEOUT',
+  'UNAVAILABLE',
+])

@@ -1,0 +1,69 @@
+// For local-reads.test.ts: a service with an embedded node that sends `stale` reads. Prints the results as JSON.
+import { open } from 'quorumlite'
+
+const dataDir = process.argv[2]
+const ql = await open({ dataDir, bootstrap: true })
+const { db } = ql
+await db.execute('create table item (id integer primary key, value)')
+await db.execute("insert into item values (1, 'one'), (2, x'0102'), (3, 9007199254740993)")
+const stale = { consistency: 'stale' }
+const SELECT = 'select value from item where id = ?'
+
+/** The result of a read, and whether it was available in the same turn of the event loop. */
+const read = async (sql, params, options = stale, database = db) => {
+  let isLater = false
+  setImmediate(() => (isLater = true))
+  const answer = await database.query(sql, params, options).then(
+    (rows) => rows.map((row) => Object.values(row)),
+    ({ code }) => code,
+  )
+  const wasImmediate = !isLater
+  await new Promise(setImmediate)
+  return { answer, wasImmediate }
+}
+/** The first execution of a text is always sent to the node. */
+const twice = async (...query) => {
+  const first = await read(...query)
+  const second = await read(...query)
+  return { first: first.answer, second: second.answer, wasImmediate: second.wasImmediate }
+}
+
+const seen = {
+  text: await twice(SELECT, [1]),
+  blob: await twice(SELECT, [2]),
+  integer: await twice(SELECT, [3]),
+  bigint: await twice(SELECT, [3], { ...stale, integers: 'bigint' }),
+  none: await twice(SELECT, [4]),
+  linearizable: await twice(SELECT, [1], {}),
+  bounded: await twice(SELECT, [1], { ...stale, maxStalenessMs: 60_000 }),
+  long: await twice('select count(*) from item', []),
+  wrong: await twice('select value from nothing where id = ?', [1]),
+  unbound: await twice(SELECT, []),
+  writing: await twice("insert into item values (9, 'nine')", []),
+}
+
+// A database is dropped, and created again with the same name.
+const other = ql.database('other')
+const lives = []
+for (const value of ['first', 'second']) {
+  await ql.client.createDatabase('other')
+  await other.execute('create table item (id integer primary key, value)')
+  await other.execute('insert into item values (1, ?)', [value])
+  lives.push((await twice(SELECT, [1], stale, other)).second)
+  await ql.client.dropDatabase('other')
+  lives.push((await read(SELECT, [1], stale, other)).answer)
+}
+
+// A caller that always reads again must not block the event loop.
+let timers = 0
+const timer = setInterval(() => timers++, 1)
+while (timers < 10) await db.query(SELECT, [1], stale)
+clearInterval(timer)
+
+await ql.close()
+const closed = (await read(SELECT, [1])).answer
+console.log(
+  JSON.stringify({ ...seen, lives, closed }, (_, value) =>
+    typeof value === 'bigint' ? `${value}n` : value instanceof Uint8Array ? [...value] : value,
+  ),
+)

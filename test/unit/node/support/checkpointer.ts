@@ -1,0 +1,53 @@
+import type { ConfState } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import { expect } from 'vitest'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { Checkpointer } from '../../../../packages/node/src/replica/checkpoint/checkpointer.ts'
+import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
+import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+
+export const CONF: ConfState = {
+  voters: [1],
+  learners: [],
+  votersOutgoing: [],
+  learnersNext: [],
+  autoLeave: false,
+}
+
+/** The state of a node that has applied five entries. */
+export function createState(): StateMachine {
+  const state = new StateMachine(new Uint8Array(16), new Uint8Array(16))
+  state.appliedIndex = 5
+  state.confState = CONF
+  return state
+}
+
+/** A checkpointer of node 1, without peers. `storage` and `sql` have only the methods that the test needs. */
+export function createCheckpointer(
+  clock: Clock,
+  storage: object,
+  sql: object,
+  {
+    state = createState(),
+    onFailure = (cause: unknown): void => expect.fail(String(cause)),
+  }: { state?: StateMachine; onFailure?: (cause: unknown) => void } = {},
+): Checkpointer {
+  const raft = { status: () => ({ peers: [] }) } as never
+  const limits = DEFAULT_NODE_LIMITS
+  const retention = new LogRetention(storage as never, raft, clock, limits)
+  const parts = { nodeId: 1, storage: storage as never, sql: sql as never }
+  return new Checkpointer({ ...parts, state, retention, clock, limits, onFailure })
+}
+
+/** Events of the SQL worker that a test emits. */
+export class SqlEvents {
+  readonly #listeners = new Map<string, (event: object) => void>()
+
+  readonly on = (kind: string, listener: (event: never) => void): void => {
+    this.#listeners.set(kind, listener as (event: object) => void)
+  }
+
+  readonly emit = (event: { readonly kind: string; readonly [field: string]: unknown }): void => {
+    this.#listeners.get(event.kind)?.(event)
+  }
+}

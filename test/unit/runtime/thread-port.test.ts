@@ -1,0 +1,149 @@
+// Messages between the threads of a node arrive unchanged and in order, packed or not.
+
+import { isDeepStrictEqual } from 'node:util'
+import { MessageChannel } from 'node:worker_threads'
+import { systemClock } from '@quorumlite/runtime'
+import { afterEach, describe, expect, test } from 'vitest'
+import type { Port } from '../../../packages/runtime/src/port.ts'
+import {
+  SQL_COMMAND_PACKING,
+  SQL_REPORT_PACKING,
+} from '../../../packages/sql/src/protocol/message-codec.ts'
+import type { SqlCommand, SqlReport } from '../../../packages/sql/src/protocol/messages.ts'
+import { createThreadPort, type PortCodecs } from '../../../packages/runtime/src/thread-port.ts'
+import { SeededRandom } from '../../sim/random.ts'
+
+const ports: Port<never, never>[] = []
+afterEach(() => ports.splice(0).forEach((port) => port.close()))
+
+function open(): [Port<SqlCommand, SqlReport>, Port<SqlReport, SqlCommand>] {
+  const { port1, port2 } = new MessageChannel()
+  const commands = { out: SQL_COMMAND_PACKING, in: SQL_REPORT_PACKING }
+  const reports = { out: SQL_REPORT_PACKING, in: SQL_COMMAND_PACKING }
+  const ends = [
+    createThreadPort<SqlCommand, SqlReport>(port1, systemClock, commands),
+    createThreadPort<SqlReport, SqlCommand>(port2, systemClock, reports),
+  ] as const
+  ports.push(...(ends as unknown as Port<never, never>[]))
+  return [...ends]
+}
+
+function nextBatch<In>(port: Port<never, In>): Promise<readonly In[]> {
+  return new Promise((resolve) => port.onBatch(resolve))
+}
+
+/** Returns the message that carries everything posted in one tick. */
+async function envelopeOf<Out, In>(
+  packing: PortCodecs<Out, In>,
+  post: (port: Port<Out, In>) => void,
+): Promise<unknown> {
+  const { port1, port2 } = new MessageChannel()
+  const port = createThreadPort<Out, In>(port1, systemClock, packing)
+  ports.push(port as unknown as Port<never, never>)
+  const received = new Promise((resolve) => port2.once('message', resolve))
+  post(port)
+  const envelope = await received
+  port2.close()
+  return envelope
+}
+
+const bytes = (length: number): Uint8Array => Uint8Array.from({ length }, (_, i) => i % 251)
+
+const COMMANDS: readonly SqlCommand[] = [
+  {
+    kind: 'execute',
+    requestId: 2 ** 53 - 1,
+    database: 3,
+    count: 2,
+    statements: bytes(100),
+  },
+  { kind: 'publishCommit', database: 1, speculation: 77 },
+  { kind: 'abortSpeculation', database: 1, epoch: 4 },
+  { kind: 'applyCommit', database: 9, pages: bytes(300), verify: false },
+  { kind: 'applyCommit', database: 9, pages: bytes(17_000), verify: true },
+  { kind: 'markApplied', index: 2 ** 40 },
+  { kind: 'query', requestId: 5, database: 2, statement: bytes(30) },
+  {
+    kind: 'query',
+    requestId: 6,
+    database: 2,
+    statement: bytes(17_000),
+    credit: 2,
+  },
+  { kind: 'query', requestId: 7, database: 2, statement: bytes(31), credit: 8 },
+  { kind: 'execute', requestId: 2, database: 3, count: 1, statements: bytes(200_000) },
+  { kind: 'setLeadership', term: 4, epochs: [{ database: 1, epoch: 2 }] },
+]
+
+const EXECUTED = {
+  kind: 'executed',
+  requestId: 8,
+  database: 2,
+  epoch: 1,
+  term: 12,
+  speculation: 900,
+  pages: bytes(250),
+  isFragmented: false,
+  result: bytes(9),
+  others: [],
+} as const
+
+const REPORTS: readonly SqlReport[] = [
+  EXECUTED,
+  { ...EXECUTED, pages: bytes(17_000) },
+  { ...EXECUTED, others: [11, 12].map((requestId) => ({ requestId, result: bytes(requestId) })) },
+  { ...EXECUTED, others: [{ requestId: 11, result: bytes(17_000) }] },
+  { ...EXECUTED, pages: bytes(50_000), others: [{ requestId: 11, result: bytes(9) }] },
+  { ...EXECUTED, pages: bytes(0), isFragmented: true },
+  { kind: 'applied', index: 12 },
+  { kind: 'rolledBack', requestId: 4 },
+  { kind: 'rows', requestId: 1, columns: ['a', 'ä'], rowCount: 3, cells: bytes(64), last: true },
+  { kind: 'rows', requestId: 1, columns: [], rowCount: 0, cells: bytes(0), last: false },
+  { kind: 'rows', requestId: 2, columns: ['a'], rowCount: 1, cells: bytes(17_000), last: false },
+]
+
+describe('a port between threads', () => {
+  test('delivers the commands of a tick as one batch, in order', async () => {
+    const [consensus, sql] = open()
+    for (const command of COMMANDS) consensus.post(command)
+    expect(await nextBatch(sql)).toEqual(COMMANDS)
+  })
+
+  test('delivers the reports of a tick as one batch, in order', async () => {
+    const [consensus, sql] = open()
+    for (const report of REPORTS) sql.post(report)
+    expect(await nextBatch(consensus)).toEqual(REPORTS)
+  })
+
+  test('delivers batches in which some, all or no messages are packed', async () => {
+    const seed = Date.now() % 1_000_000
+    const random = new SeededRandom(seed)
+    for (let round = 0; round < 50; round++) {
+      const [consensus, sql] = open()
+      const posted = Array.from({ length: 1 + random.below(20) }, () => random.pick(COMMANDS))
+      for (const command of posted) consensus.post(command)
+      const brought = await nextBatch(sql)
+      expect(isDeepStrictEqual(brought, posted), `seed ${seed}, round ${round}`).toBe(true)
+    }
+  })
+
+  test('packs frequent messages into one buffer', async () => {
+    const packing = { out: SQL_COMMAND_PACKING, in: SQL_REPORT_PACKING }
+    const envelope = await envelopeOf(packing, (port) => {
+      port.post(COMMANDS[0]!)
+      port.post(COMMANDS[1]!)
+    })
+    expect(envelope).toBeInstanceOf(Uint8Array)
+  })
+
+  test('packs a commit of several requests with its pages, and does not transfer the buffers of the sender', async () => {
+    const packing = { out: SQL_REPORT_PACKING, in: SQL_COMMAND_PACKING }
+    const pages = bytes(100_000) as Uint8Array<ArrayBuffer>
+    const others = [{ requestId: 9, result: bytes(9) }]
+    const envelope = await envelopeOf(packing, (port) => {
+      port.post({ ...EXECUTED, pages, others }, [pages.buffer])
+    })
+    expect(envelope).toBeInstanceOf(Uint8Array)
+    expect(pages).toHaveLength(100_000)
+  })
+})

@@ -1,0 +1,263 @@
+import { afterEach, describe, expect, test } from 'vitest'
+import {
+  MAIN,
+  openLeader,
+  outcomeOf,
+  sql,
+  type TestWorker,
+  type TestWorkerOptions,
+} from './support/sql-worker.ts'
+
+let worker: TestWorker
+
+afterEach(() => worker[Symbol.dispose]())
+
+async function open(options: TestWorkerOptions = {}): Promise<void> {
+  worker = await openLeader(options)
+  await worker.result('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
+}
+
+const count = async (): Promise<unknown> => (await worker.rows('SELECT count(*) FROM t'))[0]?.[0]
+
+const numbers = (to: number): string =>
+  `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${to})`
+
+describe('results', () => {
+  test('a request is rolled back if its RETURNING rows exceed the limit for recorded results', async () => {
+    await open({ limits: { recordedResultBytesMax: 10_000 } })
+    const insert = `${numbers(500)} INSERT INTO t SELECT i, zeroblob(100) FROM n`
+    expect((await worker.error(`${insert} RETURNING v`)).code).toBe('RESULT_TOO_LARGE')
+    expect(await count()).toBe(0)
+    expect((await worker.result(insert)).changes).toBe(500)
+  })
+
+  test('the statements of a batch share the limit', async () => {
+    await open({ limits: { recordedResultBytesMax: 10_000 } })
+    const row = sql('INSERT INTO t (v) VALUES (zeroblob(4000)) RETURNING v')
+    expect((await worker.run([row, row])).error).toBeUndefined()
+    const error = await worker.error([row, row, row])
+    expect(error).toMatchObject({ code: 'RESULT_TOO_LARGE', details: { statementIndex: 2 } })
+    expect(await count()).toBe(2)
+  })
+
+  test('the overhead of the encoding counts as well', async () => {
+    await open({ limits: { recordedResultBytesMax: 1_000 } })
+    const insert = sql('INSERT INTO t (v) VALUES (1)')
+    expect((await worker.error(Array.from({ length: 200 }, () => insert))).code).toBe(
+      'RESULT_TOO_LARGE',
+    )
+    expect(await count()).toBe(0)
+  })
+})
+
+describe('sizes', () => {
+  test('a transaction that writes too many pages is rolled back', async () => {
+    await open({ limits: { transactionPagesMax: 50 } })
+    const error = await worker.error(
+      `${numbers(200)} INSERT INTO t SELECT i, zeroblob(4000) FROM n`,
+    )
+    expect(error).toMatchObject({ code: 'TRANSACTION_TOO_LARGE', details: { sqliteCode: 13 } })
+    expect(await count()).toBe(0)
+    const insert = sql(`${numbers(20)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`)
+    expect((await worker.error([insert, insert, insert])).code).toBe('TRANSACTION_TOO_LARGE')
+    expect(await count()).toBe(0)
+    for (let i = 0; i < 3; i++) expect((await worker.run([insert])).error).toBeUndefined()
+    expect(await count()).toBe(60)
+  })
+
+  test('a database does not grow beyond its limit', async () => {
+    await open()
+    worker.post({ kind: 'setSizeLimit', database: 0, pagesMax: 50 })
+    const insert = `${numbers(20)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    expect((await worker.run(insert)).error).toBeUndefined()
+    expect((await worker.run(insert)).error).toBeUndefined()
+    const error = await worker.error(insert)
+    expect(error).toMatchObject({ code: 'DATABASE_FULL', details: { sqliteCode: 13 } })
+    expect(error.message).toMatch(
+      /'name 1'.*: 0\.2 MiB \(4\d pages\) of at most 0\.2 MiB \(50 pages\)/,
+    )
+    expect(error.hint).toContain('quorumlite databases limit SIZE name 1')
+    expect(await count()).toBe(40)
+    await worker.run('DELETE FROM t WHERE id <= 20')
+    expect((await worker.run(insert)).error).toBeUndefined()
+  })
+
+  test('the limit of a database overrides the default, and can be raised and removed', async () => {
+    await open()
+    worker.createDatabase(2)
+    const limit = (database: number, pagesMax: number): void =>
+      worker.post({ kind: 'setSizeLimit', database, pagesMax })
+    limit(0, 20)
+    limit(MAIN, 40)
+    limit(2, 10)
+    const insert = `${numbers(15)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    expect((await worker.run(insert)).error).toBeUndefined()
+    expect((await worker.run(insert)).error).toBeUndefined()
+    expect((await worker.error(insert)).code).toBe('DATABASE_FULL')
+    limit(MAIN, 60)
+    expect((await worker.run(insert)).error).toBeUndefined()
+    limit(MAIN, 0)
+    expect((await worker.error(insert)).message).toContain('(20 pages)')
+  })
+
+  test('a database above its limit can be changed and shrink, but not grow', async () => {
+    await open()
+    const insert = `${numbers(40)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    expect((await worker.run(insert)).error).toBeUndefined()
+    worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 20 })
+    expect((await worker.run('UPDATE t SET v = randomblob(4000)')).error).toBeUndefined()
+    expect((await worker.error('INSERT INTO t (v) VALUES (zeroblob(9000))')).code).toBe(
+      'DATABASE_FULL',
+    )
+    expect((await worker.run('DELETE FROM t WHERE id > 10')).error).toBeUndefined()
+    expect((await worker.run('VACUUM')).error).toBeUndefined()
+    const refill = `${numbers(15)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    expect((await worker.error(refill)).code).toBe('DATABASE_FULL')
+    expect((await worker.run('INSERT INTO t (v) VALUES (zeroblob(4000))')).error).toBeUndefined()
+  })
+
+  test('the limit of a database is removed when it is dropped or all databases are reset', async () => {
+    await open()
+    worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 3 })
+    worker.post({ kind: 'dropDatabase', database: MAIN })
+    worker.createDatabase()
+    await worker.result('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
+    const insert = `${numbers(15)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    expect((await worker.run(insert)).error).toBeUndefined()
+    worker.post({ kind: 'createDatabase', database: 2, name: 'comes', family: 2 })
+    worker.post({ kind: 'setSizeLimit', database: 2, pagesMax: 3 })
+    worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 3 })
+    worker.post({ kind: 'resetDatabases' })
+    worker.createDatabase(2)
+    worker.createDatabase()
+    await worker.result('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
+    expect((await worker.run(insert)).error).toBeUndefined()
+    const batch = {
+      database: 'comes',
+      statements: [sql('CREATE TABLE a (b)'), sql('CREATE TABLE c (d)'), sql('CREATE TABLE e (f)')],
+      foreignKeysOff: false,
+    }
+    const requestId = worker.request({ kind: 'execute', database: 2, batch })
+    await worker.runPending()
+    expect(outcomeOf(worker.answer(requestId, 'executed')).error).toBeUndefined()
+  })
+
+  test('databases stop growing before memory is full, and rows can still be changed and deleted', async () => {
+    await open({ memoryLimitBytes: 320 << 20 })
+    const insert = `${numbers(100)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    let full: string | undefined
+    for (let i = 0; i < 2000 && full === undefined; i++) {
+      full = (await worker.run(insert)).error?.code
+    }
+    expect(full).toBe('MEMORY_LOW')
+    const rows = (await count()) as number
+    expect(rows).toBeGreaterThan(1000)
+    expect(
+      (await worker.run('UPDATE t SET v = randomblob(4000) WHERE id <= 100')).error,
+    ).toBeUndefined()
+    expect((await worker.error('CREATE TABLE more AS SELECT * FROM t')).code).toBe('MEMORY_LOW')
+    expect((await worker.run('DELETE FROM t WHERE id <= 500')).error).toBeUndefined()
+    expect((await worker.run(insert)).error).toBeUndefined()
+    expect(await count()).toBe(rows - 400)
+  })
+
+  test('a transaction that rewrites more pages than fit in memory is refused; smaller ones succeed', async () => {
+    await open({ memoryLimitBytes: 112 << 20 })
+    const insert = `${numbers(200)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    while (!(await worker.run(insert)).error);
+    const rewrite = 'UPDATE t SET v = randomblob(4000)'
+    // A single transaction must not use up the last sixteenth of memory.
+    const refused = await worker.error(`${rewrite} WHERE id <= 2500`)
+    expect(refused).toMatchObject({ code: 'MEMORY_LOW', details: { sqliteCode: 13 } })
+    expect(refused.message).toMatch(/one transaction can write [78]\.\d MiB/)
+    expect(await worker.error(rewrite)).toMatchObject({ code: 'MEMORY_LOW' })
+    expect((await worker.run(`${rewrite} WHERE id <= 50`)).error).toBeUndefined()
+  })
+
+  test('VACUUM is refused before it allocates memory if its result would be too large', async () => {
+    await open({ limits: { transactionPagesMax: 60 } })
+    const insert = `${numbers(25)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    for (let i = 0; i < 3; i++) expect((await worker.run(insert)).error).toBeUndefined()
+    const { memoryBytes } = worker.engine.memoryUsage()
+    const refused = await worker.error('VACUUM')
+    expect(refused).toMatchObject({ code: 'TRANSACTION_TOO_LARGE' })
+    expect(refused.message).toMatch(
+      /VACUUM of database 'name 1' writes 0\.3 MiB, more than the 0\.2 MiB/,
+    )
+    expect(worker.engine.memoryUsage().memoryBytes).toBe(memoryBytes)
+    // Only pages in use count, not the size of the file.
+    await worker.run('DELETE FROM t WHERE id > 50')
+    expect((await worker.run('vacuum')).error).toBeUndefined()
+  })
+
+  test('VACUUM is refused when memory is short', async () => {
+    await open({ memoryLimitBytes: 24 << 20 })
+    const insert = `${numbers(100)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    while (!(await worker.run(insert)).error);
+    expect(await worker.error('VACUUM')).toMatchObject({ code: 'MEMORY_LOW' })
+    await worker.run('DELETE FROM t WHERE id > 300')
+    expect((await worker.run('VACUUM')).error).toBeUndefined()
+  })
+
+  test('a statement that runs out of memory fails with MEMORY_LOW when memory is short', async () => {
+    await open({ memoryLimitBytes: 24 << 20 })
+    const insert = `${numbers(100)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
+    while (!(await worker.run(insert)).error);
+    const sort = `UPDATE t SET v = zeroblob((SELECT length(hex(zeroblob(20000000))) % 1000)) WHERE id = 1`
+    expect(await worker.error(sort)).toMatchObject({
+      code: 'MEMORY_LOW',
+      details: { sqliteCode: 7 },
+    })
+  })
+
+  test('a statement that runs out of memory fails with SQL_ERROR when memory is not short', async () => {
+    await open({ memoryLimitBytes: 24 << 20 })
+    const sort = `INSERT INTO t SELECT 1, length(hex(zeroblob(20000000)))`
+    expect(await worker.error(sort)).toMatchObject({
+      code: 'SQL_ERROR',
+      details: { sqliteCode: 7 },
+    })
+  })
+})
+
+describe('time', () => {
+  const forever =
+    'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n'
+
+  test('a statement that does not end is interrupted, and the worker continues', async () => {
+    await open({ realTime: true, limits: { statementTimeLimitMs: 20 } })
+    const error = await worker.error([sql('INSERT INTO t (v) VALUES (1)'), sql(forever)])
+    expect(error).toMatchObject({ code: 'INTERRUPTED', details: { statementIndex: 1 } })
+    expect(error.hint).not.toBe('')
+    expect((await worker.error(`INSERT INTO t (v) ${forever}`)).code).toBe('INTERRUPTED')
+    expect(await count()).toBe(0)
+  })
+
+  test('maintenance statements have a time limit of their own', async () => {
+    await open({
+      realTime: true,
+      limits: { statementTimeLimitMs: 600_000, maintenanceTimeLimitMs: 1 },
+    })
+    await worker.run(`${numbers(50_000)} INSERT INTO t (v) SELECT i FROM n`)
+    expect((await worker.error('CREATE INDEX by_v ON t (v)')).code).toBe('INTERRUPTED')
+    expect((await worker.error('-- once more\nCREATE UNIQUE INDEX by_v ON t (v)')).code).toBe(
+      'INTERRUPTED',
+    )
+    await worker.run('UPDATE t SET v = v + 1')
+    expect(await count()).toBe(50_000)
+  })
+
+  test('the statements of a batch share a time limit', async () => {
+    await open({ limits: { batchTimeLimitMs: 50 } })
+    // Each reading of the clock adds ten milliseconds.
+    let nowMs = 0
+    worker.clock.nowMs = () => (nowMs += 10)
+    const insert = sql('INSERT INTO t (v) VALUES (1)')
+    const requestId = worker.execute(Array.from({ length: 100 }, () => insert))
+    await worker.runPending()
+    const { error } = outcomeOf(worker.answer(requestId, 'executed'))
+    expect(error).toMatchObject({ code: 'INTERRUPTED' })
+    expect(error?.details.statementIndex).toBeGreaterThan(2)
+    expect(await count()).toBe(0)
+  })
+})
