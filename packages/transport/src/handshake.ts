@@ -1,19 +1,22 @@
-// The first frames of every channel: agreement on a version, the ids of both sides, and a mutual proof of a shared secret
-// that is never sent.
+// The first frames of every channel: agreement on a version, a mutual proof of a shared secret that is never sent, and then the
+// ids of both sides. A Refusal can replace any frame.
 //
 //   initiator                                   responder
-//   Hello(versions, ids, nonce)         ->
-//                                       <-      Hello(versions, ids, nonce)   or a Refusal
+//   Hello(versions, nonce)              ->
+//                                       <-      Hello(versions, nonce)
 //   Proof(HMAC(key, "initiator", ...))  ->
-//                                       <-      Proof(HMAC(key, "responder", ...))   or a Refusal
+//                                       <-      Proof(HMAC(key, "responder", ...)), Identity
+//   Identity                            ->
+//                                       <-      Welcome
 //
-// The MAC covers a label, the protocol, both peer ids and both Hellos, and so the nonces, cluster ids and versions:
+// The MAC covers a label, the protocol, both peer ids and both Hellos as they were sent, including fields of later versions:
 // - A man in the middle fails: Noise proves the key of each peer id, so both ends would use different peer ids in the MAC.
 //   (libp2p does not expose the Noise handshake hash, which would bind the channel itself.)
 // - A proof cannot be replayed, because it covers a new nonce of each side, nor reflected, because of the label.
 // - A downgrade of the version invalidates the proof.
 // - The responder sends a proof only after it has verified that of the initiator.
-// A Refusal is authenticated by the peer id only.
+// - Each side sends its ids only after it has verified the proof of the other.
+// All other frames are authenticated by the peer id.
 
 import assert from 'node:assert'
 import { createHmac, timingSafeEqual } from 'node:crypto'
@@ -22,7 +25,6 @@ import {
   encodeHandshakeFrame,
   type HandshakeFrame,
   type HandshakeFrames,
-  type Hello,
   isErrorCode,
   negotiate,
   NONCE_BYTES,
@@ -67,10 +69,7 @@ export interface HandshakeOptions {
   readonly random: Random
   /** The default is `HANDSHAKE_TIMEOUT_MS`. */
   readonly timeoutMs?: number
-  /**
-   * Returns an error to refuse the other side. The responder calls it after the proof of the initiator. The initiator calls
-   * it before its own proof, when only the peer id is proven.
-   */
+  /** Returns an error to refuse the other side, which has proven the secret. */
   readonly admit?: (result: HandshakeResult) => QuorumliteError | undefined
 }
 
@@ -99,12 +98,7 @@ export async function initiateHandshake(
     const own = encodeHello(options)
     frames.send(own)
     const received = await frames.receive()
-    const hello = expectFrame(received.frame, 'hello')
-    const version = negotiate(hello)
-    checkCluster(side, hello)
-    const result = toResult(channel, hello, version, credential.role)
-    const refusal = options.admit?.(result)
-    if (refusal !== undefined) throw refusal
+    const version = negotiate(expectFrame(received.frame, 'hello'))
     const transcript: Transcript = {
       protocol: channel.protocol,
       initiatorPeer: localPeer,
@@ -122,6 +116,14 @@ export async function initiateHandshake(
         { hint: 'Something that is no node of this cluster answers at this address.' },
       )
     }
+    const result = {
+      remote: await receiveIdentity(channel, frames),
+      version,
+      role: credential.role,
+    }
+    checkAdmission(result, options)
+    frames.sendFrame({ kind: 'identity', value: side })
+    expectFrame((await frames.receive()).frame, 'welcome')
     return result
   })
 }
@@ -140,9 +142,7 @@ export async function acceptHandshake(
   return exchange(channel, options, async (frames) => {
     const { localPeer, side } = options
     const received = await frames.receive()
-    const hello = expectFrame(received.frame, 'hello')
-    const version = negotiate(hello)
-    checkCluster(side, hello)
+    const version = negotiate(expectFrame(received.frame, 'hello'))
     const own = encodeHello(options)
     frames.send(own)
     const transcript: Transcript = {
@@ -162,12 +162,17 @@ export async function acceptHandshake(
         `peer ${channel.remotePeer} does not know the secret`,
       )
     }
-    const result = toResult(channel, hello, version, credential.role)
-    const refusal = options.admit?.(result)
-    if (refusal !== undefined) throw refusal
-    channel.limitFrames(FRAME_BYTES_MAX)
     const mac = proofOf(credential.key, 'responder', transcript)
     frames.sendFrame({ kind: 'proof', value: { mac } })
+    frames.sendFrame({ kind: 'identity', value: side })
+    const result = {
+      remote: await receiveIdentity(channel, frames),
+      version,
+      role: credential.role,
+    }
+    checkAdmission(result, options)
+    channel.limitFrames(FRAME_BYTES_MAX)
+    frames.sendFrame({ kind: 'welcome', value: {} })
     return result
   })
 }
@@ -228,7 +233,7 @@ async function receiveFrame(
   return { frame: decodeHandshakeFrame(bytes), bytes }
 }
 
-function expectFrame<K extends 'hello' | 'proof'>(
+function expectFrame<K extends keyof HandshakeFrames>(
   frame: HandshakeFrame,
   kind: K,
 ): HandshakeFrames[K] {
@@ -242,7 +247,7 @@ function expectFrame<K extends 'hello' | 'proof'>(
     )
   }
   if (frame.kind !== kind) {
-    throw new QuorumliteError('MALFORMED', `received a ${frame.kind} instead of a ${kind}`)
+    throw new QuorumliteError('MALFORMED', `received '${frame.kind}' instead of '${kind}'`)
   }
   return frame.value as HandshakeFrames[K]
 }
@@ -305,22 +310,27 @@ function isProof(
   return mac.byteLength === expected.byteLength && timingSafeEqual(mac, expected)
 }
 
-function encodeHello(options: HandshakeOptions): Uint8Array {
-  const { clusterId, nodeId, storageId } = options.side
-  const nonce = options.random.bytes(NONCE_BYTES)
-  return encodeHandshakeFrame({
-    kind: 'hello',
-    value: { ...OWN_VERSIONS, clusterId, nodeId, storageId, nonce },
-  })
+function encodeHello({ random }: HandshakeOptions): Uint8Array {
+  const nonce = random.bytes(NONCE_BYTES)
+  return encodeHandshakeFrame({ kind: 'hello', value: { ...OWN_VERSIONS, nonce } })
 }
 
-function checkCluster(side: HandshakeSide, hello: Hello): void {
-  if (side.clusterId.byteLength === 0 || hello.clusterId.byteLength === 0) return
-  if (Buffer.compare(side.clusterId, hello.clusterId) === 0) return
-  throw new QuorumliteError('WRONG_CLUSTER', 'the two sides belong to different clusters')
+// Ids
+
+async function receiveIdentity(
+  channel: Channel,
+  frames: FrameExchange,
+): Promise<HandshakeResult['remote']> {
+  const { frame } = await frames.receive()
+  return { peerId: channel.remotePeer, ...expectFrame(frame, 'identity') }
 }
 
-function toResult(channel: Channel, hello: Hello, version: number, role: string): HandshakeResult {
-  const { clusterId, nodeId, storageId } = hello
-  return { remote: { peerId: channel.remotePeer, clusterId, nodeId, storageId }, version, role }
+function checkAdmission(result: HandshakeResult, { side, admit }: HandshakeOptions): void {
+  const own = side.clusterId
+  const other = result.remote.clusterId
+  if (own.byteLength > 0 && other.byteLength > 0 && Buffer.compare(own, other) !== 0) {
+    throw new QuorumliteError('WRONG_CLUSTER', 'the two sides belong to different clusters')
+  }
+  const refusal = admit?.(result)
+  if (refusal !== undefined) throw refusal
 }

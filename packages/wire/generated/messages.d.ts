@@ -6044,15 +6044,6 @@ export namespace quorumlite {
         /** Hello versionMin. */
         versionMin: number;
 
-        /** Hello clusterId. */
-        clusterId: Uint8Array;
-
-        /** Hello nodeId. */
-        nodeId: number;
-
-        /** Hello storageId. */
-        storageId: string;
-
         /** Hello nonce. */
         nonce: Uint8Array;
 
@@ -6085,15 +6076,6 @@ export namespace quorumlite {
 
             /** Hello versionMin */
             versionMin?: (number|null|undefined);
-
-            /** Hello clusterId */
-            clusterId?: (Uint8Array|null|undefined);
-
-            /** Hello nodeId */
-            nodeId?: (number|null|undefined);
-
-            /** Hello storageId */
-            storageId?: (string|null|undefined);
 
             /** Hello nonce */
             nonce?: (Uint8Array|null|undefined);
@@ -6161,6 +6143,126 @@ export namespace quorumlite {
 
         /** Shape of a Proof. */
         type $Shape = quorumlite.Proof.$Properties;
+    }
+
+    /**
+     * Properties of an Identity.
+     * @deprecated Use quorumlite.Identity.$Properties instead.
+     */
+    interface IIdentity extends quorumlite.Identity.$Properties {
+    }
+
+    /** Represents an Identity. */
+    class Identity {
+
+        /**
+         * Constructs a new Identity.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.Identity.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Identity clusterId. */
+        clusterId: Uint8Array;
+
+        /** Identity nodeId. */
+        nodeId: number;
+
+        /** Identity storageId. */
+        storageId: string;
+
+        /**
+         * Encodes the specified Identity message. Does not implicitly {@link quorumlite.Identity.verify|verify} messages.
+         * @param message Identity message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.Identity.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an Identity message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.Identity & quorumlite.Identity.$Shape} Identity
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Identity & quorumlite.Identity.$Shape;
+    }
+
+    namespace Identity {
+
+        /** Properties of an Identity. */
+        interface $Properties {
+
+            /** Identity clusterId */
+            clusterId?: (Uint8Array|null|undefined);
+
+            /** Identity nodeId */
+            nodeId?: (number|null|undefined);
+
+            /** Identity storageId */
+            storageId?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an Identity. */
+        type $Shape = quorumlite.Identity.$Properties;
+    }
+
+    /**
+     * Properties of a Welcome.
+     * @deprecated Use quorumlite.Welcome.$Properties instead.
+     */
+    interface IWelcome extends quorumlite.Welcome.$Properties {
+    }
+
+    /** Represents a Welcome. */
+    class Welcome {
+
+        /**
+         * Constructs a new Welcome.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.Welcome.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /**
+         * Encodes the specified Welcome message. Does not implicitly {@link quorumlite.Welcome.verify|verify} messages.
+         * @param message Welcome message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.Welcome.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Welcome message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.Welcome & quorumlite.Welcome.$Shape} Welcome
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Welcome & quorumlite.Welcome.$Shape;
+    }
+
+    namespace Welcome {
+
+        /** Properties of a Welcome. */
+        interface $Properties {
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Welcome. */
+        type $Shape = quorumlite.Welcome.$Properties;
     }
 
     /**
@@ -6260,8 +6362,14 @@ export namespace quorumlite {
         /** HandshakeFrame refusal. */
         refusal?: (quorumlite.Refusal.$Properties|null|undefined);
 
+        /** HandshakeFrame identity. */
+        identity?: (quorumlite.Identity.$Properties|null|undefined);
+
+        /** HandshakeFrame welcome. */
+        welcome?: (quorumlite.Welcome.$Properties|null|undefined);
+
         /** HandshakeFrame body. */
-        body?: ("hello"|"proof"|"refusal");
+        body?: ("hello"|"proof"|"refusal"|"identity"|"welcome");
 
         /**
          * Encodes the specified HandshakeFrame message. Does not implicitly {@link quorumlite.HandshakeFrame.verify|verify} messages.
@@ -6296,8 +6404,14 @@ export namespace quorumlite {
             /** HandshakeFrame refusal */
             refusal?: (quorumlite.Refusal.$Properties|null|undefined);
 
+            /** HandshakeFrame identity */
+            identity?: (quorumlite.Identity.$Properties|null|undefined);
+
+            /** HandshakeFrame welcome */
+            welcome?: (quorumlite.Welcome.$Properties|null|undefined);
+
             /** HandshakeFrame body */
-            body?: ("hello"|"proof"|"refusal");
+            body?: ("hello"|"proof"|"refusal"|"identity"|"welcome");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6308,9 +6422,11 @@ export namespace quorumlite {
           hello?: quorumlite.Hello.$Shape|null;
           proof?: quorumlite.Proof.$Shape|null;
           refusal?: quorumlite.Refusal.$Shape|null;
+          identity?: quorumlite.Identity.$Shape|null;
+          welcome?: quorumlite.Welcome.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; hello?: null; proof?: null; refusal?: null }|{ body?: "hello"; hello: quorumlite.Hello.$Shape; proof?: null; refusal?: null }|{ body?: "proof"; hello?: null; proof: quorumlite.Proof.$Shape; refusal?: null }|{ body?: "refusal"; hello?: null; proof?: null; refusal: quorumlite.Refusal.$Shape })
+          ({ body?: undefined; hello?: null; proof?: null; refusal?: null; identity?: null; welcome?: null }|{ body?: "hello"; hello: quorumlite.Hello.$Shape; proof?: null; refusal?: null; identity?: null; welcome?: null }|{ body?: "proof"; hello?: null; proof: quorumlite.Proof.$Shape; refusal?: null; identity?: null; welcome?: null }|{ body?: "refusal"; hello?: null; proof?: null; refusal: quorumlite.Refusal.$Shape; identity?: null; welcome?: null }|{ body?: "identity"; hello?: null; proof?: null; refusal?: null; identity: quorumlite.Identity.$Shape; welcome?: null }|{ body?: "welcome"; hello?: null; proof?: null; refusal?: null; identity?: null; welcome: quorumlite.Welcome.$Shape })
         );
     }
 

@@ -9336,9 +9336,6 @@ export const quorumlite = $root.quorumlite = (() => {
 
         Hello.prototype.version = 0;
         Hello.prototype.versionMin = 0;
-        Hello.prototype.clusterId = $util.newBuffer([]);
-        Hello.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-        Hello.prototype.storageId = "";
         Hello.prototype.nonce = $util.newBuffer([]);
 
         Hello.encode = function (message, writer, _depth) {
@@ -9352,12 +9349,6 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(8).uint32(message.version);
             if (message.versionMin != null && $Object.hasOwnProperty.call(message, "versionMin") && message.versionMin !== 0)
                 writer.uint32(16).uint32(message.versionMin);
-            if (message.clusterId != null && $Object.hasOwnProperty.call(message, "clusterId") && message.clusterId.length)
-                writer.uint32(26).bytes(message.clusterId);
-            if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
-                writer.uint32(32).uint64(message.nodeId);
-            if (message.storageId != null && $Object.hasOwnProperty.call(message, "storageId") && message.storageId !== "")
-                writer.uint32(42).string(message.storageId);
             if (message.nonce != null && $Object.hasOwnProperty.call(message, "nonce") && message.nonce.length)
                 writer.uint32(50).bytes(message.nonce);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -9409,33 +9400,6 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.versionMin = value;
                         else
                             delete message.versionMin;
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.clusterId = value;
-                        else
-                            delete message.clusterId;
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 0)
-                            break;
-                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.nodeId = value;
-                        else
-                            delete message.nodeId;
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.storageId = value;
-                        else
-                            delete message.storageId;
                         continue;
                     }
                 case 6: {
@@ -9547,6 +9511,178 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return Proof;
+    })();
+
+    quorumlite.Identity = (function() {
+
+        const Identity = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Identity.prototype.clusterId = $util.newBuffer([]);
+        Identity.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Identity.prototype.storageId = "";
+
+        Identity.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.clusterId != null && $Object.hasOwnProperty.call(message, "clusterId") && message.clusterId.length)
+                writer.uint32(10).bytes(message.clusterId);
+            if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
+                writer.uint32(16).uint64(message.nodeId);
+            if (message.storageId != null && $Object.hasOwnProperty.call(message, "storageId") && message.storageId !== "")
+                writer.uint32(26).string(message.storageId);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Identity.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.Identity();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.clusterId = value;
+                        else
+                            delete message.clusterId;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.nodeId = value;
+                        else
+                            delete message.nodeId;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.storageId = value;
+                        else
+                            delete message.storageId;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return Identity;
+    })();
+
+    quorumlite.Welcome = (function() {
+
+        const Welcome = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Welcome.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Welcome.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.Welcome();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                reader.skipType(tag & 7, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return Welcome;
     })();
 
     quorumlite.Refusal = (function() {
@@ -9667,11 +9803,13 @@ export const quorumlite = $root.quorumlite = (() => {
         HandshakeFrame.prototype.hello = null;
         HandshakeFrame.prototype.proof = null;
         HandshakeFrame.prototype.refusal = null;
+        HandshakeFrame.prototype.identity = null;
+        HandshakeFrame.prototype.welcome = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(HandshakeFrame.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["hello", "proof", "refusal"]),
+            get: $oneOfGetter($oneOfFields = ["hello", "proof", "refusal", "identity", "welcome"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -9688,6 +9826,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Proof.encode(message.proof, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.refusal != null && $Object.hasOwnProperty.call(message, "refusal"))
                 $root.quorumlite.Refusal.encode(message.refusal, writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.identity != null && $Object.hasOwnProperty.call(message, "identity"))
+                $root.quorumlite.Identity.encode(message.identity, writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.welcome != null && $Object.hasOwnProperty.call(message, "welcome"))
+                $root.quorumlite.Welcome.encode(message.welcome, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9740,6 +9882,20 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.refusal = $root.quorumlite.Refusal.decode(reader, reader.size(), $undefined, _depth + 1, message.refusal);
                         message.body = "refusal";
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.identity = $root.quorumlite.Identity.decode(reader, reader.size(), $undefined, _depth + 1, message.identity);
+                        message.body = "identity";
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.welcome = $root.quorumlite.Welcome.decode(reader, reader.size(), $undefined, _depth + 1, message.welcome);
+                        message.body = "welcome";
                         continue;
                     }
                 }

@@ -121,7 +121,7 @@ function rawSide(channel: Channel): {
 }
 
 function hello(changes: object = {}): HandshakeFrame {
-  const base = { ...OWN_VERSIONS, clusterId: CLUSTER, nodeId: 1, storageId: '', nonce: NONCE }
+  const base = { ...OWN_VERSIONS, nonce: NONCE }
   return { kind: 'hello', value: { ...base, ...changes } }
 }
 
@@ -208,7 +208,7 @@ describe('a handshake is refused', () => {
       async (channel) => {
         const side = rawSide(channel)
         await side.next()
-        side.send(hello({ nodeId: 2 }))
+        side.send(hello())
         await side.next()
         side.send({ kind: 'proof', value: { mac: new Uint8Array(32) } })
       },
@@ -222,7 +222,7 @@ describe('a handshake is refused', () => {
       async (channel) => {
         const side = rawSide(channel)
         await side.next()
-        side.send(hello({ nodeId: 2 }))
+        side.send(hello())
         side.send(await side.next())
       },
     )
@@ -239,7 +239,7 @@ describe('a handshake is refused', () => {
       }
       return initiate(channel)
     }, accept)
-    expect(sent).toHaveLength(2)
+    expect(sent).toHaveLength(3)
     const { started, served } = await run(async (channel) => {
       const side = rawSide(channel)
       channel.send(sent[0]!)
@@ -306,20 +306,34 @@ describe('a handshake is refused', () => {
     expect(failure(served).code).toBe('AUTHENTICATION_FAILED')
   })
 
-  it('by the initiator before it sends its proof', async () => {
-    const seen: string[] = []
-    const { started } = await run(
+  it('by the initiator before the responder has accepted the channel', async () => {
+    const { started, served } = await run(
       (channel) =>
         initiate(channel, { admit: () => new QuorumliteError('STORAGE_ID_MISMATCH', 'no') }),
-      async (channel) => {
-        const side = rawSide(channel)
-        seen.push((await side.next()).kind)
-        side.send(hello({ nodeId: 2 }))
-        seen.push((await side.next()).kind)
-      },
+      accept,
     )
     expect(failure(started).code).toBe('STORAGE_ID_MISMATCH')
-    expect(seen).toEqual(['hello', 'refusal'])
+    expect(failure(served).code).toBe('STORAGE_ID_MISMATCH')
+  })
+
+  it('without telling an id to either side, if the secrets differ', async () => {
+    const sent: Uint8Array[] = []
+    const recorded = (channel: Channel): Channel => {
+      const send = channel.send.bind(channel)
+      channel.send = (frame) => {
+        sent.push(frame.slice())
+        return send(frame)
+      }
+      return channel
+    }
+    await run(
+      (channel) => initiate(recorded(channel), { credential: STRANGER }),
+      (channel) => accept(recorded(channel)),
+    )
+    const kinds = sent.map((frame) => decodeHandshakeFrame(frame).kind)
+    expect(kinds).toEqual(['hello', 'hello', 'proof', 'refusal'])
+    expect(Buffer.concat(sent).includes('storage-')).toBe(false)
+    expect(Buffer.concat(sent).includes(Buffer.from(CLUSTER))).toBe(false)
   })
 
   it('by the admission check, with its code and hint, but only after a valid proof', async () => {

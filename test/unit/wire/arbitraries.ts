@@ -443,12 +443,11 @@ export const handshakeFrame: Arbitrary<HandshakeFrame> = fc.oneof(
     fc.record({
       version: uint32,
       versionMin: uint32,
-      clusterId: bytes,
-      nodeId: natural,
-      storageId: text,
       nonce: bytesOf(32),
     }),
   ),
+  frameOf('identity', fc.record({ clusterId: bytes, nodeId: natural, storageId: text })),
+  frameOf('welcome', fc.constant({})),
   frameOf('proof', fc.record({ mac: bytesOf(32) })),
   frameOf('refusal', fc.record({ code: text, message: text, hint: text })),
 )

@@ -31,12 +31,15 @@ const FRAMES: {
   hello: (value) => ({
     version: readNumber(value.version),
     versionMin: readNumber(value.versionMin),
-    clusterId: readBytes(value.clusterId),
-    nodeId: readNumber(value.nodeId),
-    storageId: readText(value.storageId),
     nonce: exactly(readBytes(value.nonce), NONCE_BYTES, 'a nonce'),
   }),
   proof: (value) => ({ mac: exactly(readBytes(value.mac), MAC_BYTES, 'a proof') }),
+  identity: (value) => ({
+    clusterId: readBytes(value.clusterId),
+    nodeId: readNumber(value.nodeId),
+    storageId: readText(value.storageId),
+  }),
+  welcome: () => ({}),
   refusal: (value) => ({
     code: readText(value.code),
     message: readText(value.message),

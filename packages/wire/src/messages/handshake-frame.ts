@@ -7,6 +7,9 @@ export type HandshakeFrame = OneOf<HandshakeFrames>
 export interface HandshakeFrames {
   readonly hello: Hello
   readonly proof: Proof
+  readonly identity: HandshakeIdentity
+  /** The last frame of the responder: the stream is open. */
+  readonly welcome: Record<string, never>
   readonly refusal: Refusal
 }
 
@@ -14,11 +17,6 @@ export interface Hello {
   /** The highest and the lowest protocol version of the sender. */
   readonly version: number
   readonly versionMin: number
-  /** Empty for a client or a joining node. */
-  readonly clusterId: Uint8Array
-  /** 0 for a client. */
-  readonly nodeId: number
-  readonly storageId: string
   /** `NONCE_BYTES` random bytes. */
   readonly nonce: Uint8Array
 }
@@ -28,7 +26,16 @@ export interface Proof {
   readonly mac: Uint8Array
 }
 
-/** Sent instead of a proof to refuse the stream. */
+/** Sent only to a side that has proven the secret. */
+export interface HandshakeIdentity {
+  /** Empty for a client or a joining node. */
+  readonly clusterId: Uint8Array
+  /** 0 for a client. */
+  readonly nodeId: number
+  readonly storageId: string
+}
+
+/** Sent instead of any other frame to refuse the stream. */
 export interface Refusal {
   readonly code: string
   readonly message: string
