@@ -17,6 +17,7 @@ import {
   RAFT_PROTOCOL,
   SNAPSHOT_PROTOCOL,
   initiateHandshake,
+  generateSecret,
   loadSecret,
   openLibp2pTransport,
 } from '@quorumlite/transport'
@@ -122,7 +123,7 @@ describe('a data directory', () => {
 describe('a node that wants to join', () => {
   test('is refused with another secret', async () => {
     const other = join(scratch, 'other.secret')
-    writeFileSync(other, 'a secret of another cluster, long enough to be one', { mode: 0o600 })
+    writeFileSync(other, generateSecret(), { mode: 0o600 })
     const { code, err } = await join1(join(scratch, 'stranger'), other)
     expect(code).toBe(1)
     expect(err).toContain('AUTHENTICATION_FAILED')
@@ -192,7 +193,7 @@ describe('a client', () => {
   test('with another secret gets an error that says so', async () => {
     const connecting = connect({
       addresses: cluster.addresses,
-      secret: 'a secret of another cluster, long enough to be one',
+      secret: generateSecret(),
       timeoutMs: 5_000,
     })
     await expect(connecting).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })

@@ -22,7 +22,7 @@ import {
 } from '@quorumlite/testing'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
-import type { Transport } from '@quorumlite/transport'
+import { generateSecret, type Transport } from '@quorumlite/transport'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
 
 /** Size of journal files: small, so that nodes often begin new ones. */
@@ -93,7 +93,7 @@ export class InlineCluster {
     this.#options = options
     this.clock = options.clock ?? createVirtualClock()
     this.#random = createSeededRandom(options.seed)
-    this.key = this.#random.fork('key').bytes(32)
+    this.key = new TextEncoder().encode(generateSecret(this.#random.fork('key')))
     this.network = createSimulatedNetwork({
       clock: this.clock,
       random: this.#random.fork('network'),

@@ -17,6 +17,7 @@ export {
   DEFAULT_LISTEN,
   DEFAULT_TIMING,
   resolveNodeOptions,
+  SECRET_FILE,
   type NodeOptions,
   type RaftTiming,
   type ResolvedNodeOptions,

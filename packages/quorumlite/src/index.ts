@@ -45,6 +45,7 @@ export {
 } from '@quorumlite/client'
 export { type Cluster, openCluster } from '@quorumlite/cluster'
 export type { NodeEvent, NodeInfo, NodeOptions } from '@quorumlite/node'
+export { generateSecret } from '@quorumlite/transport'
 export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
 export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'

@@ -1,3 +1,4 @@
+import { join as joinPath } from 'node:path'
 import {
   type Client,
   connect,
@@ -14,6 +15,7 @@ import {
   type NodeInfo,
   type NodeOptions,
   openNode,
+  SECRET_FILE,
 } from '@quorumlite/node'
 import { openLibp2pTransport } from '@quorumlite/transport'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
@@ -99,7 +101,7 @@ async function connectTo(
       ...clientOptions,
       signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
       addresses: [...info.addresses, ...others.flatMap(({ addresses }) => addresses)],
-      secret: info.secret,
+      secret: options.secret ?? { file: joinPath(options.dataDir, SECRET_FILE) },
       transport: createLocalTransport(node, network),
       database,
     })

@@ -1,18 +1,21 @@
 // Secrets of the cluster. The handshake proves them without sending them.
+//
+// A stranger that answers at the address of a node receives a proof, and can test guesses against it offline. So only generated
+// secrets are accepted. Their checksum tells them from chosen phrases and from damaged copies.
 
+import { createHash } from 'node:crypto'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type Random, systemRandom } from '@quorumlite/runtime'
 import { createPrivateFile, readPrivateFile } from './private-file.ts'
 
-/**
- * Shorter secrets could be guessed by an attacker who has seen a proof. `generateSecret` returns 256 random bits in 43
- * characters.
- */
-const SECRET_LENGTH_MIN = 16
+/** Lets people and secret scanners recognise a secret. */
+const PREFIX = 'qls_'
+const RANDOM_BYTES = 32
+const CHECKSUM_BYTES = 4
 
-/** Returns a new secret as text without special characters. */
+/** Returns a new cluster secret: 32 random bytes as 52 characters that need no quotes in a shell or URL. */
 export function generateSecret(random: Random = systemRandom): string {
-  return Buffer.from(random.bytes(32)).toString('base64url')
+  return formatSecret(random.bytes(RANDOM_BYTES))
 }
 
 /**
@@ -31,34 +34,42 @@ export async function createSecretFile(file: string): Promise<string> {
 }
 
 /**
- * The key for the handshake from a secret as users give it: text, bytes, or a file that holds the text.
+ * The key for the handshake from a secret as users give it: the text, its UTF-8 bytes, or a file that holds it.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if it is too short, or the file is missing or open to others.
+ * @throws QuorumliteError INVALID_ARGUMENT if `generateSecret` did not make it, or the file is missing or open to others.
  * @example
  * const key = await loadSecret({ file: '/etc/service/cluster.secret' })
  */
 export async function loadSecret(
   source: string | Uint8Array | { readonly file: string },
 ): Promise<Uint8Array> {
-  if (typeof source === 'string') return toKey(source.trim(), 'the secret')
-  if (source instanceof Uint8Array) return toKey(source, 'the secret')
+  if (typeof source === 'string' || source instanceof Uint8Array) return toKey(source, 'the secret')
+  // An environment variable that is not set arrives here as undefined.
+  if (typeof source?.file !== 'string') {
+    throw new QuorumliteError('INVALID_ARGUMENT', 'the secret has to be text, bytes or { file }')
+  }
   const bytes = await readPrivateFile(source.file)
   if (bytes === undefined) {
     throw new QuorumliteError('INVALID_ARGUMENT', `there is no secret file ${source.file}`, {
       hint: 'Copy it from a node of the cluster, with mode 600.',
     })
   }
-  return toKey(Buffer.from(bytes).toString('utf8').trim(), `the secret in ${source.file}`)
+  return toKey(bytes, `the secret in ${source.file}`)
 }
 
 function toKey(secret: string | Uint8Array, what: string): Uint8Array {
-  const key = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret
-  if (key.byteLength < SECRET_LENGTH_MIN) {
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      `${what} is shorter than ${SECRET_LENGTH_MIN} bytes`,
-      { hint: 'Copy it from another member, or create one with `createSecretFile`.' },
-    )
+  const text = Buffer.from(secret).toString('utf8').trim()
+  const bytes = Buffer.from(text.slice(PREFIX.length), 'base64url').subarray(0, RANDOM_BYTES)
+  if (text !== formatSecret(bytes)) {
+    const fault = text.startsWith(PREFIX) ? 'is incomplete or damaged' : 'is not a generated secret'
+    throw new QuorumliteError('INVALID_ARGUMENT', `${what} ${fault}`, {
+      hint: 'Copy it from a node of the cluster. For a new cluster, create one with `quorumlite secret`: a chosen phrase could be guessed.',
+    })
   }
-  return key
+  return new TextEncoder().encode(text)
+}
+
+function formatSecret(bytes: Uint8Array): string {
+  const checksum = createHash('sha256').update(bytes).digest().subarray(0, CHECKSUM_BYTES)
+  return PREFIX + Buffer.concat([bytes, checksum]).toString('base64url')
 }

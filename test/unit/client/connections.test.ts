@@ -1,3 +1,4 @@
+import { generateSecret } from '@quorumlite/transport'
 import { administer, connect } from '@quorumlite/client'
 import { encodeFrame } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -79,7 +80,7 @@ describe('connecting', () => {
   })
 
   it('with the wrong secret fails at once', async () => {
-    const connecting = cluster.connecting({ secret: 'not the secret of this cluster' })
+    const connecting = cluster.connecting({ secret: generateSecret() })
     const error = await cluster.failure(connecting, 1000)
     expect(error).toMatchObject({ code: 'AUTHENTICATION_FAILED', retryable: false })
   })
@@ -90,7 +91,7 @@ describe('connecting', () => {
   })
 
   it('without an address, or with a bad database name, fails at once', async () => {
-    const none = connect({ addresses: [], secret: 'a secret that is long enough' })
+    const none = connect({ addresses: [], secret: generateSecret() })
     await expect(none).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     const bad = cluster.connecting({ database: '../x' })
     await expect(bad).rejects.toMatchObject({ code: 'INVALID_NAME' })

@@ -69,7 +69,7 @@ describe('an identity', () => {
 describe('a secret', () => {
   it('is created once, readable only by its owner, and is the same as text and as file', async () => {
     const secret = await createSecretFile(file)
-    expect(secret).toHaveLength(43)
+    expect(secret).toMatch(/^qls_[\w-]{48}$/)
     expect((await stat(file)).mode & 0o777).toBe(0o600)
     const key = await loadSecret({ file })
     expect(await loadSecret(secret)).toEqual(key)
@@ -89,6 +89,19 @@ describe('a secret', () => {
     await chmod(file, 0o604)
     await expect(loadSecret({ file })).rejects.toMatchObject({
       hint: expect.stringContaining('chmod 600'),
+    })
+  })
+
+  it.each([
+    ['a long phrase', 'correct-horse-battery-staple-and-some-more0', 'not a generated secret'],
+    ['32 chosen bytes', new Uint8Array(32), 'not a generated secret'],
+    ['a phrase of the right shape', `qls_${'password'.repeat(6)}`, 'damaged'],
+    ['cut off', generateSecret().slice(0, -1), 'incomplete'],
+    ['undefined', undefined as never, 'has to be text'],
+  ])('is refused if it is %s', async (_, secret, text) => {
+    await expect(loadSecret(secret)).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining(text),
     })
   })
 

@@ -9,8 +9,8 @@ export interface ConnectOptions {
    */
   readonly addresses: readonly string[]
   /**
-   * The cluster's secret: text, bytes, or a file of mode 0600. Client and node prove to each other that they know it; it is never
-   * sent.
+   * The cluster's secret, which `quorumlite secret` has made: its text, the bytes of that text, or its file. Client and node prove
+   * to each other that they know it; it is never sent.
    */
   readonly secret: string | Uint8Array | { readonly file: string }
   /** The default database. Default: `main`. */

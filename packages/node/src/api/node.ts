@@ -32,8 +32,6 @@ export interface NodeInfo {
   readonly clusterId: string
   /** The members when the node started. */
   readonly members: readonly Member[]
-  /** The cluster secret, as it is in the file. */
-  readonly secret: Uint8Array
 }
 
 export interface LocalDatabasesOptions {

@@ -39,7 +39,7 @@ export interface NodeOptions {
   readonly role?: 'voter' | 'learner'
   /** Shown in `status`. Default: the host name. */
   readonly name?: string
-  /** The cluster secret, or its file. Default: `cluster.secret` in the data directory, created at bootstrap. */
+  /** The cluster secret from `quorumlite secret`, or its file. Default: `cluster.secret` in the data directory, created at bootstrap. */
   readonly secret?: Uint8Array | string | { readonly file: string }
   /** `inline` runs everything in the calling thread, for tests. */
   readonly threads?: 'workers' | 'inline'
@@ -116,3 +116,6 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
 function invalid(option: string, why: string): QuorumliteError {
   return new QuorumliteError('INVALID_ARGUMENT', `option ${option} ${why}`)
 }
+
+/** The file in the data directory that holds the secret, unless the option `secret` is given. */
+export const SECRET_FILE = 'cluster.secret'

@@ -4,12 +4,11 @@ import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSecretFile, loadSecret } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { ResolvedNodeOptions } from '../api/options.ts'
+import { SECRET_FILE, type ResolvedNodeOptions } from '../api/options.ts'
 
 // Files in the data directory of a node.
 export const STORAGE_DIRECTORY = 'storage'
 export const KEY_FILE = 'node.key'
-const SECRET_FILE = 'cluster.secret'
 
 /** Creates the directory if necessary. Opens and locks the storage in it. */
 export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {

@@ -107,7 +107,6 @@ export class NodeServer implements AsyncDisposable {
         addresses: transport.addresses,
         clusterId: identity.clusterId,
         members: replica.state.members.all(),
-        secret: key,
       }
       void updateAddresses(resources, identity, replica)
       return new NodeServer(info, replica, listener, resources, network)

@@ -13,6 +13,11 @@ interface CommandEntry {
 
 const COMMANDS: readonly CommandEntry[] = [
   {
+    name: 'secret',
+    summary: 'generates the secret of a new cluster',
+    load: async () => (await import('./commands/secret.ts')).secretCommand,
+  },
+  {
     name: 'start',
     summary: 'runs a node',
     load: async () => (await import('./commands/start.ts')).startCommand,

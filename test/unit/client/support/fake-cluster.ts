@@ -1,5 +1,6 @@
 // A cluster of fake nodes on a simulated network, in virtual time.
 
+import { generateSecret } from '@quorumlite/transport'
 import { type Client, connect, type ConnectOptions } from '@quorumlite/client'
 import {
   createSimulatedNetwork,
@@ -12,7 +13,7 @@ import type { DatabaseState, Member, NodeStatus, SqlParameter } from '@quorumlit
 import { FakeLog } from './fake-log.ts'
 import { FakeNode } from './fake-node.ts'
 
-export const SECRET = 'a secret that is long enough'
+export const SECRET: string = generateSecret()
 
 interface QueryAnswer {
   readonly columns: readonly string[]
