@@ -54,10 +54,12 @@ static const pragma_rule pragma_rules[] = {
     {"user_version", WRITE},
 };
 
-/* total_changes() includes the changes of earlier requests. sqlite_log writes to the host's log. */
-static const char *const denied_functions[] = {"total_changes", "load_extension", "sqlite_log"};
+/* total_changes() includes the changes of earlier requests. sqlite_log writes to the host's log. fts3_tokenizer
+** reads and sets addresses of functions. */
+static const char *const denied_functions[] = {"total_changes", "load_extension", "sqlite_log", "fts3_tokenizer"};
 
-static const char *const allowed_modules[] = {"fts5", "fts5vocab", "rtree", "rtree_i32", "dbstat"};
+static const char *const allowed_modules[] = {"dbstat", "fts3",      "fts3tokenize", "fts4",  "fts4aux",
+                                              "fts5",   "fts5vocab", "geopoly",      "rtree", "rtree_i32"};
 
 static const char *const temp_schema_tables[] = {"sqlite_temp_master", "sqlite_temp_schema"};
 

@@ -14,6 +14,8 @@
 
 /* Milliseconds since 1970. */
 QL_IMPORT("now") double ql_import_now(void);
+/* Seconds by which local time is ahead of UTC, at a time in milliseconds since 1970. */
+QL_IMPORT("utc_offset") int ql_import_utc_offset(double at_ms);
 /* Returns nonzero to interrupt the running statement. */
 QL_IMPORT("poll") int ql_import_poll(void);
 /* Fills a buffer with cryptographically secure random bytes. */

@@ -18,7 +18,7 @@ const random = (at, n) => {
 const unused = () => assert.fail('there is no remote store')
 const remote = { remote_pin: unused, remote_unpin: unused, remote_read: unused }
 const instance = new WebAssembly.Instance(module, {
-  env: { memory, now: () => Date.now(), poll: () => 0, random, call_function: unused, ...remote },
+  env: { memory, now: () => Date.now(), utc_offset: () => 0, poll: () => 0, random, call_function: unused, ...remote },
 })
 const x = instance.exports
 x._initialize?.()
@@ -33,7 +33,7 @@ assert.deepEqual(imports.sort(), [
   'env.random',
   'env.remote_pin',
   'env.remote_read',
-  'env.remote_unpin',
+  'env.remote_unpin', 'env.utc_offset',
 ])
 
 const out = x.malloc(256)

@@ -75,6 +75,7 @@ export function instantiate(options: InstantiateOptions): Instance {
     env: {
       memory,
       now: options.now ?? Date.now,
+      utc_offset: (atMs: number): number => -60 * new Date(atMs).getTimezoneOffset(),
       poll: options.poll,
       call_function: options.callFunction,
       random: (address: number, bytes: number): void => {
