@@ -16,6 +16,7 @@ import { databases } from './suites/databases.ts'
 import { disk } from './suites/disk.ts'
 import { failover } from './suites/failover.ts'
 import { fork } from './suites/fork.ts'
+import { hostile } from './suites/hostile.ts'
 import { join } from './suites/join.ts'
 import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
@@ -46,6 +47,7 @@ const SUITES: readonly Suite[] = [
   many,
   join,
   rejoin,
+  hostile,
 ]
 
 const EXIT_FAILURE = 1

@@ -20,9 +20,15 @@ const CLI = fileURLToPath(new URL('./cli/main.js', import.meta.resolve('quorumli
 export class BenchCluster implements AsyncDisposable {
   readonly directory: string = makeDirectory('bench')
   readonly nodes: BenchNode[] = []
+  readonly #flags: readonly string[]
 
-  static async start(size = 3): Promise<BenchCluster> {
-    const cluster = new BenchCluster()
+  constructor(flags: readonly string[] = []) {
+    this.#flags = flags
+  }
+
+  /** `flags`: further options of `quorumlite start`. */
+  static async start(size = 3, flags: readonly string[] = []): Promise<BenchCluster> {
+    const cluster = new BenchCluster(flags)
     try {
       for (let i = 0; i < size; i++) await cluster.startNode(i)
       await using client = await cluster.connect()
@@ -57,7 +63,7 @@ export class BenchCluster implements AsyncDisposable {
   async startNode(i: number): Promise<void> {
     const before = this.nodes[i]
     const directory = join(this.directory, `node-${i}`)
-    const args = ['start', '--data', directory]
+    const args = ['start', '--data', directory, ...this.#flags]
     if (i > 0) args.push('--secret', this.secretFile)
     if (before) args.push('--listen', before.addresses[0]!.replace(/\/p2p\/.*$/, ''))
     else if (i === 0) args.push('--bootstrap')

@@ -1,7 +1,7 @@
 // Reads the resource usage of a process from /proc. On systems other than Linux, the suites that
 // need it fail.
 
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 
 /** Bytes that the process has caused to be written to storage, in pages of 4 KiB. */
 export function diskBytesWritten(pid: number): number {
@@ -14,6 +14,16 @@ export function diskBytesWritten(pid: number): number {
  */
 export function anonymousBytes(pid: number): number {
   return fieldOf(`/proc/${pid}/status`, 'RssAnon') * 1024
+}
+
+/** The highest resident memory in bytes, since the start or the last reset. */
+export function peakResidentBytes(pid: number): number {
+  return fieldOf(`/proc/${pid}/status`, 'VmHWM') * 1024
+}
+
+export function resetPeakResidentBytes(pid: number): void {
+  // proc(5): this value resets VmHWM to the current resident size.
+  writeFileSync(`/proc/${pid}/clear_refs`, '5')
 }
 
 const TICKS_PER_SECOND = 100

@@ -1,4 +1,4 @@
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/limits.ts'
 
 /** Bounds the memory that uploads of all client streams take on this node. */
@@ -101,8 +101,9 @@ export class Uploads {
 
   #begin(upload: number): Upload {
     if (this.#uploads.size >= this.#limits.uploadsPerStreamMax) {
-      throw new QuorumliteError(
+      throw limitExceeded(
         'TOO_MANY_REQUESTS',
+        'uploadsPerStreamMax',
         `${this.#uploads.size} uploads are in progress on this stream`,
       )
     }

@@ -1,0 +1,108 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { clusterOf } from '@quorumlite/cluster'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { fillDatabase, MIB, untilCheckpointed } from '../cluster/large-database.ts'
+import { peakResidentBytes, resetPeakResidentBytes } from '../cluster/process-usage.ts'
+import type { AttackSettings } from '../hostile/attack-process.ts'
+import type { Attack } from '../hostile/attack.ts'
+import { ATTACKS } from '../hostile/attacks.ts'
+import { runBystander } from '../hostile/bystander.ts'
+import { runForked } from '../load/load.ts'
+import type { Result, Suite, SuiteOptions } from '../suite.ts'
+
+const ATTACK_PROCESS = fileURLToPath(new URL('../hostile/attack-process.js', import.meta.url))
+const MIXED = 'mixed, 512 MiB'
+const MIXED_DATABASE_MIB_MAX = 128
+/** Attacks start again after this time, because some of them act only once. */
+const ROUND_SECONDS = 60
+/** The bystander continues for this time after an attack, whose connections all close at once. */
+const AFTERMATH_MS = 1000
+
+export const hostile: Suite = {
+  name: 'hostile',
+  summary: 'hostile and careless clients: the longest wait of another client, and memory',
+  async run(options) {
+    const results: Result[] = []
+    const attacks = ATTACKS.filter(({ name }) => options.selects(`alone: ${name}`))
+    if (attacks.length > 0) {
+      await using cluster = await BenchCluster.start()
+      await fill(cluster, options.databaseMib, options)
+      for (const attack of attacks) {
+        const result = await measure(cluster, attack.name, [attack], options)
+        results.push({ ...result, reference: 'bar: 2,000 ms' })
+      }
+    }
+    if (options.selects(MIXED)) {
+      await using cluster = await BenchCluster.start(3, ['--memory-mib', '512'])
+      await fill(cluster, Math.min(options.databaseMib, MIXED_DATABASE_MIB_MAX), options)
+      const result = await measure(cluster, MIXED, ATTACKS, options)
+      results.push({ ...result, reference: 'bar: 1,200 MiB' })
+    }
+    return results
+  },
+}
+
+async function fill(cluster: BenchCluster, mib: number, { progress }: SuiteOptions): Promise<void> {
+  await using client = await cluster.connect()
+  await client.batch(['CREATE TABLE bystander(v)', 'CREATE TABLE sink(k INTEGER PRIMARY KEY, v)'])
+  await fillDatabase(client, mib, progress)
+  await untilCheckpointed(client)
+}
+
+async function measure(
+  cluster: BenchCluster,
+  name: string,
+  attacks: readonly Attack[],
+  { seconds, progress, remark }: SuiteOptions,
+): Promise<Result> {
+  progress(name)
+  // A new client, which needs a new session after the earlier attacks.
+  await using client = await cluster.connect()
+  const before = await clusterOf(client).status()
+  for (const { child } of cluster.nodes) resetPeakResidentBytes(child.pid!)
+  const stop = new AbortController()
+  const [{ gapMs, writes, errors }, outcomes] = await Promise.all([
+    runBystander(client, stop.signal),
+    runAttacks(cluster, attacks, seconds).finally(() => stop.abort()),
+  ])
+  remark(
+    `${name}: ${[...outcomes].map(([code, count]) => `${count} ${code}`).join(', ') || 'no responses'}`,
+  )
+  for (const error of new Set(errors)) remark(`${name}: the other client got ${error}`)
+  let peakMiB = 0
+  let nodesEnded = 0
+  for (const [i, { child }] of cluster.nodes.entries()) {
+    if (child.exitCode === null && child.signalCode === null) {
+      peakMiB = Math.max(peakMiB, peakResidentBytes(child.pid!) / MIB)
+    } else {
+      nodesEnded++
+      await cluster.startNode(i)
+    }
+  }
+  const elections = (await clusterOf(client).status()).term - before.term
+  return { name, extra: { gapMs, writes, errors: errors.length, nodesEnded, elections, peakMiB } }
+}
+
+/** Returns how many of their requests had each outcome. */
+async function runAttacks(
+  { addresses, secretFile }: BenchCluster,
+  attacks: readonly Attack[],
+  seconds: number,
+): Promise<Map<string, number>> {
+  const names = attacks.map(({ name }) => name)
+  const total = new Map<string, number>()
+  for (let left = seconds; left > 0; left -= ROUND_SECONDS) {
+    const settings: AttackSettings = {
+      addresses,
+      secretFile,
+      names,
+      seconds: Math.min(left, ROUND_SECONDS),
+    }
+    const outcomes = await runForked<Record<string, number>>(ATTACK_PROCESS, settings)
+    for (const [code, count] of Object.entries(outcomes))
+      total.set(code, (total.get(code) ?? 0) + count)
+  }
+  await pause(AFTERMATH_MS)
+  return total
+}

@@ -1,0 +1,76 @@
+// Reads the tables of docs/limits.md, and drives each entry past its limit while another client writes.
+
+import type { Client } from '@quorumlite/client'
+import { expect, test } from 'vitest'
+import { read } from '../../architecture/sources.ts'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+import { RawClient } from '../../support/raw-client.ts'
+import { CLIENT_LIMITS } from './client-limits.ts'
+import type { LimitCases } from './limit-case.ts'
+
+const CASES: LimitCases = {
+  ...CLIENT_LIMITS,
+}
+
+/** In virtual time. */
+const GAP_MS_MAX = 2000
+const WRITE_INTERVAL_MS = 250
+
+const UNITS: Readonly<Record<string, number>> = {
+  KiB: 2 ** 10,
+  MiB: 2 ** 20,
+  GiB: 2 ** 30,
+  s: 1000,
+  min: 60_000,
+  h: 3_600_000,
+}
+
+const ROW = /^\| `(\w+)` \|[^|]+\| ([\d,.]+) ?(\w*)[^|]*\| (?:`([A-Z_]+)`)?/gm
+const ENTRIES = [...read('docs/limits.md').matchAll(ROW)].map(([, name, number, unit, code]) => ({
+  name: name!,
+  value: Number(number!.replaceAll(',', '')) * (UNITS[unit!] ?? 1),
+  code,
+}))
+
+test('the page has the names and values of the code', () => {
+  expect(new Map(ENTRIES.map(({ name, value }) => [name, value]))).toEqual(
+    new Map(Object.entries(CASES).map(([name, { value }]) => [name, value])),
+  )
+})
+
+test.each(ENTRIES)('beyond $name, another client still writes', async ({ name, code }) => {
+  const { exceed, cluster: options } = CASES[name]!
+  const cluster = await InlineCluster.start({ seed: 1, ...options })
+  const [client, other] = [await cluster.connect(), await cluster.connect()]
+  await cluster.run(other.batch(['create table t(v)', 'create table other(v)']))
+  let peers = 0
+  const openRaw = async (): Promise<RawClient> =>
+    RawClient.open(cluster, await cluster.awaitLeader(), `raw-${peers++}`)
+  const stop = new AbortController()
+  const gapMs = longestGapMs(cluster, other, stop.signal)
+
+  const exceeded = exceed({ cluster, client, openRaw })
+  const message: unknown = expect.stringContaining(`(limit ${name})`)
+  await (code ? expect(exceeded).rejects.toMatchObject({ code, message }) : exceeded)
+
+  stop.abort()
+  expect(await cluster.run(gapMs)).toBeLessThanOrEqual(GAP_MS_MAX)
+  expect(cluster.failures).toEqual([])
+  await cluster.close()
+})
+
+/** Writes until `signal` aborts, and once after that. */
+async function longestGapMs(
+  { clock }: InlineCluster,
+  client: Client,
+  signal: AbortSignal,
+): Promise<number> {
+  let longestMs = 0
+  while (!signal.aborted) {
+    await new Promise<void>((resolve) => clock.setTimer(WRITE_INTERVAL_MS, resolve))
+    const startMs = clock.nowMs()
+    await client.execute('insert into other values (1)')
+    longestMs = Math.max(longestMs, clock.nowMs() - startMs)
+  }
+  return longestMs
+}
