@@ -23,9 +23,7 @@ export {
   NONCE_BYTES,
 } from './codecs/handshake-codec.ts'
 export {
-  decodeConfState,
   decodeRaftFrame,
-  encodeConfState,
   encodeRaftFrame,
   encodeRaftFrames,
   type RaftFrame,

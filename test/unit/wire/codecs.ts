@@ -22,7 +22,6 @@ function codec<Message>(
 
 export const CODECS: readonly Codec[] = [
   codec('RaftFrame', arbitrary.raftFrame, wire.encodeRaftFrame, wire.decodeRaftFrame),
-  codec('ConfState', arbitrary.confState, wire.encodeConfState, wire.decodeConfState),
   codec('EntryPayload', arbitrary.entryPayload, wire.encodeEntryPayload, wire.decodeEntryPayload),
   codec('Member', arbitrary.member, wire.encodeMember, wire.decodeMember),
   codec(

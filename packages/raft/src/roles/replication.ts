@@ -37,7 +37,7 @@ function isConfCommitted(raft: Raft): boolean {
 }
 
 /** Sends the commit index to one peer that does not know it. */
-export function shareCommitWith(raft: Raft, progress: Progress): void {
+function shareCommitWith(raft: Raft, progress: Progress): void {
   if (progress.canBumpCommit(raft.log.committed)) {
     sendAppend(raft, progress, true)
   }

@@ -28,7 +28,7 @@ export interface Coverage {
 /** Beyond this number, the last ranges are merged and get the lower of their indices. */
 const COVERED_RANGES_MAX = 64
 
-export function comparePositions(a: PagePosition, b: PagePosition): number {
+function comparePositions(a: PagePosition, b: PagePosition): number {
   return a.database - b.database || a.pgno - b.pgno
 }
 

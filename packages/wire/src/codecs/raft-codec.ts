@@ -71,19 +71,6 @@ export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
   return { group: readNumber(frame.group), messages: readList(frame.messages, readMessage) }
 }
 
-export function encodeConfState(state: ConfState): Uint8Array {
-  const ids =
-    state.voters.length +
-    state.learners.length +
-    state.votersOutgoing.length +
-    state.learnersNext.length
-  return encodeMessage(pb.ConfState, state, 32 + ids * 4)
-}
-
-export function decodeConfState(bytes: Uint8Array): ConfState {
-  return readConfState(decodeMessage(pb.ConfState, bytes))
-}
-
 export function readConfState(state: Maybe<pb.ConfState.$Properties>): ConfState {
   return {
     voters: readPlainList(state?.voters),

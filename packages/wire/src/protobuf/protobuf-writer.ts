@@ -8,7 +8,7 @@ const TWO_31 = 2 ** 31
 const WIRE_VARINT = 0
 const WIRE_BYTES = 2
 
-export function varintBytes(value: number): number {
+function varintBytes(value: number): number {
   assertUnsigned(value)
   let bytes = 1
   for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) bytes++

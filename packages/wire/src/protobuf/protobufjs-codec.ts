@@ -49,7 +49,7 @@ export function decodeMessage<Message>(
 }
 
 /** protobufjs throws different errors for invalid bytes. Converts them to MALFORMED. */
-export function guardDecoding<Message>(decode: () => Message): Message {
+function guardDecoding<Message>(decode: () => Message): Message {
   try {
     return decode()
   } catch (error) {

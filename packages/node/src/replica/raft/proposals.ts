@@ -55,11 +55,6 @@ export class Proposals {
     return this.#queue.length === 0 && this.#appended.size === 0
   }
 
-  /** Log entries of this leader that are not applied. */
-  get appendedCount(): number {
-    return this.#appended.size
-  }
-
   enqueue(proposal: Proposal): void {
     this.#queue.push(proposal)
     this.#wake()
