@@ -70,7 +70,7 @@ describe('values', () => {
     [new Uint8Array(0), new Uint8Array(0), 'blob'],
     [Uint8Array.of(0, 255, 1), Uint8Array.of(0, 255, 1), 'blob'],
     [new Uint8Array(70_001).fill(7), new Uint8Array(70_001).fill(7), 'blob'],
-  ])('%o is returned as it was stored', (given, expected, type) => {
+  ])('value %# is returned as it was stored', (given, expected, type) => {
     expect(roundTrip(given)).toEqual([expected, type])
   })
 
