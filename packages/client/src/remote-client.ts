@@ -1,4 +1,4 @@
-import type { Transport } from '@quorumlite/transport'
+import type { Dialer } from '@quorumlite/transport'
 import {
   checkDatabaseName,
   type ClientRequestBody,
@@ -56,7 +56,7 @@ export interface RemoteClientOptions extends ClientContext {
   /** Ends when no more requests are sent, after `operations`. */
   readonly lifetime: Deadline
   /** Undefined if the caller closes the transport. */
-  readonly ownTransport: Transport | undefined
+  readonly ownTransport: Dialer | undefined
 }
 
 /** The client, which is also its default database. */

@@ -2,53 +2,48 @@ import type { Node } from '@quorumlite/node'
 import {
   CLIENT_PROTOCOL,
   type Channel,
+  type Dialer,
+  type Identity,
+  openLibp2pTransport,
   type OpenOptions,
   type Transport,
 } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
 
-/** Connects a client to the node in its own process directly, and to all other nodes over the network. */
-export function createLocalTransport(node: Node, network: Transport): Transport {
-  return new LocalTransport(node, network)
-}
-
-class LocalTransport implements Transport {
+/**
+ * Connects a client to the node in its own process directly, and to all other nodes over the network. libp2p is loaded when it is
+ * first needed, which is never in a cluster of one node.
+ */
+export class LocalTransport implements Dialer {
   readonly #node: Node
-  readonly #network: Transport
+  readonly #identity: Identity
+  #network: Promise<Transport> | undefined
+  #isClosed = false
 
-  constructor(node: Node, network: Transport) {
+  constructor(node: Node, identity: Identity) {
     this.#node = node
-    this.#network = network
+    this.#identity = identity
   }
 
   get peerId(): string {
-    return this.#network.peerId
+    return this.#identity.peerId
   }
 
-  get addresses(): readonly string[] {
-    return this.#network.addresses
+  /** Starts libp2p at the first call. @throws QuorumliteError CLOSED */
+  async network(): Promise<Transport> {
+    if (this.#isClosed) throw new QuorumliteError('CLOSED', 'the transport was closed')
+    return (this.#network ??= openLibp2pTransport({ identity: this.#identity }))
   }
 
-  handle(protocol: string, accept: (channel: Channel) => void): Promise<void> {
-    return this.#network.handle(protocol, accept)
-  }
-
-  open(address: string, protocol: string, options?: OpenOptions): Promise<Channel> {
+  async open(address: string, protocol: string, options?: OpenOptions): Promise<Channel> {
     const own = address.endsWith(`/p2p/${this.#node.info.peerId}`)
-    if (own && protocol === CLIENT_PROTOCOL) {
-      return Promise.resolve(this.#node.connect(this.peerId))
-    }
-    return this.#network.open(address, protocol, options)
+    if (own && protocol === CLIENT_PROTOCOL) return this.#node.connect(this.peerId)
+    return (await this.network()).open(address, protocol, options)
   }
 
-  onPeerDisconnect(listener: (peerId: string) => void): void {
-    this.#network.onPeerDisconnect(listener)
-  }
-
-  close(): Promise<void> {
-    return this.#network.close()
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
+  async close(): Promise<void> {
+    this.#isClosed = true
+    const network = await this.#network?.catch(() => undefined)
+    await network?.close()
   }
 }

@@ -17,11 +17,11 @@ import {
   openNode,
   SECRET_FILE,
 } from '@quorumlite/node'
-import { openLibp2pTransport } from '@quorumlite/transport'
+import { createIdentity, type Identity } from '@quorumlite/transport'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
-import { createLocalTransport } from './local-transport.ts'
+import { LocalTransport } from './local-transport.ts'
 
 export interface OpenOptions extends NodeOptions {
   /** The default database, `db`. Default: `main`, which exists in every cluster. */
@@ -68,7 +68,11 @@ export interface Quorumlite extends AsyncDisposable {
  * await ql.close()
  */
 export async function open(options: OpenOptions): Promise<Quorumlite> {
-  const node = await openNode(options)
+  const opening = openNode(options)
+  // Created while the workers start. Its error is thrown below, where the node can be stopped.
+  const identity = createIdentity()
+  identity.catch(() => undefined)
+  const node = await opening
   const connecting = new AbortController()
   let failure: Error | undefined
   // Stops connecting, and replaces its error: without the node the client would only report a timeout.
@@ -77,7 +81,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     connecting.abort()
   })
   try {
-    return await connectTo(node, options, connecting.signal)
+    return await connectTo(node, await identity, options, connecting.signal)
   } catch (cause) {
     await node.stop()
     throw failure ?? cause
@@ -88,26 +92,29 @@ const DEFAULT_DATABASE = 'main'
 
 async function connectTo(
   node: Node,
+  identity: Identity,
   options: OpenOptions,
   signal: AbortSignal,
 ): Promise<Quorumlite> {
-  const network = await openLibp2pTransport()
+  const transport = new LocalTransport(node, identity)
   try {
     const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
     const { info } = node
     const others = info.members.filter(({ nodeId }) => nodeId !== info.nodeId)
+    // Loaded now, so that it does not delay a request or a failover.
+    if (others.length > 0) await transport.network()
     const databases = await openLocalDatabases(node, options)
     const client = await connect({
       ...clientOptions,
       signal: clientOptions.signal ? AbortSignal.any([signal, clientOptions.signal]) : signal,
       addresses: [...info.addresses, ...others.flatMap(({ addresses }) => addresses)],
       secret: options.secret ?? { file: joinPath(options.dataDir, SECRET_FILE) },
-      transport: createLocalTransport(node, network),
+      transport,
       database,
     })
-    return new EmbeddedNode(node, client, databases, options, () => network.close())
+    return new EmbeddedNode(node, client, databases, options, () => transport.close())
   } catch (cause) {
-    await network.close()
+    await transport.close()
     throw cause
   }
 }

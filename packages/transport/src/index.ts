@@ -26,6 +26,7 @@ export { createSecretFile, generateSecret, loadSecret } from './secret.ts'
 export {
   type Channel,
   CLIENT_PROTOCOL,
+  type Dialer,
   type OpenOptions,
   RAFT_PROTOCOL,
   SNAPSHOT_PROTOCOL,

@@ -107,3 +107,6 @@ export interface Transport extends AsyncDisposable {
   /** Aborts every channel, closes every connection, stops listening. Idempotent. */
   close(): Promise<void>
 }
+
+/** The part of a transport that a client needs. */
+export type Dialer = Pick<Transport, 'peerId' | 'open' | 'close'>

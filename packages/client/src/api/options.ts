@@ -1,5 +1,5 @@
 import type { Clock, Random } from '@quorumlite/runtime'
-import type { Transport } from '@quorumlite/transport'
+import type { Dialer } from '@quorumlite/transport'
 import type { IntegerMode, LogPosition } from '@quorumlite/wire'
 
 export interface ConnectOptions {
@@ -37,7 +37,7 @@ export interface ConnectOptions {
   /** Cancels connecting. */
   readonly signal?: AbortSignal
   /** A shared transport, which the client does not close. Default: its own, with a temporary key. */
-  readonly transport?: Transport
+  readonly transport?: Dialer
   /** For tests. */
   readonly clock?: Clock
   /** For tests. */

@@ -2,7 +2,7 @@ import {
   type Channel,
   CLIENT_PROTOCOL,
   initiateHandshake,
-  type Transport,
+  type Dialer,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -14,7 +14,7 @@ import { NodeConnection } from './node-connection.ts'
 import { TargetErrors } from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
-  readonly transport: Transport
+  readonly transport: Dialer
   /** The cluster's secret, as `loadSecret` returns it. */
   readonly key: Uint8Array
   readonly topology: ClusterTopology
