@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { filesBelow, importsOf, packageOf, read, systemUses } from './architecture/sources.ts'
+import {
+  filesBelow,
+  type Import,
+  importsOf,
+  packageOf,
+  read,
+  systemUses,
+} from './architecture/sources.ts'
 import {
   findDeepImports,
   findImportCycle,
@@ -14,11 +21,15 @@ const sourcesOf = (name: string): string[] => filesBelow(`${folderOf(name)}/src`
 interface Manifest {
   readonly name: string
   readonly dependencies?: Record<string, string>
+  readonly devDependencies?: Record<string, string>
   readonly peerDependencies?: Record<string, string>
 }
 
+const manifestOf = (name: string): Manifest =>
+  JSON.parse(read(`${folderOf(name)}/package.json`)) as Manifest
+
 function declaredBy(name: string): string[] {
-  const manifest = JSON.parse(read(`${folderOf(name)}/package.json`)) as Manifest
+  const manifest = manifestOf(name)
   return Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })
 }
 
@@ -80,8 +91,13 @@ describe.each([...table])('%s', (name, allowed) => {
 
   test('imports only its dependencies and modules of Node', () => {
     const declared = declaredBy(name)
+    // Users do not install these: only what src/vendor imports is copied into the package.
+    const vendored = Object.keys(manifestOf(name).devDependencies ?? {})
+    const isVendored = (path: string, { from, typeOnly }: Import): boolean =>
+      (typeOnly || path.includes('/src/vendor/')) && vendored.includes(packageOf(from) ?? '')
     const strangers = sourcesOf(name).flatMap((path) =>
       importsOf(path)
+        .filter((each) => !isVendored(path, each))
         .map(({ from }) => packageOf(from))
         .filter(
           (from) => from !== undefined && !from.startsWith('node:') && !declared.includes(from),
@@ -194,7 +210,7 @@ test.each(Object.entries(SYSTEM_USERS))(
 )
 
 describe('house rules', () => {
-  const ours = ['packages', 'test', 'examples', 'bench'].flatMap((folder) =>
+  const ours = ['packages', 'test', 'examples', 'bench', 'scripts'].flatMap((folder) =>
     filesBelow(folder, '.ts', '.js', '.mjs'),
   )
   /** Files that may be longer. Remove a file from this list when it is short enough. */

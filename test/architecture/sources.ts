@@ -6,7 +6,16 @@ import ts from 'typescript'
 export const ROOT: string = fileURLToPath(new URL('../..', import.meta.url))
 
 /** Generated or third-party files. */
-const FOREIGN = new Set(['node_modules', 'dist', 'build', 'generated', '.cache', '.turbo', 'data'])
+const FOREIGN = new Set([
+  'node_modules',
+  'dist',
+  'build',
+  'bundle',
+  'generated',
+  '.cache',
+  '.turbo',
+  'data',
+])
 
 /** Returns the files below a folder of the repository, sorted, as paths from its root. */
 export function filesBelow(folder: string, ...extensions: string[]): string[] {

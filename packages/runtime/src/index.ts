@@ -16,3 +16,4 @@ export {
 } from './random.ts'
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
 export { createThreadPort, type PortCodecs } from './thread-port.ts'
+export { chooseWorkerEntry, type WorkerEntry } from './worker-entry.ts'

@@ -5,7 +5,6 @@ import { mkdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
 import { QuorumliteError } from '@quorumlite/wire'
-import { ClassicLevel } from 'classic-level'
 
 import { openFailed } from './errors.ts'
 import { journalDirectory, syncDirectory } from './journal/directory-files.ts'
@@ -14,6 +13,7 @@ import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { LevelNodeStorage } from './node-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
+import { ClassicLevel } from './vendor/classic-level.ts'
 
 const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }

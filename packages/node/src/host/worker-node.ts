@@ -1,5 +1,5 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
-import { createThreadPort, systemClock } from '@quorumlite/runtime'
+import { chooseWorkerEntry, createThreadPort, systemClock } from '@quorumlite/runtime'
 import { startSqlWorker } from '@quorumlite/sql'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError } from '@quorumlite/wire'
@@ -144,8 +144,11 @@ const RESOURCE_LIMITS = {
 
 /** Workers run built files, also if a test runs this file from its source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
-  const folder = import.meta.url.endsWith('.ts') ? '../../dist/host' : '.'
-  return new Worker(new URL(`${folder}/replica-worker-entry.js`, import.meta.url), {
+  const entry = chooseWorkerEntry({
+    compiled: new URL('../../dist/host/replica-worker-entry.js', import.meta.url),
+    bundled: new URL('../../bundle/replica-worker-entry.js', import.meta.url),
+  })
+  return new Worker(entry, {
     workerData: data,
     transferList: [data.sqlPort, data.hostPort],
     resourceLimits: RESOURCE_LIMITS,

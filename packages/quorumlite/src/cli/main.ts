@@ -1,4 +1,3 @@
-#!/usr/bin/env node
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { parse, type Command, type CommandIo } from './command.ts'

@@ -45,10 +45,8 @@ let buffer = Buffer.alloc(0)
 
 /** If the thread ends early, for example for lack of memory, this thread verifies the remaining files. */
 async function* checkInThread(files: readonly string[]): AsyncGenerator<TableCheck> {
-  const entry = import.meta.url.endsWith('.ts')
-    ? '../../dist/leveldb/table-check-entry.js'
-    : './table-check-entry.js'
-  const worker = new Worker(new URL(entry, import.meta.url), { workerData: files })
+  const entry = new URL('../../dist/leveldb/table-check-entry.js', import.meta.url)
+  const worker = new Worker(entry, { workerData: files })
   const arrived: TableCheck[] = []
   let ended = false
   let wake: () => void = () => undefined

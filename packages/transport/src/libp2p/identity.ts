@@ -1,11 +1,15 @@
 // The identity of a node: an Ed25519 key, and the libp2p peer id derived from its public key.
 
 import './polyfill.ts'
-import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
-import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { QuorumliteError } from '@quorumlite/wire'
 import { createPrivateFile, readPrivateFile } from '../private-file.ts'
+import {
+  generateKeyPair,
+  peerIdFromPrivateKey,
+  privateKeyFromProtobuf,
+  privateKeyToProtobuf,
+} from '../vendor/libp2p-keys.ts'
 
 export interface Identity {
   /** The public key as libp2p writes it: `12D3KooW...`. */

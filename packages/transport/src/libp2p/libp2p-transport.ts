@@ -2,15 +2,8 @@
 // peers/ manages connections between nodes, and Raft detects peers that hang.
 
 import './polyfill.ts'
-import { noise } from '@chainsafe/libp2p-noise'
-import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
-import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { QuorumliteError } from '@quorumlite/wire'
-import { createLibp2p } from 'libp2p'
 import { systemClock } from '@quorumlite/runtime'
 import { createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
@@ -27,6 +20,8 @@ import {
   STREAMS_PER_CONNECTION_MAX,
 } from '../limits.ts'
 import type { Channel, OpenOptions, Transport } from '../transport.ts'
+import { peerIdFromString, privateKeyFromProtobuf } from '../vendor/libp2p-keys.ts'
+import { createLibp2p, type Multiaddr, multiaddr, noise, tcp, yamux } from '../vendor/libp2p.ts'
 
 export interface Libp2pTransportOptions {
   /** The key of this peer. The default is a new one, for clients. */

@@ -1,4 +1,4 @@
-// Loads libp2p, which has some hundred modules, only when it is needed. Other threads start faster without it.
+// Loads libp2p, which is large, only when it is needed. Other threads start faster without it.
 
 import type { Identity } from './identity.ts'
 import type { Libp2pTransportOptions } from './libp2p-transport.ts'

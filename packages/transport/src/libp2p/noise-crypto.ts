@@ -1,6 +1,6 @@
 import { createPublicKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
-import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto'
+import { defaultCrypto } from '../vendor/libp2p.ts'
 
 /** OpenSSL key objects by the raw private keys that Noise uses. */
 const privateKeys = new WeakMap<object, KeyObject>()
