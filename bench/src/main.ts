@@ -10,6 +10,7 @@ import { describeMachine, measureSyncFloor } from './machine.ts'
 import { createProgressLine } from './progress.ts'
 import { formatTable, writeReport } from './report.ts'
 import type { Suite } from './suite.ts'
+import { bulk } from './suites/bulk.ts'
 import { checkpoint } from './suites/checkpoint.ts'
 import { compare } from './suites/compare.ts'
 import { databases } from './suites/databases.ts'
@@ -31,6 +32,7 @@ import { writes } from './suites/writes.ts'
 
 const SUITES: readonly Suite[] = [
   writes,
+  bulk,
   compare,
   reads,
   failover,

@@ -17,6 +17,8 @@ const PACKAGE = 'better-sqlite3@12.11.1'
 /** The parts of the API of better-sqlite3 that are used here. */
 export interface NativeDatabase {
   prepare(sql: string): NativeStatement
+  exec(sql: string): unknown
+  close(): unknown
 }
 
 export interface NativeStatement {
@@ -29,8 +31,11 @@ export interface NativeStatement {
   pluck(): this
 }
 
-/** Opens an empty database in memory. Takes minutes if it has to be compiled first. */
-export async function openNative(progress: (words: string) => void): Promise<NativeDatabase> {
+/** Opens a database, by default in memory. Takes minutes if it has to be compiled first. */
+export async function openNative(
+  progress: (words: string) => void,
+  file = ':memory:',
+): Promise<NativeDatabase> {
   const cache = join(
     process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'),
     'quorumlite',
@@ -45,5 +50,5 @@ export async function openNative(progress: (words: string) => void): Promise<Nat
     await promisify(execFile)('npm', args, { env })
   }
   const Database = createRequire(import.meta.url)(installed) as new (file: string) => NativeDatabase
-  return new Database(':memory:')
+  return new Database(file)
 }

@@ -8,6 +8,7 @@ export type {
   CopyDatabaseOptions,
   CreateDatabaseOptions,
   DropDatabaseOptions,
+  ExecuteManyOptions,
   ExecuteOptions,
   ExportOptions,
   ImportOptions,
@@ -20,8 +21,15 @@ export type {
   StreamOptions,
   TransactionOptions,
 } from './api/options.ts'
-export type { ExecuteResult, Row, Rows, WriteHandle, WriteOutcome } from './api/result.ts'
-export { sql, type SqlStatement, type StatementInput } from './api/statement.ts'
+export type {
+  ExecuteManyResult,
+  ExecuteResult,
+  Row,
+  Rows,
+  WriteHandle,
+  WriteOutcome,
+} from './api/result.ts'
+export { type RowSource, sql, type SqlStatement, type StatementInput } from './api/statement.ts'
 export {
   type ExportHead,
   type ExportStream,
@@ -39,6 +47,13 @@ export {
 } from './api/write-error.ts'
 export { connect } from './connect.ts'
 
-// For @quorumlite/cluster and quorumlite, which do not export these again.
+// For the other packages of quorumlite, which do not export these again.
 export { toRow } from './encoding/decode-result.ts'
+export { MIGRATION_TIMEOUT_MS } from './limits.ts'
 export { administer, queryInProcess } from './remote-client.ts'
+export { applyMigration, type Migration } from './scripts/apply-migration.ts'
+export {
+  type SplitStatement,
+  splitStatements,
+  StatementSplitter,
+} from './scripts/statement-splitter.ts'

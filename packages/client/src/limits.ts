@@ -15,6 +15,8 @@ export const GROUP = 1
 
 export const OPERATION_TIMEOUT_MS = 10_000
 export const IMPORT_TIMEOUT_MS = 600_000
+/** A migration may run for a minute, and may first wait for that of another process. */
+export const MIGRATION_TIMEOUT_MS = 180_000
 /** How long the driver asks for the outcome of a write after its deadline. */
 export const OUTCOME_GRACE_MS = 3000
 /** How long one node may take to report an outcome. After that the current leader is asked. */
@@ -63,6 +65,10 @@ export const STREAM_WINDOW = 8
 
 /** Larger statements and batches are uploaded first. */
 export const INLINE_BATCH_BYTES: number = 1024 * 1024
+
+/** A chunk of `executeMany` ends with this many rows, or with the row that reaches this size. */
+export const BULK_CHUNK_ROWS = 4096
+export const BULK_CHUNK_BYTES: number = 512 * 1024
 
 export const UPLOAD_CHUNK_BYTES: number = 256 * 1024
 export const UPLOAD_CHUNKS_IN_FLIGHT = 4

@@ -17,6 +17,7 @@ import type { Database } from './api/database.ts'
 import type {
   BeginOptions,
   ChunkedReadOptions,
+  ExecuteManyOptions,
   ExecuteOptions,
   ExportOptions,
   OperationOptions,
@@ -25,8 +26,8 @@ import type {
   StreamOptions,
   TransactionOptions,
 } from './api/options.ts'
-import type { ExecuteResult, Row, Rows } from './api/result.ts'
-import type { StatementInput } from './api/statement.ts'
+import type { ExecuteManyResult, ExecuteResult, Row, Rows } from './api/result.ts'
+import type { RowSource, StatementInput } from './api/statement.ts'
 import type { ExportStream, RowStream } from './api/streams.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
@@ -40,6 +41,7 @@ import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { TransactionDefaults, TransactionRunner } from './transactions/transaction-runner.ts'
 import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
+import { executeMany } from './writes/execute-many.ts'
 import { toRereadable, withUpload } from './writes/upload.ts'
 
 /** What all databases of a client share. */
@@ -87,6 +89,15 @@ export class RemoteDatabase implements Database {
     }
     const encoded = statements.map((statement) => encodeStatement(statement))
     return this.#executeBatch(encoded, options)
+  }
+
+  async executeMany(
+    sql: string,
+    rows: RowSource,
+    options: ExecuteManyOptions = {},
+  ): Promise<ExecuteManyResult> {
+    checkOptions(options)
+    return executeMany(sql, rows, options, (chunks) => this.#executeBatch(chunks, options))
   }
 
   async query<T = Row>(
@@ -176,8 +187,8 @@ export class RemoteDatabase implements Database {
     statements: readonly Statement[],
     options: ExecuteOptions,
   ): Promise<ExecuteResult[]> {
-    const { foreignKeysOff = false } = options
-    const write = encodeWrite({ database: this.name, statements, foreignKeysOff })
+    const { foreignKeysOff = false, migration = false } = options
+    const write = encodeWrite({ database: this.name, statements, foreignKeysOff, migration })
     const deadline = this.createDeadline(options)
     let executed: ExecutedWrite
     // As in `query`, instead of `using`.

@@ -10,6 +10,8 @@ export {
   type Database,
   type DatabaseInfo,
   type DropDatabaseOptions,
+  type ExecuteManyOptions,
+  type ExecuteManyResult,
   type ExecuteOptions,
   type ExecuteResult,
   type ExportHead,
@@ -18,6 +20,7 @@ export {
   type ImportOptions,
   type ImportSource,
   type KnownOutcome,
+  type Migration,
   type OpenTransaction,
   type OperationOptions,
   OutcomeUnknownError,
@@ -27,6 +30,7 @@ export {
   type Row,
   type RowOptions,
   type Rows,
+  type RowSource,
   type RowStream,
   type SizeLimitOptions,
   sql,
@@ -48,5 +52,13 @@ export type { NodeEvent, NodeInfo, NodeOptions } from '@quorumlite/node'
 export { generateSecret } from '@quorumlite/transport'
 export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
+export type { MigrationSource } from './migrations/load-migrations.ts'
+export {
+  dryRunMigrations,
+  type DryRunOptions,
+  migrate,
+  type MigrateOptions,
+  type MigrateResult,
+} from './migrations/migrate.ts'
 export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'
 export type { WaSqlite, WaSqliteApi, WaSqliteConstants, WaSqliteParameters } from './wa-sqlite.ts'

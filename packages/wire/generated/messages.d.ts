@@ -97,6 +97,9 @@ export namespace quorumlite {
         /** Parameters names. */
         names: string[];
 
+        /** Parameters many. */
+        many: boolean;
+
         /**
          * Encodes the specified Parameters message. Does not implicitly {@link quorumlite.Parameters.verify|verify} messages.
          * @param message Parameters message or plain object to encode
@@ -126,6 +129,9 @@ export namespace quorumlite {
 
             /** Parameters names */
             names?: (readonly string[]|null|undefined);
+
+            /** Parameters many */
+            many?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -705,6 +711,9 @@ export namespace quorumlite {
         /** ExecuteBatch foreignKeysOff. */
         foreignKeysOff: boolean;
 
+        /** ExecuteBatch migration. */
+        migration: boolean;
+
         /**
          * Encodes the specified ExecuteBatch message. Does not implicitly {@link quorumlite.ExecuteBatch.verify|verify} messages.
          * @param message ExecuteBatch message or plain object to encode
@@ -737,6 +746,9 @@ export namespace quorumlite {
 
             /** ExecuteBatch foreignKeysOff */
             foreignKeysOff?: (boolean|null|undefined);
+
+            /** ExecuteBatch migration */
+            migration?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2412,6 +2424,9 @@ export namespace quorumlite {
         /** Failure statementIndex. */
         statementIndex?: (number|null|undefined);
 
+        /** Failure rowIndex. */
+        rowIndex?: (number|null|undefined);
+
         /**
          * Encodes the specified Failure message. Does not implicitly {@link quorumlite.Failure.verify|verify} messages.
          * @param message Failure message or plain object to encode
@@ -2462,6 +2477,9 @@ export namespace quorumlite {
 
             /** Failure statementIndex */
             statementIndex?: (number|null|undefined);
+
+            /** Failure rowIndex */
+            rowIndex?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

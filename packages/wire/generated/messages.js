@@ -143,6 +143,7 @@ export const quorumlite = $root.quorumlite = (() => {
 
         Parameters.prototype.cells = $util.newBuffer([]);
         Parameters.prototype.names = $util.emptyArray;
+        Parameters.prototype.many = false;
 
         Parameters.encode = function (message, writer, _depth) {
             if (!writer)
@@ -156,6 +157,8 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.names != null && message.names.length)
                 for (let i = 0; i < message.names.length; ++i)
                     writer.uint32(18).string(message.names[i]);
+            if (message.many != null && $Object.hasOwnProperty.call(message, "many") && message.many !== false)
+                writer.uint32(24).bool(message.many);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -204,6 +207,15 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (!(message.names && message.names.length))
                             message.names = [];
                         message.names.push(reader.stringVerify());
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.many = value;
+                        else
+                            delete message.many;
                         continue;
                     }
                 }
@@ -1007,6 +1019,7 @@ export const quorumlite = $root.quorumlite = (() => {
         ExecuteBatch.prototype.database = "";
         ExecuteBatch.prototype.statements = $util.emptyArray;
         ExecuteBatch.prototype.foreignKeysOff = false;
+        ExecuteBatch.prototype.migration = false;
 
         ExecuteBatch.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1022,6 +1035,8 @@ export const quorumlite = $root.quorumlite = (() => {
                     $root.quorumlite.Statement.encode(message.statements[i], writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.foreignKeysOff != null && $Object.hasOwnProperty.call(message, "foreignKeysOff") && message.foreignKeysOff !== false)
                 writer.uint32(24).bool(message.foreignKeysOff);
+            if (message.migration != null && $Object.hasOwnProperty.call(message, "migration") && message.migration !== false)
+                writer.uint32(32).bool(message.migration);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1079,6 +1094,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.foreignKeysOff = value;
                         else
                             delete message.foreignKeysOff;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.migration = value;
+                        else
+                            delete message.migration;
                         continue;
                     }
                 }
@@ -3513,6 +3537,7 @@ export const quorumlite = $root.quorumlite = (() => {
         Failure.prototype.leaderId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         Failure.prototype.leaderAddresses = $util.emptyArray;
         Failure.prototype.statementIndex = null;
+        Failure.prototype.rowIndex = null;
 
         let $oneOfFields;
 
@@ -3525,6 +3550,12 @@ export const quorumlite = $root.quorumlite = (() => {
         // Virtual OneOf for proto3 optional field
         $Object.defineProperty(Failure.prototype, "_statementIndex", {
             get: $oneOfGetter($oneOfFields = ["statementIndex"]),
+            set: $oneOfSetter($oneOfFields)
+        });
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(Failure.prototype, "_rowIndex", {
+            get: $oneOfGetter($oneOfFields = ["rowIndex"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -3554,6 +3585,8 @@ export const quorumlite = $root.quorumlite = (() => {
                     writer.uint32(66).string(message.leaderAddresses[i]);
             if (message.statementIndex != null && $Object.hasOwnProperty.call(message, "statementIndex"))
                 writer.uint32(72).uint32(message.statementIndex);
+            if (message.rowIndex != null && $Object.hasOwnProperty.call(message, "rowIndex"))
+                writer.uint32(80).uint32(message.rowIndex);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3661,6 +3694,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.statementIndex = reader.uint32();
                         message._statementIndex = "statementIndex";
+                        continue;
+                    }
+                case 10: {
+                        if (wireType !== 0)
+                            break;
+                        message.rowIndex = reader.uint32();
+                        message._rowIndex = "rowIndex";
                         continue;
                     }
                 }

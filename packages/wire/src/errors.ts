@@ -122,6 +122,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Import an SQLite 3 file with 4096-byte pages in UTF-8 (VACUUM INTO writes one).',
   },
+  INVALID_MIGRATIONS: {
+    retryable: false,
+    hint: 'Name migrations like 001-create-accounts.sql, and number them from 1 without gaps.',
+  },
 
   // Transactions and exactly-once.
   TRANSACTION_LOST: {
@@ -209,6 +213,8 @@ export interface ErrorDetails {
   readonly sqlOffset?: number
   /** Index of the failed statement in its batch, from 0. */
   readonly statementIndex?: number
+  /** `executeMany`: index of the failed row, from 0. */
+  readonly rowIndex?: number
   /** NOT_LEADER: the leader, if it is known. */
   readonly leaderId?: number
   readonly leaderAddresses?: readonly string[]

@@ -16,6 +16,7 @@ export interface Failure {
   readonly leaderId: number
   readonly leaderAddresses: readonly string[]
   readonly statementIndex?: number | undefined
+  readonly rowIndex?: number | undefined
 }
 
 /** Converts any error to a failure. Errors of other classes get the code INTERNAL and keep only their message. */
@@ -35,6 +36,7 @@ export function errorToFailure(error: unknown): Failure {
     leaderId: details.leaderId ?? 0,
     leaderAddresses: details.leaderAddresses ?? [],
     statementIndex: details.statementIndex,
+    rowIndex: details.rowIndex,
   }
 }
 
@@ -50,6 +52,7 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.sqliteCode !== 0 && { sqliteCode: failure.sqliteCode }),
     ...(failure.sqlOffset !== undefined && { sqlOffset: failure.sqlOffset }),
     ...(failure.statementIndex !== undefined && { statementIndex: failure.statementIndex }),
+    ...(failure.rowIndex !== undefined && { rowIndex: failure.rowIndex }),
     ...(failure.leaderId !== 0 && { leaderId: failure.leaderId }),
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }

@@ -29,6 +29,8 @@ export interface EncodedParameters {
   readonly cells: Uint8Array
   /** One name for each cell, or none when the cells are positional. */
   readonly names: readonly string[]
+  /** `cells` has several rows of parameters, each with its count. The statement runs once for each. */
+  readonly many?: boolean
 }
 
 export const CellType = {
@@ -79,6 +81,40 @@ export function encodeParameters(parameters: SqlParameters): EncodedParameters {
   if (names.length === 0) return NO_PARAMETERS
   const cells = encodeCounted(Object.values(parameters), (i) => `parameter '${names[i]}'`)
   return { cells, names }
+}
+
+/** Encodes rows of parameters into one buffer, for a statement that runs once for each. */
+export class ParameterRows {
+  readonly #names: readonly string[]
+  readonly #naming: Naming
+  #buffer = Buffer.alloc(4096)
+  #bytes = 0
+
+  /** @param names one for each value of a row, or none for positional parameters */
+  constructor(names: readonly string[]) {
+    this.#names = names
+    this.#naming = names.length === 0 ? nameByPosition : (i) => `parameter '${names[i]}'`
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Throws as `encodeParameters`. */
+  add(values: readonly SqlParameter[]): void {
+    const end = this.#bytes + COUNT_BYTES + cellsBytes(values, this.#naming)
+    if (end > this.#buffer.length) {
+      this.#buffer = Buffer.concat([this.#buffer], Math.max(end, 2 * this.#buffer.length))
+    }
+    let at = this.#buffer.writeUInt32LE(values.length, this.#bytes)
+    for (const value of values) at = writeCell(this.#buffer, at, value)
+    this.#bytes = at
+  }
+
+  finish(): EncodedParameters {
+    const cells = plainView(this.#buffer.subarray(0, this.#bytes))
+    return { cells, names: this.#names, many: true }
+  }
 }
 
 /** Decodes parameters; booleans become numbers. Blobs are views of `cells`. */

@@ -307,6 +307,7 @@ export const failure: Arbitrary<Failure> = fc.record({
   leaderId: natural,
   leaderAddresses: list(text),
   statementIndex: fc.option(uint32, { nil: undefined }),
+  rowIndex: fc.option(uint32, { nil: undefined }),
 })
 
 export const statementResult: Arbitrary<StatementResult> = fc.record({

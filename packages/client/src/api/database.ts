@@ -1,6 +1,7 @@
 import type { LogPosition, SqlParameters, SqlValue } from '@quorumlite/wire'
 import type {
   BeginOptions,
+  ExecuteManyOptions,
   ExecuteOptions,
   ExportOptions,
   OperationOptions,
@@ -8,8 +9,8 @@ import type {
   StreamOptions,
   TransactionOptions,
 } from './options.ts'
-import type { ExecuteResult, Row, Rows } from './result.ts'
-import type { StatementInput } from './statement.ts'
+import type { ExecuteManyResult, ExecuteResult, Row, Rows } from './result.ts'
+import type { RowSource, StatementInput } from './statement.ts'
 import type { ExportStream, RowStream } from './streams.ts'
 import type { OpenTransaction, Transaction } from './transaction.ts'
 
@@ -50,6 +51,21 @@ export interface Database {
    * ])
    */
   batch(statements: readonly StatementInput[], options?: ExecuteOptions): Promise<ExecuteResult[]>
+
+  /**
+   * Executes one INSERT, UPDATE or DELETE for each row of parameters. The statement is compiled once, and the rows are sent in
+   * packed chunks. `details.rowIndex` of an error is the index of the row that failed.
+   *
+   * @throws QuorumliteError TRANSACTION_TOO_LARGE if the rows need `commit: 'chunk'`, and the errors of any write
+   * @example
+   * await db.executeMany('insert into account values (?, ?)', [[1, 100], [2, 0]])
+   * await db.executeMany('insert into event values (:at, :what)', readEvents(), { commit: 'chunk' })
+   */
+  executeMany(
+    sql: string,
+    rows: RowSource,
+    options?: ExecuteManyOptions,
+  ): Promise<ExecuteManyResult>
 
   /**
    * Reads from a snapshot. Does not wait for writers.

@@ -104,6 +104,25 @@ export type ExportOptions = ChunkedReadOptions
 export interface ExecuteOptions extends OperationOptions, RowOptions {
   /** Executes with `PRAGMA foreign_keys = OFF`, which some schema changes need. */
   readonly foreignKeysOff?: boolean
+  /**
+   * For schema changes of large tables: the statements may run for a minute, during which the leader executes no other SQL. Set
+   * `timeoutMs` accordingly. With `foreignKeysOff`, all foreign keys are checked before the commit.
+   */
+  readonly migration?: boolean
+}
+
+/** `timeoutMs` applies to each commit. */
+export interface ExecuteManyOptions extends OperationOptions {
+  /**
+   * - `all` (default): one transaction. The rows are collected first, and may take 128 MiB.
+   * - `chunk`: one transaction for each chunk, in order. Any number of rows takes bounded memory. After an error, earlier chunks
+   *   stay committed.
+   */
+  readonly commit?: 'all' | 'chunk'
+  /** Rows of a chunk, which also ends at 512 KiB. A chunk has the time limit of one statement. Default: 4096. */
+  readonly chunkRows?: number
+  /** Called after each commit with the number of rows that are committed so far. */
+  readonly onCommit?: (rowCount: number) => void
 }
 
 /** The options of `ReadOptions` apply to read-only transactions. Others run on the leader. */

@@ -27,6 +27,15 @@ export interface ExecuteResult<T = Row> {
   readonly position: LogPosition
 }
 
+export interface ExecuteManyResult {
+  /** How often the statement ran. */
+  readonly rowCount: number
+  /** Rows that all runs together inserted, changed or deleted. */
+  readonly changes: number
+  /** The log position of the last commit; undefined if there were no rows. */
+  readonly position: LogPosition | undefined
+}
+
 export type WriteOutcome =
   | { readonly kind: 'executed'; readonly results: readonly ExecuteResult[] }
   /** It was executed, failed, and changed nothing. */

@@ -8,6 +8,9 @@ export interface SqlStatement {
 
 export type StatementInput = string | SqlStatement
 
+/** The parameters of each run of a statement: all arrays, or all objects with the same names. */
+export type RowSource = Iterable<SqlParameters> | AsyncIterable<SqlParameters>
+
 /**
  * Builds a statement from a template. Each `${value}` becomes a parameter, never a part of the SQL text.
  *

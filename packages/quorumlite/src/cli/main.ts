@@ -37,6 +37,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/databases.ts')).databasesCommand,
   },
   {
+    name: 'migrate',
+    summary: 'applies numbered SQL files that a database does not have yet',
+    load: async () => (await import('./commands/migrate.ts')).migrateCommand,
+  },
+  {
     name: 'load',
     summary: 'fills a database from an SQLite file or a script',
     load: async () => (await import('./commands/load.ts')).loadCommand,

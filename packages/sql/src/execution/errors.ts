@@ -25,6 +25,16 @@ export interface CapacityErrors {
   noMemoryError(): QuorumliteError | undefined
 }
 
+/** A statement with several rows of parameters failed for one of them. */
+export class RowError extends Error {
+  readonly rowIndex: number
+
+  constructor(rowIndex: number, cause: unknown) {
+    super(`row ${rowIndex} failed`, { cause })
+    this.rowIndex = rowIndex
+  }
+}
+
 const SQLITE_ABORT_ROLLBACK = 516
 const SQLITE_ERROR_SNAPSHOT = 769
 const SQLITE_PROTOCOL = 15
@@ -41,6 +51,9 @@ const REJOIN_HINT =
 
 /** Converts an error that a statement can cause. Throws any other error: it fails the node. */
 export function toStatementFailure(error: unknown, source: FailureSource): Failure {
+  if (error instanceof RowError) {
+    return { ...toStatementFailure(error.cause, source), rowIndex: error.rowIndex }
+  }
   const known = toQuorumliteError(error, source)
   return errorToFailure(withIndex(known, source.statementIndex))
 }

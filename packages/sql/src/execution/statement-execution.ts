@@ -4,6 +4,7 @@ import {
   type Statement as StatementText,
   type StatementResult,
 } from '@quorumlite/wire'
+import { RowError } from './errors.ts'
 import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
 import { firstWord, mayHoldOtherThanOne } from './sql-text.ts'
 
@@ -44,8 +45,32 @@ export function runPrepared(
   { parameters }: StatementText,
   room: ResultBudget,
 ): StatementResult {
+  if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
   return run(connection, statement, room)
+}
+
+/** Runs a statement once for each row of parameters. Returns the changes of all. */
+function runMany(
+  connection: Connection,
+  statement: Statement,
+  { cells, names }: StatementText['parameters'],
+): StatementResult {
+  if (!changesRows(statement) || statement.columns.length > 0) {
+    const message = 'executeMany takes one INSERT, UPDATE or DELETE, without RETURNING'
+    throw new QuorumliteError('INVALID_ARGUMENT', message, { hint: 'Use batch() for others.' })
+  }
+  let rowIndex = 0
+  let changes = 0
+  try {
+    statement.runMany(cells, names, () => {
+      rowIndex++
+      changes += connection.changes
+    })
+  } catch (error) {
+    throw new RowError(rowIndex, error)
+  }
+  return { ...EMPTY_RESULT, changes }
 }
 
 /** `executeStatement` for a prepared statement without columns. */
@@ -54,6 +79,7 @@ export function runWithoutRows(
   statement: Statement,
   { parameters }: StatementText,
 ): StatementResult {
+  if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
   statement.run()
   return resultOf(connection, statement)

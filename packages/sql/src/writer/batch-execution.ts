@@ -1,4 +1,4 @@
-import type { Connection } from '@quorumlite/sqlite'
+import { type Connection, SqliteError } from '@quorumlite/sqlite'
 import {
   QuorumliteError,
   type StatementBatch,
@@ -33,6 +33,7 @@ export function failedOutcome(failure: Failure): WriteOutcome {
 export interface WriteRules {
   readonly recordedResultBytesMax: number
   readonly batchTimeLimitMs: number
+  readonly maintenanceTimeLimitMs: number
   /** Runs a statement that reads the whole database, with a longer time limit. */
   readonly maintain: <T>(run: () => T) => T
   readonly nowMs: () => number
@@ -51,7 +52,10 @@ export function executeBatch(
   const progress: Progress = { statementIndex: 0 }
   try {
     if (batch.foreignKeysOff) writer.setForeignKeys(false)
-    return { result: runAll(writer, batch.statements, rules, progress), failed: false }
+    const result = batch.migration
+      ? rules.maintain(() => runMigration(writer, batch, rules, progress))
+      : runAll(writer, batch.statements, rules, progress)
+    return { result, failed: false }
   } catch (error) {
     const { statementIndex } = progress
     const sql = batch.statements[statementIndex ?? -1]?.sql
@@ -95,6 +99,36 @@ function runAll(
   const encoded = encodeOk(results, recordedResultBytesMax)
   writer.commit()
   return encoded
+}
+
+function runMigration(
+  writer: Connection,
+  { statements, foreignKeysOff }: StatementBatch,
+  rules: WriteRules,
+  progress: Progress,
+): Uint8Array {
+  const batchTimeLimitMs = rules.maintenanceTimeLimitMs
+  writer.begin()
+  const results = runEach(writer, statements, { ...rules, batchTimeLimitMs }, progress)
+  progress.statementIndex = undefined
+  if (foreignKeysOff) checkForeignKeys(writer)
+  const encoded = encodeOk(results, rules.recordedResultBytesMax)
+  writer.commit()
+  return encoded
+}
+
+const SQLITE_CONSTRAINT_FOREIGNKEY = 787
+
+/** Step 10 of https://sqlite.org/lang_altertable.html#otheralter */
+function checkForeignKeys(writer: Connection): void {
+  const violation = writer.cached('PRAGMA foreign_key_check').get([], { integers: 'mixed' })
+  if (!violation) return
+  const [table, rowid, parent] = violation.map(String)
+  const row = violation[1] === null ? 'a row' : `row ${rowid}`
+  throw new SqliteError(
+    `FOREIGN KEY constraint failed for ${row} of ${table}, which has no parent in ${parent}`,
+    { code: SQLITE_CONSTRAINT_FOREIGNKEY },
+  )
 }
 
 function pagesInUse(writer: Connection): number {

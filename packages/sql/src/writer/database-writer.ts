@@ -313,6 +313,7 @@ export class DatabaseWriter implements TransactionHost {
         const outcome = executeBatch(connection, task.writes[0]!, {
           recordedResultBytesMax: limits.recordedResultBytesMax,
           batchTimeLimitMs: limits.batchTimeLimitMs,
+          maintenanceTimeLimitMs: limits.maintenanceTimeLimitMs,
           maintain: this.#maintain,
           nowMs: () => scheduler.clock.nowMs(),
           growth: this.growth,
@@ -368,8 +369,12 @@ export class DatabaseWriter implements TransactionHost {
 }
 
 /** The statement of a write that may share its transaction; undefined for any other write. */
-function sharedStatement({ statements, foreignKeysOff }: StatementBatch): Statement | undefined {
-  return statements.length === 1 && !foreignKeysOff ? statements[0] : undefined
+function sharedStatement({
+  statements,
+  foreignKeysOff,
+  migration,
+}: StatementBatch): Statement | undefined {
+  return statements.length === 1 && !foreignKeysOff && !migration ? statements[0] : undefined
 }
 
 /** The answers to the first tasks, whose writes have these results. */

@@ -92,6 +92,19 @@ export function splitCells(cells: Uint8Array): Uint8Array[] {
   return split
 }
 
+/** The end of the encoded parameters that begin at `offset`. Throws ParameterError MALFORMED. */
+export function endOfParameters(cells: DataView, offset: number): number {
+  const { byteLength } = cells
+  if (offset + 4 > byteLength) throw malformedCells()
+  let end = offset + 4
+  for (let left = cells.getUint32(offset, true); left > 0; left--) {
+    if (end + 4 > byteLength) throw malformedCells()
+    end += cellBytes(cells.getUint32(end, true))
+  }
+  if (end > byteLength) throw malformedCells()
+  return end
+}
+
 /** The reverse of `splitCells`. */
 export function joinCells(cells: readonly Uint8Array[]): Uint8Array {
   const joined = new Uint8Array(cells.reduce((bytes, cell) => bytes + cell.length, 4))

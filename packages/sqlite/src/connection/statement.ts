@@ -17,6 +17,7 @@ import { decodeRows } from './decode-rows.ts'
 import {
   type EncodedParameters,
   encodeParameters,
+  endOfParameters,
   joinCells,
   orderByName,
   splitCells,
@@ -67,6 +68,11 @@ export interface Statement extends Disposable {
   bind(parameters: SqlParameters): void
   /** Runs the statement to its end, discards rows, and resets it. */
   run(parameters?: SqlParameters): void
+  /**
+   * Runs the statement for each of several rows of encoded parameters, and calls `onRun` after each. `names` is empty for
+   * positional parameters. The time limit applies to all runs together.
+   */
+  runMany(rows: Uint8Array, names: readonly string[], onRun: () => void): void
   /**
    * Returns at most `maxRows` rows and about `maxBytes` bytes, but at least one row if there is one. The rows stay encoded, so
    * that they can be sent to a client unchanged.
@@ -188,6 +194,25 @@ export class WasmStatement implements Statement {
     if (bytes > 0) this.#bound = false
     this.#runtime.interrupts.begin()
     this.#readOutput(this.#runtime.exports.ql_run(pointer, address, bytes) >>> 0)
+  }
+
+  runMany(rows: Uint8Array, names: readonly string[], onRun: () => void): void {
+    const pointer = this.usePointer()
+    const { exports, heap, interrupts } = this.#runtime
+    const { parameterCount, parameterNames } = this
+    const isInOrder = names.every((name, i) => parameterNames[i]?.slice(1) === name)
+    const view = new DataView(rows.buffer, rows.byteOffset, rows.length)
+    this.#bound = false
+    interrupts.begin()
+    for (let offset = 0; offset < rows.length;) {
+      const row = rows.subarray(offset, endOfParameters(view, offset))
+      const count = view.getUint32(offset, true)
+      if (isInOrder && count !== parameterCount) throw this.#wrongCount(count)
+      const cells = isInOrder ? row : this.#orderCells(row, names)
+      this.#readOutput(exports.ql_run(pointer, heap.writeBytes(cells), cells.length) >>> 0)
+      onRun()
+      offset += row.length
+    }
   }
 
   stepCells(maxRows: number, maxBytes: number): CellBatch {

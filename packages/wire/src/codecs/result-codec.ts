@@ -75,6 +75,7 @@ export function readFailure(failure: Maybe<pb.Failure.$Properties>): Failure {
     leaderId: readNumber(failure?.leaderId),
     leaderAddresses: readPlainList(failure?.leaderAddresses),
     statementIndex: failure?.statementIndex ?? undefined,
+    rowIndex: failure?.rowIndex ?? undefined,
   }
 }
 

@@ -39,8 +39,9 @@ export function decodeStatement(bytes: Uint8Array): Statement {
 }
 
 /** One write: a transaction of all these statements. */
-export function encodeWrite({ database, statements, foreignKeysOff }: ExecuteBatch): EncodedWrites {
-  let bytes = numberFieldBytes(foreignKeysOff ? 1 : 0)
+export function encodeWrite(batch: ExecuteBatch): EncodedWrites {
+  const { database, statements, foreignKeysOff, migration = false } = batch
+  let bytes = numberFieldBytes(foreignKeysOff ? 1 : 0) + numberFieldBytes(migration ? 1 : 0)
   const all = statements.map((statement) => {
     const measured = measure(statement)
     bytes += lengthFieldBytes(measured.bytes)
@@ -52,6 +53,7 @@ export function encodeWrite({ database, statements, foreignKeysOff }: ExecuteBat
     writeFields(writer, measured)
   }
   writer.flag(3, foreignKeysOff)
+  writer.flag(4, migration)
   return { database, count: 1, statements: writer.finish() }
 }
 
@@ -132,7 +134,8 @@ interface MeasuredStatement {
 
 function measure(statement: Statement): MeasuredStatement {
   const { sql, parameters } = statement
-  let parametersBytes = bytesFieldBytes(parameters.cells)
+  let parametersBytes =
+    bytesFieldBytes(parameters.cells) + numberFieldBytes(parameters.many ? 1 : 0)
   for (const name of parameters.names) parametersBytes += textItemBytes(name)
   const bytes = textFieldBytes(sql) + lengthFieldBytes(parametersBytes)
   return { statement, parametersBytes, bytes }
@@ -147,6 +150,7 @@ function writeFields(
   writer.begin(2, parametersBytes)
   writer.bytes(1, parameters.cells)
   for (const name of parameters.names) writer.textItem(2, name)
+  writer.flag(3, parameters.many ?? false)
 }
 
 function readOrdered(reader: ProtobufReader): Statement {
@@ -164,7 +168,7 @@ function readOrdered(reader: ProtobufReader): Statement {
   return { sql, parameters: { cells, names } }
 }
 
-/** Undefined if the fields are not in order, or a text may not be UTF-8. */
+/** Undefined if the fields are not in order, a rare one (`many`, `migration`) is set, or a text may not be UTF-8. */
 function readOrderedBatch(bytes: Uint8Array): StatementBatch | undefined {
   const reader = new ProtobufReader(bytes)
   const statements: Statement[] = []
@@ -184,6 +188,7 @@ function readGeneratedBatch(batch: pb.ExecuteBatch.$Properties): StatementBatch 
   return {
     statements: readList(batch.statements, readGenerated),
     foreignKeysOff: readFlag(batch.foreignKeysOff),
+    ...(batch.migration && { migration: true }),
   }
 }
 
@@ -193,6 +198,7 @@ function readGenerated(statement: pb.Statement.$Properties): Statement {
     parameters: {
       cells: readBytes(statement.parameters?.cells),
       names: readPlainList(statement.parameters?.names),
+      ...(statement.parameters?.many && { many: true }),
     },
   }
 }

@@ -13,6 +13,8 @@ export interface StatementBatch {
   readonly statements: readonly Statement[]
   /** Disables foreign keys, for schema changes that need it. */
   readonly foreignKeysOff: boolean
+  /** Has the time limit of maintenance statements. With `foreignKeysOff`, foreign keys are checked before the commit. */
+  readonly migration?: boolean
 }
 
 export interface ExecuteBatch extends StatementBatch {

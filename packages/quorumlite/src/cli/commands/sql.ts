@@ -1,3 +1,4 @@
+import { splitStatements } from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import {
   CONNECT_HELP,
@@ -15,7 +16,6 @@ import { historyFile } from '../shell/history.ts'
 import { OUTPUT_MODES, type OutputMode } from '../shell/rendering/output-modes.ts'
 import { READING_VERBS } from '../shell/run-statement.ts'
 import { runShell } from '../shell/shell.ts'
-import { splitStatements } from '../shell/statement-splitter.ts'
 
 export const sqlCommand: Command = {
   name: 'sql',

@@ -1,9 +1,8 @@
-import type { OpenTransaction } from '@quorumlite/client'
+import type { OpenTransaction, SplitStatement } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { createRowWriter, type RowWriter } from './rendering/output-modes.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
-import type { SplitStatement } from './statement-splitter.ts'
 
 export interface RunOptions {
   readonly session: Session

@@ -1,3 +1,4 @@
+import { type SplitStatement, StatementSplitter } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
 import { describeError } from './describe-error.ts'
@@ -7,7 +8,6 @@ import { runStatement } from './run-statement.ts'
 import { Session, type SessionOptions } from './session.ts'
 import { ScriptInput, type ShellInput, TerminalInput } from './shell-input.ts'
 import { ShellOutput } from './shell-output.ts'
-import { type SplitStatement, StatementSplitter } from './statement-splitter.ts'
 
 export interface ShellOptions extends SessionOptions {
   readonly streams: CommandStreams

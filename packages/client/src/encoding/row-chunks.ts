@@ -1,0 +1,94 @@
+import {
+  type EncodedParameters,
+  ParameterRows,
+  QuorumliteError,
+  type SqlParameter,
+  type SqlParameters,
+} from '@quorumlite/wire'
+import type { RowSource } from '../api/statement.ts'
+import { BULK_CHUNK_BYTES } from '../limits.ts'
+
+export interface RowChunk {
+  readonly parameters: EncodedParameters
+  /** Indexes in the source: of the first row, and after the last one. */
+  readonly start: number
+  readonly end: number
+}
+
+/**
+ * Encodes rows of parameters in chunks. Each row is encoded when it is read, so a source may reuse its arrays.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, PARAMETER_TYPE, PARAMETER_COUNT, INTEGER_OUT_OF_RANGE
+ */
+export async function* rowChunks(rows: RowSource, rowsMax: number): AsyncGenerator<RowChunk> {
+  const encoder = new ChunkEncoder(rowsMax)
+  const isObject = typeof rows === 'object' && rows !== null
+  // `for await` reads both kinds, but its promise for each row takes longer than the encoding.
+  if (isObject && Symbol.iterator in rows) {
+    for (const row of rows) if (encoder.add(row)) yield* encoder.flush()
+  } else if (isObject && Symbol.asyncIterator in rows) {
+    for await (const row of rows) if (encoder.add(row)) yield* encoder.flush()
+  } else {
+    throw new QuorumliteError('INVALID_ARGUMENT', 'the rows must be an array or another iterable')
+  }
+  yield* encoder.flush()
+}
+
+/** The error of one row, with its index in the source. */
+export function rowError(error: QuorumliteError, rowIndex: number): QuorumliteError {
+  const { code, message, retryable } = error
+  const { statementIndex: _, ...details } = error.details
+  const hint =
+    code === 'INTERRUPTED' ? 'Lower `chunkRows`, or make the statement cheaper.' : error.hint
+  const options = { hint, retryable, details: { ...details, rowIndex } }
+  return new QuorumliteError(code, `${message} (in the row at index ${rowIndex})`, options)
+}
+
+class ChunkEncoder {
+  readonly #rowsMax: number
+  /** The names of the first row; empty if it is an array. */
+  #names: readonly string[] | undefined
+  #rows: ParameterRows | undefined
+  #start = 0
+  #end = 0
+
+  constructor(rowsMax: number) {
+    this.#rowsMax = rowsMax
+  }
+
+  /** Returns whether the chunk is full. */
+  add(row: SqlParameters): boolean {
+    try {
+      if (typeof row !== 'object' || row === null) {
+        const hint = 'Put a single value into an array.'
+        throw new QuorumliteError('PARAMETER_TYPE', 'a row is an array or an object', { hint })
+      }
+      this.#names ??= Array.isArray(row) ? [] : Object.keys(row)
+      this.#rows ??= new ParameterRows(this.#names)
+      this.#rows.add(valuesOf(row, this.#names))
+    } catch (error) {
+      throw error instanceof QuorumliteError ? rowError(error, this.#end) : error
+    }
+    this.#end++
+    return this.#end - this.#start >= this.#rowsMax || this.#rows.bytes >= BULK_CHUNK_BYTES
+  }
+
+  /** Ends the chunk, and returns it unless it is empty. */
+  flush(): RowChunk[] {
+    if (!this.#rows) return []
+    const chunk = { parameters: this.#rows.finish(), start: this.#start, end: this.#end }
+    this.#rows = undefined
+    this.#start = this.#end
+    return [chunk]
+  }
+}
+
+function valuesOf(row: SqlParameters, names: readonly string[]): readonly SqlParameter[] {
+  if (Array.isArray(row)) {
+    if (names.length === 0) return row as SqlParameter[]
+  } else if (Object.keys(row).length === names.length) {
+    // The encoder refuses the undefined value of a missing name.
+    return names.map((name) => (row as Record<string, SqlParameter>)[name]!)
+  }
+  throw new QuorumliteError('PARAMETER_COUNT', 'a row has other names than the first one')
+}

@@ -1,0 +1,85 @@
+import {
+  BATCH_STATEMENTS_MAX,
+  QuorumliteError,
+  type Statement,
+  UPLOADED_BATCH_BYTES_MAX,
+} from '@quorumlite/wire'
+import type { ExecuteManyOptions } from '../api/options.ts'
+import type { ExecuteManyResult, ExecuteResult } from '../api/result.ts'
+import type { RowSource } from '../api/statement.ts'
+import { WriteError } from '../api/write-error.ts'
+import { encodeStatement } from '../encoding/encode-statement.ts'
+import { type RowChunk, rowChunks, rowError } from '../encoding/row-chunks.ts'
+import { BULK_CHUNK_ROWS } from '../limits.ts'
+
+/**
+ * Implements `Database.executeMany`. Each commit is an ordinary batch with one statement for each chunk. It therefore runs exactly
+ * once through a failover, and a slow source of rows blocks no other writer.
+ */
+export async function executeMany(
+  text: string,
+  rows: RowSource,
+  options: ExecuteManyOptions,
+  executeBatch: (statements: Statement[]) => Promise<ExecuteResult[]>,
+): Promise<ExecuteManyResult> {
+  const { sql } = encodeStatement({ sql: text })
+  let total: ExecuteManyResult = { rowCount: 0, changes: 0, position: undefined }
+  for await (const chunks of commitsOf(rows, options)) {
+    const statements = chunks.map(({ parameters }) => ({ sql, parameters }))
+    const results = await executeBatch(statements).catch((error: unknown) => {
+      throw locate(error, chunks)
+    })
+    total = {
+      rowCount: chunks.at(-1)!.end,
+      changes: results.reduce((sum, { changes }) => sum + changes, total.changes),
+      position: results[0]!.position,
+    }
+    options.onCommit?.(total.rowCount)
+  }
+  return total
+}
+
+/** The chunks of each commit. */
+async function* commitsOf(
+  rows: RowSource,
+  { commit = 'all', chunkRows = BULK_CHUNK_ROWS, signal }: ExecuteManyOptions,
+): AsyncGenerator<RowChunk[]> {
+  if (commit !== 'all' && commit !== 'chunk') {
+    throw new QuorumliteError('INVALID_ARGUMENT', "commit must be 'all' or 'chunk'")
+  }
+  if (!Number.isInteger(chunkRows) || chunkRows < 1) {
+    throw new QuorumliteError('INVALID_ARGUMENT', 'chunkRows must be a whole number from 1')
+  }
+  const all: RowChunk[] = []
+  let bytes = 0
+  for await (const chunk of rowChunks(rows, chunkRows)) {
+    if (signal?.aborted) {
+      const message = 'executeMany was aborted before its next commit'
+      throw new WriteError('ABORTED', 'not-executed', message, { cause: signal.reason })
+    }
+    if (commit === 'chunk') {
+      yield [chunk]
+      continue
+    }
+    all.push(chunk)
+    bytes += chunk.parameters.cells.length
+    if (bytes > UPLOADED_BATCH_BYTES_MAX || all.length > BATCH_STATEMENTS_MAX) throw tooLarge()
+  }
+  if (all.length > 0) yield all
+}
+
+/** The leader counts rows within their chunk. */
+function locate(error: unknown, chunks: readonly RowChunk[]): unknown {
+  if (!(error instanceof QuorumliteError)) return error
+  const { statementIndex = 0, rowIndex } = error.details
+  const chunk = chunks[statementIndex]
+  return chunk && rowIndex !== undefined ? rowError(error, chunk.start + rowIndex) : error
+}
+
+function tooLarge(): QuorumliteError {
+  return new QuorumliteError(
+    'TRANSACTION_TOO_LARGE',
+    `the rows take more than ${UPLOADED_BATCH_BYTES_MAX} bytes or ${BATCH_STATEMENTS_MAX} chunks`,
+    { hint: "Use `commit: 'chunk'`, which takes any number of rows. Nothing was written." },
+  )
+}
