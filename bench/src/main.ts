@@ -17,6 +17,7 @@ import { databases } from './suites/databases.ts'
 import { disk } from './suites/disk.ts'
 import { failover } from './suites/failover.ts'
 import { fork } from './suites/fork.ts'
+import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
 import { join } from './suites/join.ts'
 import { many } from './suites/many.ts'
@@ -36,6 +37,7 @@ const SUITES: readonly Suite[] = [
   compare,
   reads,
   failover,
+  freeze,
   mixed,
   sqlite,
   peers,

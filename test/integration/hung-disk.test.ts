@@ -11,7 +11,7 @@ test('a leader whose disk hangs transfers its leadership', async () => {
   const client = await cluster.connect({ timeoutMs: 20_000 })
   await cluster.run(client.execute('create table t (a)'))
   hung = await cluster.awaitLeader()
-  await cluster.run(client.execute('insert into t values (1)'))
+  await cluster.run(client.execute('insert into t values (1)'), 1_300)
   expect(cluster.leader()).not.toBe(hung)
   expect(await cluster.run(client.query('select count(*) n from t'))).toEqual([{ n: 1 }])
   await cluster.run(client.close())
@@ -20,9 +20,10 @@ test('a leader whose disk hangs transfers its leadership', async () => {
   await cluster.close()
 })
 
-test('a leader whose disk is slow for some seconds keeps its leadership', async () => {
+test('a leader whose disk becomes slower and slower keeps its leadership', async () => {
   let busy: number | undefined
-  const diskDelayMs = (i: number): number => (i === busy ? 1_500 : 0.05)
+  let stepMs = 0
+  const diskDelayMs = (i: number): number => (i === busy ? stepMs : 0.05)
   const cluster = await InlineCluster.start({ seed: 1, diskDelayMs })
   const client = await cluster.connect({ timeoutMs: 20_000 })
   await cluster.run(client.execute('create table t (a)'))
@@ -30,7 +31,7 @@ test('a leader whose disk is slow for some seconds keeps its leadership', async 
   const { raft } = cluster.node(leader).server.replica
   const { term } = raft
   busy = leader
-  await cluster.run(client.execute('insert into t values (1)'))
+  for (stepMs of [400, 1_500]) await cluster.run(client.execute('insert into t values (1)'))
   expect([cluster.leader(), raft.term]).toEqual([leader, term])
   busy = undefined
   await cluster.run(client.close())

@@ -1,7 +1,5 @@
-import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { UsageError } from '../arguments.ts'
+import { importFromBase } from '../cluster/base-build.ts'
 import { measureInserts } from '../inserts.ts'
 import { labelOf, type Result, type Suite } from '../suite.ts'
 
@@ -27,7 +25,9 @@ export const compare: Suite = {
   name: 'compare',
   summary: 'inserts into this build and into another one (--base) at the same time',
   run: async (options) => {
-    const base = await loadBuild(options.base)
+    if (options.base === undefined)
+      throw new UsageError('compare needs --base DIR: another checkout')
+    const base = (await importFromBase(options.base, 'inserts.js')) as Build
     const results: Result[] = []
     for (const load of LOADS) {
       if (!options.selects(labelOf({ name: 'insert', ...load }))) continue
@@ -56,18 +56,3 @@ export function besideBase(ours: Result, theirs: Result): Result[] {
 }
 
 const nodesCpuOf = ({ extra }: Result): number => extra!['nodesCpuMicrosPerOp']!
-
-/** @throws UsageError */
-async function loadBuild(directory: string | undefined): Promise<Build> {
-  if (directory === undefined) throw new UsageError('compare needs --base DIR: another checkout')
-  const built = (name: string): string => join(resolve(directory), 'bench', 'dist', name)
-  if (!existsSync(built('inserts.js'))) {
-    throw new UsageError(
-      `${directory} is not a built checkout: run 'npm ci && npm run build' there`,
-    )
-  }
-  const load = (name: string): Promise<unknown> => import(pathToFileURL(built(name)).href)
-  const leftovers = (await load('leftovers.js')) as { removeLeftoversAtExit: () => void }
-  leftovers.removeLeftoversAtExit()
-  return (await load('inserts.js')) as Build
-}

@@ -34,9 +34,11 @@ export const SESSION_DOUBT_RATIO = 0.8
 export const CONNECTION_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
 
 /** A connection with requests in flight that has received nothing for this long is probed ... */
-export const SILENCE_MS = 1000
-/** ... and aborted if the probe is not answered. TCP would take minutes to notice a machine without power. */
-export const PROBE_TIMEOUT_MS = 2000
+export const SILENCE_MS = 400
+/** ... after this much longer without an answer, the other nodes are asked for a new leader ... */
+export const PROBE_OVERDUE_MS = 300
+/** ... and after this much longer, it is aborted. TCP would take minutes to notice a machine without power. */
+export const PROBE_TIMEOUT_MS = 2300
 
 /** How long a connection attempt may take before the next node is tried. */
 export const CONNECT_ATTEMPT_MS = 400

@@ -40,14 +40,14 @@ describe("the exit of the leader's process", () => {
 
   test('makes a follower campaign after a short delay, and again while there is no leader', async () => {
     const { raft, detector, clock } = setUp()
-    detector.onExited(3)
+    detector.suspect(3)
     expect(raft).toMatchObject({ forgotten: 0, leader: 2 })
-    detector.onExited(2)
+    detector.suspect(2)
     expect(raft).toMatchObject({ forgotten: 1, campaigns: 0 })
     await clock.advance(50)
     expect(raft.campaigns).toBe(1)
     await clock.advance(200)
-    detector.onExited(2)
+    detector.suspect(2)
     await clock.advance(50)
     expect(raft.campaigns).toBe(2)
   })
@@ -57,7 +57,7 @@ describe("the exit of the leader's process", () => {
     const campaignsAtMs: number[] = []
     for (let ms = 0; ms < 3_000; ms += 10) {
       const before = raft.campaigns
-      detector.onExited(2)
+      detector.suspect(2)
       await clock.advance(10)
       if (raft.campaigns > before) campaignsAtMs.push(ms)
     }
@@ -68,25 +68,25 @@ describe("the exit of the leader's process", () => {
 
   test('does not start an election while a candidate of a newer term can win', async () => {
     const { raft, detector, clock } = setUp()
-    detector.onExited(2)
+    detector.suspect(2)
     Object.assign(raft, { term: 6, vote: 3 })
     await clock.advance(50)
     expect(raft.campaigns).toBe(0)
     await clock.advance(200)
-    detector.onExited(2)
+    detector.suspect(2)
     await clock.advance(50)
     expect(raft.campaigns).toBe(1)
   })
 
   test('is ignored if there is another leader or the node stops', async () => {
     const { raft, detector, clock } = setUp()
-    detector.onExited(2)
+    detector.suspect(2)
     raft.leader = 3
     await clock.advance(50)
-    detector.onExited(2)
+    detector.suspect(2)
     await clock.advance(50)
     expect(raft).toMatchObject({ forgotten: 1, campaigns: 0 })
-    detector.onExited(3)
+    detector.suspect(3)
     detector.stop()
     expect(clock.timerCount).toBe(0)
   })

@@ -32,6 +32,7 @@ export class ConnectionPool {
   readonly #options: ConnectionPoolOptions
   #connections = new Map<number, NodeConnection>()
   readonly #dialing = new Map<string, Promise<NodeConnection>>()
+  readonly #silenceListeners: ((connection: NodeConnection) => void)[] = []
   readonly #closing = new AbortController()
 
   constructor(options: ConnectionPoolOptions) {
@@ -46,6 +47,11 @@ export class ConnectionPool {
 
   get(nodeId: number): NodeConnection | undefined {
     return this.#connections.get(nodeId)
+  }
+
+  /** Calls `listener` whenever a node is late with its answer to a probe. */
+  onSilent(listener: (connection: NodeConnection) => void): void {
+    this.#silenceListeners.push(listener)
   }
 
   /** Makes an open connection the first of `open`. */
@@ -130,7 +136,10 @@ export class ConnectionPool {
       discard(channel)
       return current
     }
-    const connection = new NodeConnection({ channel, nodeId, address, clock })
+    const onSilent = (silent: NodeConnection): void => {
+      for (const listener of this.#silenceListeners) listener(silent)
+    }
+    const connection = new NodeConnection({ channel, nodeId, address, clock, onSilent })
     this.#connections.set(nodeId, connection)
     connection.onClosed(() => {
       if (this.#connections.get(nodeId) === connection) this.#connections.delete(nodeId)

@@ -2,6 +2,7 @@ import type { Clock, Random } from '@quorumlite/runtime'
 import { type NodeStatus, QuorumliteError, type StatusRequest } from '@quorumlite/wire'
 import {
   ELECTION_WAIT_MS,
+  PROBE_TIMEOUT_MS,
   SEARCH_PAUSE_MAX_MS,
   SEARCH_ROUND_MS,
   STATUS_TIMEOUT_MS,
@@ -41,6 +42,7 @@ export class LeaderSearch {
     this.#clock = clock
     this.#random = random
     this.#lifetime = lifetime
+    pool.onSilent((connection) => this.#onSilent(connection))
   }
 
   /**
@@ -141,6 +143,32 @@ export class LeaderSearch {
       const message = `it reports node ${leaderId} as leader, which cannot be reached`
       throw new QuorumliteError('NO_LEADER', message, { cause })
     }
+  }
+
+  /** A silent leader may only be busy. Its connection is given up early only if another node reports a successor. */
+  #onSilent(silent: NodeConnection): void {
+    if (silent.nodeId !== this.#topology.leader?.nodeId) return
+    for (const { nodeId } of this.#topology.members) {
+      if (nodeId === silent.nodeId) continue
+      // If no node answers, the connection ends by its own timeout.
+      this.#awaitSuccessor(silent, this.#topology.target(nodeId)).catch(() => undefined)
+    }
+  }
+
+  async #awaitSuccessor(silent: NodeConnection, other: Target): Promise<void> {
+    const topology = this.#topology
+    const connection = await this.#pool.connect(other)
+    using deadline = this.#deadline(PROBE_TIMEOUT_MS)
+    const { leaderId, term } = await requestStatus(connection, topology, deadline, {
+      withoutDatabases: true,
+      waitForLeaderMs: PROBE_TIMEOUT_MS,
+      unreachableLeaderId: silent.nodeId,
+    })
+    if (!silent.isSilent || leaderId === silent.nodeId) return
+    if (!topology.isCredible(leaderId, term)) return
+    topology.setLeader(leaderId)
+    const message = `it does not answer, and node ${leaderId} leads now`
+    silent.abort(new QuorumliteError('UNAVAILABLE', message))
   }
 
   #deadline(timeoutMs: number): Deadline {

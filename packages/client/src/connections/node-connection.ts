@@ -1,5 +1,5 @@
 import type { Channel } from '@quorumlite/transport'
-import type { Clock, Timer } from '@quorumlite/runtime'
+import type { Clock } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   type ClientResponse,
@@ -17,8 +17,15 @@ import {
   QuorumliteError,
   type RecordedResult,
 } from '@quorumlite/wire'
-import { CONNECTION_REQUESTS_MAX, GROUP, PROBE_TIMEOUT_MS, SILENCE_MS } from '../limits.ts'
+import {
+  CONNECTION_REQUESTS_MAX,
+  GROUP,
+  PROBE_OVERDUE_MS,
+  PROBE_TIMEOUT_MS,
+  SILENCE_MS,
+} from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
+import { SilenceTimer } from '../timing/silence-timer.ts'
 import { UploadSlots } from './upload-slots.ts'
 import { type OutgoingRequest, WriteCoalescer } from './write-coalescer.ts'
 
@@ -37,6 +44,8 @@ export interface NodeConnectionOptions {
   readonly nodeId: number
   readonly address: string
   readonly clock: Clock
+  /** Called when the node is late with its answer to a probe. */
+  readonly onSilent: (connection: NodeConnection) => void
 }
 
 export interface RequestOptions {
@@ -94,22 +103,29 @@ export class NodeConnection {
   #isCongested = false
   #capacityWaiters: (() => void)[] = []
 
-  #silenceTimer: Timer | undefined
-  /** When the last frame arrived, or the first request was sent after a time without any. */
-  #silentSinceMs = 0
-  #probedAtMs: number | undefined
+  readonly #silence: SilenceTimer
 
-  constructor({ channel, nodeId, address, clock }: NodeConnectionOptions) {
+  constructor({ channel, nodeId, address, clock, onSilent }: NodeConnectionOptions) {
     this.#channel = channel
     this.#clock = clock
     this.nodeId = nodeId
     this.address = address
+    this.#silence = new SilenceTimer(clock, () => this.#pending.size > 0, [
+      { afterMs: SILENCE_MS, run: () => this.send(PROBE) },
+      { afterMs: PROBE_OVERDUE_MS, run: () => onSilent(this) },
+      { afterMs: PROBE_TIMEOUT_MS, run: () => this.abort(noAnswer()) },
+    ])
     channel.onFrame((frame) => this.#onFrame(frame))
     void channel.closed.then((error) => this.#onClosed(error))
   }
 
   get isOpen(): boolean {
     return this.#closeError === undefined
+  }
+
+  /** Whether requests are waiting, and the node has sent nothing since it was probed. */
+  get isSilent(): boolean {
+    return this.#pending.size > 0 && this.#silence.isSilent
   }
 
   onClosed(listener: () => void): void {
@@ -188,11 +204,10 @@ export class NodeConnection {
         this.#cancel(id, deadline.reason as QuorumliteError)
         if (onLate) this.#pending.set(id, lateAnswer(onLate))
       })
-      if (this.#pending.size === 0) this.#silentSinceMs = this.#clock.nowMs()
+      if (this.#pending.size === 0) this.#silence.start()
       const complete = resolve as PendingRequest['resolve']
       this.#pending.set(id, { read, resolve: complete, reject, unsubscribe, isLimited })
       this.#peakCount = Math.max(this.#peakCount, this.#pending.size)
-      this.#watchSilence()
     })
   }
 
@@ -294,8 +309,7 @@ export class NodeConnection {
 
   #onFrame(frame: Uint8Array): void {
     if (!this.isOpen) return
-    this.#silentSinceMs = this.#clock.nowMs()
-    this.#probedAtMs = undefined
+    this.#silence.reset()
     try {
       // A copy, because the frame's buffer is reused after this call.
       this.#deliverAll(decodeClientResponse(ownFrame(frame)))
@@ -340,38 +354,18 @@ export class NodeConnection {
   #onClosed(error: Error | undefined): void {
     if (this.#closeError) return
     this.#closeError = new ConnectionLostError(`node ${this.nodeId} (${this.address})`, error)
-    this.#silenceTimer?.cancel()
+    this.#silence.stop()
     for (const listener of this.#closedListeners) listener()
     for (const [id] of this.#pending.entries()) this.#remove(id)?.reject(this.#closeError)
     this.#wakeAll()
   }
+}
 
-  /** While requests are pending: probes a silent node, and closes the connection if it does not answer the probe. */
-  #watchSilence(): void {
-    if (this.#silenceTimer || !this.isOpen) return
-    this.#silenceTimer = this.#clock.setTimer(this.#silenceEndsMs - this.#clock.nowMs(), () => {
-      this.#silenceTimer = undefined
-      if (this.#pending.size > 0) this.#onSilence()
-    })
-  }
+const PROBE: ClientRequestBody = { kind: 'status', value: { withoutDatabases: true } }
 
-  get #silenceEndsMs(): number {
-    if (this.#probedAtMs !== undefined) return this.#probedAtMs + PROBE_TIMEOUT_MS
-    return this.#silentSinceMs + SILENCE_MS
-  }
-
-  #onSilence(): void {
-    const nowMs = this.#clock.nowMs()
-    if (nowMs >= this.#silenceEndsMs) {
-      if (this.#probedAtMs !== undefined) {
-        const message = `the node sent nothing for ${Math.round(nowMs - this.#silentSinceMs)} ms`
-        return this.abort(new QuorumliteError('UNAVAILABLE', message))
-      }
-      this.#probedAtMs = nowMs
-      this.send({ kind: 'status', value: { withoutDatabases: true } })
-    }
-    this.#watchSilence()
-  }
+function noAnswer(): QuorumliteError {
+  const silentMs = SILENCE_MS + PROBE_OVERDUE_MS + PROBE_TIMEOUT_MS
+  return new QuorumliteError('UNAVAILABLE', `the node sent nothing for ${silentMs} ms`)
 }
 
 /** Decodes the result on arrival: if it is malformed, the connection is closed, and the write sent again. */

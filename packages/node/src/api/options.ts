@@ -9,8 +9,9 @@ export interface RaftTiming {
   /** Interval of the leader's heartbeats; a multiple of `tickMs`. */
   readonly heartbeatMs: number
   /**
-   * A follower that hears from no leader campaigns after one to two times this. It should be well above stalls of disk and garbage
-   * collection, which take up to 150 ms. The end of the leader's process is detected much earlier, by its closed connection.
+   * A follower that hears from no leader campaigns after at most twice this; if heartbeats were punctual, after half of it and three
+   * heartbeats. It should be twice the longest stall of a machine. The end of the leader's process is detected much earlier, by its
+   * closed connection.
    */
   readonly electionTimeoutMs: number
 }

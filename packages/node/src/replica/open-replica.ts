@@ -34,6 +34,7 @@ import { Recovery } from './checkpoint/recovery.ts'
 import { DatabaseRebuild } from './integrity/database-rebuild.ts'
 import { Repair } from './integrity/repair.ts'
 import { Scrubber } from './integrity/scrubber.ts'
+import { HeartbeatMonitor } from './leadership/heartbeat-monitor.ts'
 import { LeaderActivation } from './leadership/leader-activation.ts'
 import { LeaderFailureDetector } from './leadership/leader-failure-detector.ts'
 import { LeaderWaiters } from './leadership/leader-waiters.ts'
@@ -162,7 +163,8 @@ function createComponents(restored: Restored) {
   const writes = new WriteService({ ...restored, pending, epochs, admission, commits })
   // Contexts must not repeat those of an earlier run of this node, which may still be answered.
   const firstContext = Math.floor(random.next() * 2 ** 51)
-  const { electionTimeoutMs } = options.timing
+  const { timing } = options
+  const { electionTimeoutMs, tickMs } = timing
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, electionTimeoutMs)
   const points = new PointReads(restored)
   const messages = new RaftMessageReceiver(restored)
@@ -172,9 +174,10 @@ function createComponents(restored: Restored) {
   const membership = new MembershipChanges({ ...admin, proposals })
   const leadership = new LeadershipTransfer(admin)
   const leader = new LeaderActivation(raft, state, writes, databases)
-  const leading = { writes, leadership, diskSpace, electionTimeoutMs }
+  const leading = { writes, leadership, diskSpace, electionTimeoutMs, tickMs }
   const stepDown = new StepDown({ ...restored, ...leading })
   const detector = new LeaderFailureDetector(raft, clock, random, loop)
+  const heartbeats = new HeartbeatMonitor({ raft, messages, detector, clock, timing })
   const leaderWaiters = new LeaderWaiters(raft, clock)
   const decommission = new Decommission(nodeId, state, network, clock, onFailure)
   const onMembersChanged = (): void => {
@@ -217,6 +220,7 @@ function createComponents(restored: Restored) {
     leader,
     stepDown,
     detector,
+    heartbeats,
     leaderWaiters,
     decommission,
   }
@@ -273,7 +277,7 @@ async function connectPeers(components: Components): Promise<void> {
       raft.reportUnreachable(peer)
       snapshots.onDisconnected(peer)
     },
-    onProcessGone: (peer) => detector.onExited(peer),
+    onProcessGone: (peer) => detector.suspect(peer),
     onRefused: (peer, error) => {
       if (error.code === 'REMOVED') decommission.onRefused(peer)
       else if (error.code === 'STORAGE_ID_MISMATCH') shutdown.fail(error)
@@ -328,6 +332,7 @@ function tick(components: Components): void {
   if (failure) return shutdown.fail(failure)
   clock.setTimer(options.timing.tickMs, () => tick(components))
   raft.tick()
+  components.heartbeats.tick()
   checkpointer.tick()
   stepDown.tick()
   decommission.tick()

@@ -8,9 +8,9 @@ const JITTER_MS = 50
 const ELECTION_MS = 100
 
 /**
- * Shortens the failover after the leader's process has ended. If the connection to the leader has closed and a new one is refused,
- * the follower campaigns at once instead of waiting for the election timeout. It forgets the leader first, because a follower with
- * a leader ignores elections. A connection attempt that times out does not count: the network may be down.
+ * Shortens the failover if the leader is suspected: its connection has closed and a new one is refused, or `HeartbeatMonitor` reports
+ * it. The follower campaigns at once instead of waiting for the election timeout. It forgets the leader first, because a follower
+ * with a leader ignores elections.
  */
 export class LeaderFailureDetector {
   readonly #raft: RawNode
@@ -18,7 +18,7 @@ export class LeaderFailureDetector {
   readonly #random: Random
   readonly #loop: Pick<ReadyLoop, 'wake'>
   #timer: Timer | undefined
-  /** The leader whose process has ended; 0: none. */
+  /** The suspected leader; 0: none. */
   #failedLeader = 0
   #term = 0
   #electionMs = ELECTION_MS
@@ -31,8 +31,8 @@ export class LeaderFailureDetector {
     this.#loop = loop
   }
 
-  /** The process of this node has ended. Called again at each refused connection attempt. */
-  onExited(nodeId: number): void {
+  /** Called repeatedly for as long as this node seems to have failed. */
+  suspect(nodeId: number): void {
     if (nodeId === this.#raft.leader) {
       this.#failedLeader = nodeId
       this.#term = this.#raft.term

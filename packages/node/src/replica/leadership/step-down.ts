@@ -17,13 +17,13 @@ export interface StepDownOptions {
   readonly loop: ReadyLoop
   readonly clock: Clock
   readonly electionTimeoutMs: number
+  readonly tickMs: number
 }
 
-/**
- * The disk counts as hung after this many election timeouts without a synced write. Under heavy load, single writes of three
- * seconds were measured, and the next leader would have to write its vote to such a disk, too.
- */
-const DISK_TIMEOUTS = 5
+/** A write to the log may take an election timeout, and this many times as long as the slowest recent one ... */
+const APPEND_FACTOR = 4
+/** ... but at most this many election timeouts. Under heavy load, single writes of three seconds were measured. */
+const DISK_TIMEOUTS_MAX = 5
 /** If the disks of all nodes are nearly full, the leadership moves this often. */
 const LOW_DISK_PAUSE_MS = 60_000
 
@@ -37,7 +37,8 @@ export class StepDown {
   readonly #tried = new Set<number>()
   #nextTransferMs = 0
   #appliableIndex = 0
-  #appliableSinceMs = 0
+  /** Ticks and not time, because a pause of this process is no fault of its disk. */
+  #waitingTicks = 0
   #lowDiskTarget: number
   #nextLowDiskTransferMs = 0
   #isTransferring = false
@@ -69,18 +70,21 @@ export class StepDown {
   }
 
   /**
-   * Whether entries are committed that this leader has not written for a long time. It applies and answers them only when its own
-   * disk has them.
+   * Whether a majority has synced entries for which this leader's disk takes much longer than usual. The leader applies and answers
+   * them only when its own disk has them.
    */
   #isDiskHung(): boolean {
-    const { raft, clock, electionTimeoutMs } = this.#options
+    const { raft, loop, electionTimeoutMs, tickMs } = this.#options
     const { role, commit, appliableIndex } = raft.status()
     if (role !== 'leader' || commit <= appliableIndex || appliableIndex !== this.#appliableIndex) {
       this.#appliableIndex = appliableIndex
-      this.#appliableSinceMs = clock.nowMs()
+      this.#waitingTicks = 0
       return false
     }
-    return clock.nowMs() - this.#appliableSinceMs >= DISK_TIMEOUTS * electionTimeoutMs
+    const timeoutMs = electionTimeoutMs + APPEND_FACTOR * loop.appendDuration.ms
+    return (
+      ++this.#waitingTicks * tickMs >= Math.min(timeoutMs, DISK_TIMEOUTS_MAX * electionTimeoutMs)
+    )
   }
 
   /** Transfers the leadership to each of the other voters in turn: only the next leader knows whether its own disk has space. */

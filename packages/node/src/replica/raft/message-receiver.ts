@@ -22,6 +22,11 @@ export class RaftMessageReceiver {
     this.#options = options
   }
 
+  /** The time of the last message of a leader; -Infinity if there was none. */
+  get leaderContactMs(): number {
+    return this.#lastLeaderContactMs
+  }
+
   /** Milliseconds since the last message of a leader; 0 on the leader, Infinity if there was none. */
   get stalenessMs(): number {
     const { raft, clock } = this.#options

@@ -12,6 +12,7 @@ import {
 } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
 import { type Clock, type Timer, assert } from '@quorumlite/runtime'
+import { PeakDuration } from './peak-duration.ts'
 
 /**
  * After a commit, the leader tells the followers the commit index with the next entries. If none follow within this time, it sends
@@ -20,6 +21,8 @@ import { type Clock, type Timer, assert } from '@quorumlite/runtime'
 const COMMIT_SHARE_DELAY_MS = 5
 /** While more writes are pending, the next entries are waited for at most this many times as long. */
 const COMMIT_SHARE_DELAYS = 4
+/** Long, because checkpoints and other programs slow a disk down at intervals of minutes. */
+const APPEND_HALF_LIFE_MS = 120_000
 
 /** What the replica does for the Raft node. Every call is made within a turn of the loop. */
 export interface ReadyHandlers {
@@ -48,6 +51,8 @@ export interface ReadyHandlers {
  * one write at a time: entries that arrive meanwhile are written together by the next one (group commit).
  */
 export class ReadyLoop {
+  /** How long the disk took for recent writes to the log. */
+  readonly appendDuration: PeakDuration
   readonly #raft: RawNode
   readonly #storage: GroupStorage
   readonly #clock: Clock
@@ -67,6 +72,7 @@ export class ReadyLoop {
     clock: Clock,
     onFailure: (cause: unknown) => void,
   ) {
+    this.appendDuration = new PeakDuration(clock, APPEND_HALF_LIFE_MS)
     this.#raft = raft
     this.#storage = storage
     this.#clock = clock
@@ -137,8 +143,12 @@ export class ReadyLoop {
   #persist(ready: Ready, handlers: ReadyHandlers): void {
     const durable = this.#write(ready, handlers)
     if (!durable) return this.#onPersisted(ready, handlers)
+    const startMs = this.#clock.nowMs()
     durable.then(
-      () => this.#guard(() => this.#onPersisted(ready, handlers)),
+      () => {
+        if (!ready.snapshot) this.appendDuration.record(this.#clock.nowMs() - startMs)
+        this.#guard(() => this.#onPersisted(ready, handlers))
+      },
       (cause: unknown) => this.#fail(cause),
     )
   }

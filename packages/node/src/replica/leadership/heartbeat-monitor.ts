@@ -1,0 +1,62 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import type { RaftTiming } from '../../api/options.ts'
+import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
+import { PeakDuration } from '../raft/peak-duration.ts'
+import type { LeaderFailureDetector } from './leader-failure-detector.ts'
+
+export interface HeartbeatMonitorOptions {
+  readonly raft: RawNode
+  readonly messages: RaftMessageReceiver
+  readonly detector: LeaderFailureDetector
+  readonly clock: Clock
+  readonly timing: RaftTiming
+}
+
+/** A leader may be silent for half an election timeout, and this many times the longest recent gap between its messages. */
+const GAP_FACTOR = 3
+const GAP_HALF_LIFE_MS = 30_000
+
+/**
+ * Reports a leader that is silent for much longer than usual: after 0.8 s with the default timing and punctual heartbeats. Late
+ * heartbeats raise this time, until only Raft's election timeout applies. One follower alone cannot depose the leader, because
+ * the others ignore its pre-vote.
+ */
+export class HeartbeatMonitor {
+  readonly #options: HeartbeatMonitorOptions
+  readonly #gap: PeakDuration
+  /** The sender of the last message; 0 if this node has led since. */
+  #leader = 0
+  #contactMs = -Infinity
+  /** Ticks and not time, because messages of the leader may be waiting after a pause of this process. */
+  #silentTicks = 0
+
+  constructor(options: HeartbeatMonitorOptions) {
+    this.#options = options
+    this.#gap = new PeakDuration(options.clock, GAP_HALF_LIFE_MS)
+  }
+
+  tick(): void {
+    const { raft, messages, detector, timing } = this.#options
+    if (raft.role === 'leader') this.#leader = 0
+    else if (messages.leaderContactMs > this.#contactMs) this.#onContact(messages.leaderContactMs)
+    else if (this.#leader !== 0 && ++this.#silentTicks * timing.tickMs >= this.#timeoutMs) {
+      detector.suspect(this.#leader)
+    }
+  }
+
+  get #timeoutMs(): number {
+    const { electionTimeoutMs, heartbeatMs } = this.#options.timing
+    return electionTimeoutMs / 2 + GAP_FACTOR * Math.max(this.#gap.ms, heartbeatMs)
+  }
+
+  #onContact(contactMs: number): void {
+    const { raft, timing } = this.#options
+    // Limited, so that a long partition is forgotten as soon as a short one.
+    const gapMs = Math.min(contactMs - this.#contactMs, timing.electionTimeoutMs)
+    if (raft.leader === this.#leader) this.#gap.record(gapMs)
+    this.#leader = raft.leader
+    this.#contactMs = contactMs
+    this.#silentTicks = 0
+  }
+}
