@@ -42,6 +42,8 @@ export const PROBE_TIMEOUT_MS = 2300
 
 /** How long a connection attempt may take before the next node is tried. */
 export const CONNECT_ATTEMPT_MS = 400
+/** How long a direct connection to a member may take before other members are asked to forward one. */
+export const RELAY_AFTER_MS = 1000
 /** How long one search for the leader lasts. Then nodes that could not be reached are tried again. */
 export const SEARCH_ROUND_MS = 1000
 /** How long a node without a known leader delays its answer, to report a new leader at once. Less than a search round. */

@@ -22,6 +22,7 @@ export interface FramedChannelOptions {
   readonly remotePeer: string
   readonly protocol: string
   readonly clock: Clock
+  readonly onAuthenticated?: () => void
 }
 
 /** Wraps a stream on which `attach` was not called yet. */
@@ -41,6 +42,7 @@ class FramedChannel implements Channel {
 
   readonly #stream: ByteStream
   readonly #clock: Clock
+  readonly #onAuthenticated: (() => void) | undefined
   readonly #resolveClosed: (error: Error | undefined) => void
   #state: 'open' | 'closing' | 'closed' = 'open'
   #error: Error | undefined
@@ -64,6 +66,7 @@ class FramedChannel implements Channel {
   constructor(stream: ByteStream, options: FramedChannelOptions) {
     this.#stream = stream
     this.#clock = options.clock
+    this.#onAuthenticated = options.onAuthenticated
     this.remotePeer = options.remotePeer
     this.protocol = options.protocol
     let resolveClosed!: (error: Error | undefined) => void
@@ -133,6 +136,10 @@ class FramedChannel implements Channel {
       return
     }
     this.#reader = new FrameReader({ bytesMax })
+  }
+
+  markAuthenticated(): void {
+    this.#onAuthenticated?.()
   }
 
   onFrame(listener: ((frame: Uint8Array) => void) | undefined): void {

@@ -11,7 +11,8 @@ export {
   type HandshakeSide,
   initiateHandshake,
   type InitiateOptions,
-} from './handshake.ts'
+} from './handshake/handshake.ts'
+export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './handshake/relay.ts'
 export type { Identity } from './libp2p/identity.ts'
 export {
   createIdentity,
@@ -29,6 +30,7 @@ export {
   type Dialer,
   type OpenOptions,
   RAFT_PROTOCOL,
+  RELAY_PROTOCOL,
   SNAPSHOT_PROTOCOL,
   type Transport,
 } from './transport.ts'

@@ -24,6 +24,9 @@ export const STREAM_WINDOW_BYTES: number = 1024 * 1024
 /** Streams of one protocol that one connection may carry in each direction. */
 export const STREAMS_PER_CONNECTION_MAX = 256
 
+/** Client streams that a node forwards to other nodes. They may all share one connection. */
+export const RELAYED_STREAMS_MAX: number = STREAMS_PER_CONNECTION_MAX
+
 /** Default time to connect, run the Noise handshake and open the stream. */
 export const DIAL_TIMEOUT_MS = 2000
 
@@ -31,6 +34,22 @@ export const DIAL_TIMEOUT_MS = 2000
 export const INBOUND_UPGRADE_TIMEOUT_MS = 2000
 
 export const CONNECTIONS_MAX = 4096
+
+/** Limits of incoming connections on which no handshake has succeeded yet. */
+export interface StrangerLimits {
+  /** Such a connection is closed after this time. */
+  readonly timeoutMs: number
+  /** Further ones from the same IP address are refused, before they cost a Noise handshake. */
+  readonly perAddressMax: number
+  /** A further one replaces the oldest, so that strangers at many addresses cannot keep a client out. */
+  readonly totalMax: number
+}
+
+export const STRANGER_LIMITS: StrangerLimits = {
+  timeoutMs: 5000,
+  perAddressMax: 128,
+  totalMax: 1024,
+}
 
 /** When a transport closes, connections to hanging peers are aborted after this time. */
 export const CONNECTION_CLOSE_TIMEOUT_MS = 200
@@ -82,5 +101,7 @@ export const DUPLICATE_CONNECTION_MS = 1000
 
 assert(CHANNEL_LOW_WATER_BYTES < CHANNEL_HIGH_WATER_BYTES)
 assert(CHANNEL_HIGH_WATER_BYTES + 2 * FRAME_BYTES_MAX <= CHANNEL_QUEUE_BYTES_MAX)
+assert(STRANGER_LIMITS.timeoutMs > DIAL_TIMEOUT_MS + HANDSHAKE_TIMEOUT_MS)
+assert(STRANGER_LIMITS.totalMax < CONNECTIONS_MAX)
 assert(HANDSHAKE_FRAME_BYTES_MAX <= FRAME_BYTES_MAX)
 assert(REDIAL_MIN_MS < REDIAL_MAX_MS && PROCESS_GONE_REDIAL_MS < PROCESS_GONE_WINDOW_MS)

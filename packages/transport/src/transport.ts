@@ -3,6 +3,7 @@
 
 /** Protocol names of streams. A peer refuses a protocol that it does not handle. */
 export const RAFT_PROTOCOL = '/quorumlite/raft/1'
+export const RELAY_PROTOCOL = '/quorumlite/relay/1'
 export const CLIENT_PROTOCOL = '/quorumlite/client/1'
 export const SNAPSHOT_PROTOCOL = '/quorumlite/snapshot/2'
 
@@ -47,6 +48,9 @@ export interface Channel {
    * only while the peer waits for a frame: a channel with undelivered bytes is aborted.
    */
   limitFrames(bytesMax: number): void
+
+  /** The other end has proven a secret: the limits for strangers no longer apply to its connection. Absent without such limits. */
+  markAuthenticated?(): void
 
   /** Stops delivery immediately. When the receive window is full, the sender reaches its high-water mark. */
   pause(): void

@@ -6284,6 +6284,69 @@ export namespace quorumlite {
     }
 
     /**
+     * Properties of a RelayRequest.
+     * @deprecated Use quorumlite.RelayRequest.$Properties instead.
+     */
+    interface IRelayRequest extends quorumlite.RelayRequest.$Properties {
+    }
+
+    /** Represents a RelayRequest. */
+    class RelayRequest {
+
+        /**
+         * Constructs a new RelayRequest.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RelayRequest.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RelayRequest nodeId. */
+        nodeId: number;
+
+        /** RelayRequest clientPeer. */
+        clientPeer: string;
+
+        /**
+         * Encodes the specified RelayRequest message. Does not implicitly {@link quorumlite.RelayRequest.verify|verify} messages.
+         * @param message RelayRequest message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RelayRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RelayRequest message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RelayRequest & quorumlite.RelayRequest.$Shape} RelayRequest
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RelayRequest & quorumlite.RelayRequest.$Shape;
+    }
+
+    namespace RelayRequest {
+
+        /** Properties of a RelayRequest. */
+        interface $Properties {
+
+            /** RelayRequest nodeId */
+            nodeId?: (number|null|undefined);
+
+            /** RelayRequest clientPeer */
+            clientPeer?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RelayRequest. */
+        type $Shape = quorumlite.RelayRequest.$Properties;
+    }
+
+    /**
      * Properties of a Refusal.
      * @deprecated Use quorumlite.Refusal.$Properties instead.
      */
@@ -6386,8 +6449,11 @@ export namespace quorumlite {
         /** HandshakeFrame welcome. */
         welcome?: (quorumlite.Welcome.$Properties|null|undefined);
 
+        /** HandshakeFrame relay. */
+        relay?: (quorumlite.RelayRequest.$Properties|null|undefined);
+
         /** HandshakeFrame body. */
-        body?: ("hello"|"proof"|"refusal"|"identity"|"welcome");
+        body?: ("hello"|"proof"|"refusal"|"identity"|"welcome"|"relay");
 
         /**
          * Encodes the specified HandshakeFrame message. Does not implicitly {@link quorumlite.HandshakeFrame.verify|verify} messages.
@@ -6428,8 +6494,11 @@ export namespace quorumlite {
             /** HandshakeFrame welcome */
             welcome?: (quorumlite.Welcome.$Properties|null|undefined);
 
+            /** HandshakeFrame relay */
+            relay?: (quorumlite.RelayRequest.$Properties|null|undefined);
+
             /** HandshakeFrame body */
-            body?: ("hello"|"proof"|"refusal"|"identity"|"welcome");
+            body?: ("hello"|"proof"|"refusal"|"identity"|"welcome"|"relay");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6442,9 +6511,10 @@ export namespace quorumlite {
           refusal?: quorumlite.Refusal.$Shape|null;
           identity?: quorumlite.Identity.$Shape|null;
           welcome?: quorumlite.Welcome.$Shape|null;
+          relay?: quorumlite.RelayRequest.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; hello?: null; proof?: null; refusal?: null; identity?: null; welcome?: null }|{ body?: "hello"; hello: quorumlite.Hello.$Shape; proof?: null; refusal?: null; identity?: null; welcome?: null }|{ body?: "proof"; hello?: null; proof: quorumlite.Proof.$Shape; refusal?: null; identity?: null; welcome?: null }|{ body?: "refusal"; hello?: null; proof?: null; refusal: quorumlite.Refusal.$Shape; identity?: null; welcome?: null }|{ body?: "identity"; hello?: null; proof?: null; refusal?: null; identity: quorumlite.Identity.$Shape; welcome?: null }|{ body?: "welcome"; hello?: null; proof?: null; refusal?: null; identity?: null; welcome: quorumlite.Welcome.$Shape })
+          ({ body?: undefined; hello?: null; proof?: null; refusal?: null; identity?: null; welcome?: null; relay?: null }|{ body?: "hello"; hello: quorumlite.Hello.$Shape; proof?: null; refusal?: null; identity?: null; welcome?: null; relay?: null }|{ body?: "proof"; hello?: null; proof: quorumlite.Proof.$Shape; refusal?: null; identity?: null; welcome?: null; relay?: null }|{ body?: "refusal"; hello?: null; proof?: null; refusal: quorumlite.Refusal.$Shape; identity?: null; welcome?: null; relay?: null }|{ body?: "identity"; hello?: null; proof?: null; refusal?: null; identity: quorumlite.Identity.$Shape; welcome?: null; relay?: null }|{ body?: "welcome"; hello?: null; proof?: null; refusal?: null; identity?: null; welcome: quorumlite.Welcome.$Shape; relay?: null }|{ body?: "relay"; hello?: null; proof?: null; refusal?: null; identity?: null; welcome?: null; relay: quorumlite.RelayRequest.$Shape })
         );
     }
 

@@ -9725,6 +9725,100 @@ export const quorumlite = $root.quorumlite = (() => {
         return Welcome;
     })();
 
+    quorumlite.RelayRequest = (function() {
+
+        const RelayRequest = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RelayRequest.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RelayRequest.prototype.clientPeer = "";
+
+        RelayRequest.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
+                writer.uint32(8).uint64(message.nodeId);
+            if (message.clientPeer != null && $Object.hasOwnProperty.call(message, "clientPeer") && message.clientPeer !== "")
+                writer.uint32(18).string(message.clientPeer);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RelayRequest.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RelayRequest();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.nodeId = value;
+                        else
+                            delete message.nodeId;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.clientPeer = value;
+                        else
+                            delete message.clientPeer;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RelayRequest;
+    })();
+
     quorumlite.Refusal = (function() {
 
         const Refusal = function (properties) {
@@ -9845,11 +9939,12 @@ export const quorumlite = $root.quorumlite = (() => {
         HandshakeFrame.prototype.refusal = null;
         HandshakeFrame.prototype.identity = null;
         HandshakeFrame.prototype.welcome = null;
+        HandshakeFrame.prototype.relay = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(HandshakeFrame.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["hello", "proof", "refusal", "identity", "welcome"]),
+            get: $oneOfGetter($oneOfFields = ["hello", "proof", "refusal", "identity", "welcome", "relay"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -9870,6 +9965,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Identity.encode(message.identity, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.welcome != null && $Object.hasOwnProperty.call(message, "welcome"))
                 $root.quorumlite.Welcome.encode(message.welcome, writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.relay != null && $Object.hasOwnProperty.call(message, "relay"))
+                $root.quorumlite.RelayRequest.encode(message.relay, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9936,6 +10033,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.welcome = $root.quorumlite.Welcome.decode(reader, reader.size(), $undefined, _depth + 1, message.welcome);
                         message.body = "welcome";
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        message.relay = $root.quorumlite.RelayRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.relay);
+                        message.body = "relay";
                         continue;
                     }
                 }

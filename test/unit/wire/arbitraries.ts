@@ -449,6 +449,7 @@ export const handshakeFrame: Arbitrary<HandshakeFrame> = fc.oneof(
   ),
   frameOf('identity', fc.record({ clusterId: bytes, nodeId: natural, storageId: text })),
   frameOf('welcome', fc.constant({})),
+  frameOf('relay', fc.record({ nodeId: natural, clientPeer: text })),
   frameOf('proof', fc.record({ mac: bytesOf(32) })),
   frameOf('refusal', fc.record({ code: text, message: text, hint: text })),
 )

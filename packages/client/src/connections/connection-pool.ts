@@ -1,15 +1,23 @@
 import {
   type Channel,
   CLIENT_PROTOCOL,
+  createRelayedChannel,
   initiateHandshake,
+  RELAY_PROTOCOL,
+  requestRelay,
   type Dialer,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { CONNECT_ATTEMPT_MS } from '../limits.ts'
+import { CONNECT_ATTEMPT_MS, RELAY_AFTER_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'
-import { type ClusterTopology, hasPeer, type Target } from './cluster-topology.ts'
+import {
+  type ClusterTopology,
+  hasPeer,
+  type MemberTarget,
+  type Target,
+} from './cluster-topology.ts'
 import { NodeConnection } from './node-connection.ts'
 import { TargetErrors } from './target-errors.ts'
 
@@ -26,11 +34,13 @@ export interface ConnectionPoolOptions {
   readonly dials: Semaphore
 }
 
-/** The connections of a client: at most one to each node. */
+/** The connections of a client: at most one direct connection to each node, and one that another node forwards. */
 export class ConnectionPool {
   readonly errors: TargetErrors
   readonly #options: ConnectionPoolOptions
-  #connections = new Map<number, NodeConnection>()
+  readonly #connections = new Map<number, NodeConnection>()
+  /** Used while there is no direct connection. Kept beside one, because transactions may be open on them. */
+  readonly #relayed = new Map<number, NodeConnection>()
   readonly #dialing = new Map<string, Promise<NodeConnection>>()
   readonly #silenceListeners: ((connection: NodeConnection) => void)[] = []
   readonly #closing = new AbortController()
@@ -40,13 +50,13 @@ export class ConnectionPool {
     this.errors = new TargetErrors(options.topology)
   }
 
-  /** In the order in which they were opened, except after `moveToFront`. */
+  /** The direct connections, in the order in which they were opened, except after `moveToFront`. */
   get open(): readonly NodeConnection[] {
     return [...this.#connections.values()]
   }
 
   get(nodeId: number): NodeConnection | undefined {
-    return this.#connections.get(nodeId)
+    return this.#connections.get(nodeId) ?? this.#relayed.get(nodeId)
   }
 
   /** Calls `listener` whenever a node is late with its answer to a probe. */
@@ -57,8 +67,12 @@ export class ConnectionPool {
   /** Makes an open connection the first of `open`. */
   moveToFront(connection: NodeConnection): void {
     const { nodeId } = connection
-    if (this.get(nodeId) !== connection) return
-    this.#connections = new Map([[nodeId, connection], ...this.#connections])
+    if (this.#connections.get(nodeId) !== connection) return
+    for (const other of this.open) {
+      if (other === connection) continue
+      this.#connections.delete(other.nodeId)
+      this.#connections.set(other.nodeId, other)
+    }
   }
 
   /**
@@ -68,7 +82,7 @@ export class ConnectionPool {
    */
   async connect(target: Target): Promise<NodeConnection> {
     try {
-      const connection = await this.#connect(target)
+      const connection = this.get(target.nodeId ?? 0) ?? (await this.#connect(target))
       this.errors.delete(target)
       return connection
     } catch (error) {
@@ -81,7 +95,7 @@ export class ConnectionPool {
    * As `connect`, but gives up after a short time, so that a machine that is down does not delay the attempt at the next node.
    */
   async connectQuickly(target: Target, deadline: Deadline): Promise<NodeConnection> {
-    const open = target.nodeId === undefined ? undefined : this.#connections.get(target.nodeId)
+    const open = this.get(target.nodeId ?? 0)
     if (open) return open
     const { dials, clock, lifetime } = this.#options
     return dials.run(async () => {
@@ -90,9 +104,35 @@ export class ConnectionPool {
     }, deadline)
   }
 
+  /**
+   * As `connect`, but if that fails or takes long, connects through one of the other members.
+   *
+   * @throws the error of the direct connection
+   */
+  async connectOrRelay(target: MemberTarget): Promise<NodeConnection> {
+    const { clock, lifetime } = this.#options
+    const direct = this.connect(target)
+    using attempt = new Deadline({ clock, timeoutMs: RELAY_AFTER_MS, parent: lifetime })
+    try {
+      return await attempt.race(direct)
+    } catch {
+      const relayed = this.#once(target.name, () => this.#dialThroughAny(target.nodeId))
+      return await Promise.any([direct, relayed]).catch(() => direct)
+    }
+  }
+
+  /** Tries again to connect directly to the members that are reached through others. */
+  bypassRelays(): void {
+    for (const nodeId of this.#relayed.keys()) {
+      this.#connect(this.#options.topology.target(nodeId)).catch(() => undefined)
+    }
+  }
+
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all(this.open.map((connection) => connection.close()))
+    await Promise.all(
+      [...this.open, ...this.#relayed.values()].map((connection) => connection.close()),
+    )
   }
 
   async #connect({ name, nodeId, addresses }: Target): Promise<NodeConnection> {
@@ -109,28 +149,54 @@ export class ConnectionPool {
     throw lastError
   }
 
-  /** Concurrent callers share one attempt. */
   #dialOnce(address: string): Promise<NodeConnection> {
-    const current = this.#dialing.get(address)
-    if (current) return current
-    const dial = this.#dial(address).finally(() => this.#dialing.delete(address))
-    this.#dialing.set(address, dial)
-    return dial
+    return this.#once(address, async () => {
+      const channel = await this.#openChannel(address, CLIENT_PROTOCOL)
+      return this.#add(channel, address, 'direct')
+    })
   }
 
-  async #dial(address: string): Promise<NodeConnection> {
-    const { transport, clock } = this.#options
-    if (this.#closing.signal.aborted) throw closed()
-    const channel = await transport.open(address, CLIENT_PROTOCOL, {
-      signal: this.#closing.signal,
-      anyPeer: !hasPeer(address),
+  /** Concurrent callers with the same key share one attempt. */
+  #once(key: string, dial: () => Promise<NodeConnection>): Promise<NodeConnection> {
+    const dialing = this.#dialing.get(key) ?? dial().finally(() => this.#dialing.delete(key))
+    this.#dialing.set(key, dialing)
+    return dialing
+  }
+
+  /** Asks all connected members at once, so that one that hangs delays nothing. Only the first connection is kept. */
+  async #dialThroughAny(nodeId: number): Promise<NodeConnection> {
+    const { topology, clock } = this.#options
+    const member = topology.members.find((each) => each.nodeId === nodeId)
+    if (!member) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} is not known`)
+    const dials = this.open.map(async (relay) => {
+      const channel = await this.#openChannel(relay.address, RELAY_PROTOCOL)
+      await this.#handshake(channel, relay.address)
+      await requestRelay(channel, { nodeId, clientPeer: '' }, clock)
+      const relayed = createRelayedChannel(channel, member.peerId)
+      return this.#add(relayed, `through node ${relay.nodeId}`, 'relayed')
     })
+    return Promise.any(dials)
+  }
+
+  async #openChannel(address: string, protocol: string): Promise<Channel> {
+    const { signal } = this.#closing
+    if (signal.aborted) throw closed()
+    return this.#options.transport.open(address, protocol, { signal, anyPeer: !hasPeer(address) })
+  }
+
+  async #add(
+    channel: Channel,
+    address: string,
+    route: 'direct' | 'relayed',
+  ): Promise<NodeConnection> {
+    const { clock } = this.#options
+    const connections = route === 'direct' ? this.#connections : this.#relayed
     const nodeId = await this.#handshake(channel, address)
     if (this.#closing.signal.aborted) {
       channel.abort(closed())
       throw closed()
     }
-    const current = this.#connections.get(nodeId)
+    const current = this.#connections.get(nodeId) ?? connections.get(nodeId)
     if (current) {
       // A configured address can belong to a node that is connected already.
       discard(channel)
@@ -140,9 +206,9 @@ export class ConnectionPool {
       for (const listener of this.#silenceListeners) listener(silent)
     }
     const connection = new NodeConnection({ channel, nodeId, address, clock, onSilent })
-    this.#connections.set(nodeId, connection)
+    connections.set(nodeId, connection)
     connection.onClosed(() => {
-      if (this.#connections.get(nodeId) === connection) this.#connections.delete(nodeId)
+      if (connections.get(nodeId) === connection) connections.delete(nodeId)
     })
     return connection
   }

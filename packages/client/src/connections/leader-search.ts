@@ -134,7 +134,7 @@ export class LeaderSearch {
       throw new QuorumliteError('NO_LEADER', 'it knows of no leader')
     }
     try {
-      const leader = await this.#pool.connect(topology.target(leaderId))
+      const leader = await this.#pool.connectOrRelay(topology.target(leaderId))
       // Another report may have changed this while the connection was opened.
       if (topology.isCredible(leaderId, term)) topology.setLeader(leaderId)
       return leader

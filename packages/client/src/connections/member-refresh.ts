@@ -47,6 +47,7 @@ export class MemberRefresh {
         return
       }
       succeeded = await this.refresh()
+      this.#pool.bypassRelays()
       void openSpareConnections()
     }
   }

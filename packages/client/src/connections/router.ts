@@ -105,7 +105,7 @@ export class Router {
     if (!this.#topology.isMember(nodeId)) {
       throw new QuorumliteError('NOT_A_MEMBER', `no member of the cluster has node id ${nodeId}`)
     }
-    return deadline.race(this.#pool.connect(this.#topology.target(nodeId)))
+    return deadline.race(this.#pool.connectOrRelay(this.#topology.target(nodeId)))
   }
 
   /** Tries all nodes in random order until one answers; those in `avoid` last. */

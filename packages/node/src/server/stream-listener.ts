@@ -1,5 +1,6 @@
 import {
   CLIENT_PROTOCOL,
+  RELAY_PROTOCOL,
   SNAPSHOT_PROTOCOL,
   type Channel,
   type Transport,
@@ -8,6 +9,7 @@ import { failureToError } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { ClientConnection } from './client-connection.ts'
+import { ClientRelay } from './client-relay.ts'
 import { TransactionRegistry } from './transaction-registry.ts'
 import { UploadBudget } from './uploads.ts'
 
@@ -35,9 +37,13 @@ export class StreamListener {
   }
 
   async listen(): Promise<void> {
-    const { transport, replica } = this.#options
-    await transport.handle(CLIENT_PROTOCOL, (channel) =>
-      this.#admit(channel, () => this.serve(channel, false)),
+    const { transport, network, replica } = this.#options
+    const acceptClient = (channel: Channel): void =>
+      this.#admit(channel, () => this.serve(channel, false))
+    const relay = new ClientRelay(replica, network, acceptClient)
+    await transport.handle(CLIENT_PROTOCOL, acceptClient)
+    await transport.handle(RELAY_PROTOCOL, (channel) =>
+      this.#admit(channel, () => relay.accept(channel)),
     )
     await transport.handle(SNAPSHOT_PROTOCOL, (channel) =>
       this.#admit(channel, () => replica.snapshots.accept(channel)),

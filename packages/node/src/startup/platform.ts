@@ -9,7 +9,12 @@ import {
 } from '@quorumlite/runtime'
 import type { OpenReader } from '@quorumlite/sql'
 import type { NodeStorage } from '@quorumlite/storage'
-import { loadOrCreateIdentity, openLibp2pTransport, type Transport } from '@quorumlite/transport'
+import {
+  loadOrCreateIdentity,
+  openLibp2pTransport,
+  STRANGER_LIMITS,
+  type Transport,
+} from '@quorumlite/transport'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
@@ -54,6 +59,7 @@ export const systemPlatform: Platform = {
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),
       listen,
       announce: advertise,
+      strangerLimits: STRANGER_LIMITS,
     }),
   loadKey: loadClusterSecret,
   readFreeBytes: async ({ dataDir }) => {

@@ -2,7 +2,7 @@
 // peers/ manages connections between nodes, and Raft detects peers that hang.
 
 import './polyfill.ts'
-import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { systemClock } from '@quorumlite/runtime'
 import { createFramedChannel } from '../framed-channel.ts'
@@ -11,16 +11,18 @@ import { toDialError } from './libp2p-errors.ts'
 import { createLibp2pByteStream } from './libp2p-stream.ts'
 import { batchWindowUpdates, withBatchedWrites } from './libp2p-tuning.ts'
 import { noiseCrypto } from './noise-crypto.ts'
+import { StrangerConnections } from './stranger-connections.ts'
 import {
   CONNECTION_CLOSE_TIMEOUT_MS,
   CONNECTIONS_MAX,
   DIAL_TIMEOUT_MS,
   INBOUND_UPGRADE_TIMEOUT_MS,
+  type StrangerLimits,
   STREAM_WINDOW_BYTES,
   STREAMS_PER_CONNECTION_MAX,
 } from '../limits.ts'
 import type { Channel, OpenOptions, Transport } from '../transport.ts'
-import { peerIdFromString, privateKeyFromProtobuf } from '../vendor/libp2p-keys.ts'
+import { privateKeyFromProtobuf } from '../vendor/libp2p-keys.ts'
 import { createLibp2p, type Multiaddr, multiaddr, noise, tcp, yamux } from '../vendor/libp2p.ts'
 
 export interface Libp2pTransportOptions {
@@ -30,6 +32,8 @@ export interface Libp2pTransportOptions {
   readonly listen?: readonly string[]
   /** Multiaddrs that others dial instead, behind a NAT or in a container. */
   readonly announce?: readonly string[]
+  /** For a transport whose protocols all begin with the handshake. Default: no limits. */
+  readonly strangerLimits?: StrangerLimits
 }
 
 /**
@@ -47,18 +51,25 @@ export async function openLibp2pTransport(
   const identity = options.identity ?? (await createIdentity())
   const listen = [...(options.listen ?? [])]
   for (const address of listen) parseAddress(address)
+  const { strangerLimits } = options
+  const strangers = strangerLimits && new StrangerConnections(strangerLimits, systemClock)
   let node: Libp2p
   try {
-    node = await startLibp2p(identity, listen, [...(options.announce ?? [])])
+    node = await startLibp2p(identity, listen, [...(options.announce ?? [])], strangers)
   } catch (error) {
     throw new QuorumliteError('UNAVAILABLE', `cannot listen on ${listen.join(', ')}`, {
       cause: error,
     })
   }
-  return new Libp2pTransport(node)
+  return new Libp2pTransport(node, strangers)
 }
 
-function startLibp2p(identity: Identity, listen: string[], announce: string[]): Promise<Libp2p> {
+function startLibp2p(
+  identity: Identity,
+  listen: string[],
+  announce: string[],
+  strangers: StrangerConnections | undefined,
+): Promise<Libp2p> {
   // Load balancers drop idle connections after a minute or more.
   const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 }
   return createLibp2p({
@@ -88,6 +99,9 @@ function startLibp2p(identity: Identity, listen: string[], announce: string[]): 
         },
       }),
     ],
+    connectionGater: strangers
+      ? { denyInboundConnection: (socket) => !strangers.admit(socket) }
+      : {},
     connectionManager: {
       dialTimeout: DIAL_TIMEOUT_MS,
       addressDialTimeout: DIAL_TIMEOUT_MS,
@@ -107,13 +121,15 @@ function startLibp2p(identity: Identity, listen: string[], announce: string[]): 
 class Libp2pTransport implements Transport {
   readonly peerId: string
   readonly #node: Libp2p
+  readonly #strangers: StrangerConnections | undefined
   readonly #channels = new Set<Channel>()
   #closing: Promise<void> | undefined
 
-  constructor(node: Libp2p) {
+  constructor(node: Libp2p, strangers: StrangerConnections | undefined) {
+    this.#strangers = strangers
     this.#node = node
     this.peerId = node.peerId.toString()
-    this.onPeerDisconnect((peerId) => this.#forget(peerId))
+    node.addEventListener('peer:disconnect', ({ detail }) => this.#forget(detail))
   }
 
   get addresses(): readonly string[] {
@@ -233,6 +249,7 @@ class Libp2pTransport implements Transport {
       remotePeer: connection.remotePeer.toString(),
       protocol,
       clock: systemClock,
+      onAuthenticated: () => this.#strangers?.release(connection.remoteAddr),
     })
     this.#channels.add(channel)
     void channel.closed.then(() => this.#channels.delete(channel))
@@ -240,10 +257,9 @@ class Libp2pTransport implements Transport {
   }
 
   /** libp2p keeps a record of every peer. Clients have a new key each time and would fill the memory. */
-  #forget(peerId: string): void {
-    const entry = this.#node.getPeers().find((peer) => peer.toString() === peerId)
-    if (entry !== undefined || this.#closing !== undefined) return
-    this.#node.peerStore.delete(peerIdFromString(peerId)).catch(() => {
+  #forget(peerId: PeerId): void {
+    if (this.#node.getConnections(peerId).length > 0 || this.#closing !== undefined) return
+    this.#node.peerStore.delete(peerId).catch(() => {
       // The peer store is closed.
     })
   }

@@ -3,7 +3,7 @@
 import { PEER_QUEUE_BYTES_MAX, QuorumliteError } from '@quorumlite/wire'
 import { type Clock, type Random, randomBetween, type Timer } from '@quorumlite/runtime'
 import { DialError, type DialFailure } from '../dial-error.ts'
-import { type HandshakeSide, initiateHandshake } from '../handshake.ts'
+import { type HandshakeSide, initiateHandshake } from '../handshake/handshake.ts'
 import {
   CONNECTION_FRESH_MS,
   CONNECTION_SILENCE_MS,

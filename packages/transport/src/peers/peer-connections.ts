@@ -8,7 +8,7 @@
 
 import assert from 'node:assert'
 import { QuorumliteError } from '@quorumlite/wire'
-import { acceptHandshake, type HandshakeResult } from '../handshake.ts'
+import { acceptHandshake, type HandshakeResult } from '../handshake/handshake.ts'
 import { type Peer, PeerConnection, type PeerConnectionsOptions } from './peer-connection.ts'
 import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
 

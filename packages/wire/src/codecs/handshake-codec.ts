@@ -40,6 +40,7 @@ const FRAMES: {
     storageId: readText(value.storageId),
   }),
   welcome: () => ({}),
+  relay: (value) => ({ nodeId: readNumber(value.nodeId), clientPeer: readText(value.clientPeer) }),
   refusal: (value) => ({
     code: readText(value.code),
     message: readText(value.message),

@@ -1,6 +1,6 @@
 // The first frames of every stream.
 
-import type { OneOf } from './one-of.ts'
+import type { Empty, OneOf } from './one-of.ts'
 
 export type HandshakeFrame = OneOf<HandshakeFrames>
 
@@ -9,7 +9,8 @@ export interface HandshakeFrames {
   readonly proof: Proof
   readonly identity: HandshakeIdentity
   /** The last frame of the responder: the stream is open. */
-  readonly welcome: Record<string, never>
+  readonly welcome: Empty
+  readonly relay: RelayRequest
   readonly refusal: Refusal
 }
 
@@ -33,6 +34,13 @@ export interface HandshakeIdentity {
   /** 0 for a client. */
   readonly nodeId: number
   readonly storageId: string
+}
+
+/** After the handshake of a relay stream: asks for a client stream to a node. Answered by a welcome. */
+export interface RelayRequest {
+  readonly nodeId: number
+  /** Set by the relay: the peer id of its client. */
+  readonly clientPeer: string
 }
 
 /** Sent instead of any other frame to refuse the stream. */

@@ -21,11 +21,7 @@
 import assert from 'node:assert'
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
-  decodeHandshakeFrame,
   encodeHandshakeFrame,
-  type HandshakeFrame,
-  type HandshakeFrames,
-  isErrorCode,
   negotiate,
   NONCE_BYTES,
   OWN_VERSIONS,
@@ -33,8 +29,9 @@ import {
   FRAME_BYTES_MAX,
 } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
-import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIMEOUT_MS } from './limits.ts'
-import type { Channel } from './transport.ts'
+import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
+import type { Channel } from '../transport.ts'
+import { exchange, expectFrame, type FrameExchange } from './frame-exchange.ts'
 
 /** The identity that one side claims. */
 export interface HandshakeSide {
@@ -124,6 +121,7 @@ export async function initiateHandshake(
     checkAdmission(result, options)
     frames.sendFrame({ kind: 'identity', value: side })
     expectFrame((await frames.receive()).frame, 'welcome')
+    channel.markAuthenticated?.()
     return result
   })
 }
@@ -172,98 +170,10 @@ export async function acceptHandshake(
     }
     checkAdmission(result, options)
     channel.limitFrames(FRAME_BYTES_MAX)
+    channel.markAuthenticated?.()
     frames.sendFrame({ kind: 'welcome', value: {} })
     return result
   })
-}
-
-// The exchange of frames
-
-interface FrameExchange {
-  send(bytes: Uint8Array): void
-  sendFrame(frame: HandshakeFrame): void
-  receive(): Promise<{ readonly frame: HandshakeFrame; readonly bytes: Uint8Array }>
-}
-
-async function exchange(
-  channel: Channel,
-  options: HandshakeOptions,
-  run: (frames: FrameExchange) => Promise<HandshakeResult>,
-): Promise<HandshakeResult> {
-  const timeoutMs = options.timeoutMs ?? HANDSHAKE_TIMEOUT_MS
-  const timer = options.clock.setTimer(timeoutMs, () => {
-    channel.abort(
-      new QuorumliteError(
-        'TIMEOUT',
-        `peer ${channel.remotePeer} did not finish the handshake within ${timeoutMs} ms`,
-      ),
-    )
-  })
-  try {
-    return await run({
-      send: (bytes) => void channel.send(bytes),
-      sendFrame: (frame) => void channel.send(encodeHandshakeFrame(frame)),
-      receive: () => receiveFrame(channel),
-    })
-  } catch (error) {
-    refuse(channel, error)
-    throw error
-  } finally {
-    timer.cancel()
-  }
-}
-
-/** Receives one frame. Further ones wait in the channel. */
-async function receiveFrame(
-  channel: Channel,
-): Promise<{ readonly frame: HandshakeFrame; readonly bytes: Uint8Array }> {
-  const bytes = await new Promise<Uint8Array>((resolve, reject) => {
-    channel.onFrame((frame) => {
-      channel.onFrame(undefined)
-      // Copied, because the proofs need the bytes after this call.
-      resolve(frame.slice())
-    })
-    void channel.closed.then((error) => {
-      reject(
-        error ??
-          new QuorumliteError('CLOSED', `peer ${channel.remotePeer} closed during the handshake`),
-      )
-    })
-  })
-  return { frame: decodeHandshakeFrame(bytes), bytes }
-}
-
-function expectFrame<K extends keyof HandshakeFrames>(
-  frame: HandshakeFrame,
-  kind: K,
-): HandshakeFrames[K] {
-  if (frame.kind === 'refusal') {
-    const { code, message, hint } = frame.value
-    const known = isErrorCode(code)
-    throw new RefusedByPeer(
-      known ? code : 'INTERNAL',
-      known ? message : `${code}: ${message}`,
-      hint === '' ? {} : { hint },
-    )
-  }
-  if (frame.kind !== kind) {
-    throw new QuorumliteError('MALFORMED', `received '${frame.kind}' instead of '${kind}'`)
-  }
-  return frame.value as HandshakeFrames[K]
-}
-
-/** A refusal by the other side. It is not sent back. */
-class RefusedByPeer extends QuorumliteError {}
-
-/** Sends the reason to the other side and closes the channel. */
-function refuse(channel: Channel, error: unknown): void {
-  if (error instanceof QuorumliteError && !(error instanceof RefusedByPeer)) {
-    const { code, message, hint } = error
-    channel.send(encodeHandshakeFrame({ kind: 'refusal', value: { code, message, hint } }))
-  }
-  // Discards further frames.
-  channel.onFrame(() => {})
-  void channel.close()
 }
 
 // Proofs

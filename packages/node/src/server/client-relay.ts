@@ -1,0 +1,62 @@
+import {
+  acceptRelay,
+  createRelayedChannel,
+  pipeFrames,
+  RELAY_PROTOCOL,
+  RELAYED_STREAMS_MAX,
+  requestRelay,
+  type Channel,
+} from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { PeerNetwork } from '../replica/raft/peer-network.ts'
+import type { Replica } from '../replica/replica.ts'
+
+/** Forwards the streams of clients that cannot reach another member, and accepts those that other members forward. */
+export class ClientRelay {
+  readonly #replica: Replica
+  readonly #network: PeerNetwork
+  readonly #acceptClient: (channel: Channel) => void
+  #forwardedCount = 0
+
+  /** `acceptClient` gets a client stream before its handshake. */
+  constructor(replica: Replica, network: PeerNetwork, acceptClient: (channel: Channel) => void) {
+    this.#replica = replica
+    this.#network = network
+    this.#acceptClient = acceptClient
+  }
+
+  /** Handles an authenticated relay stream. */
+  accept(channel: Channel): void {
+    const accepted = acceptRelay(channel, this.#replica.clock, async ({ nodeId, clientPeer }) => {
+      if (nodeId === this.#replica.nodeId) this.#receive(channel, clientPeer)
+      else await this.#forward(channel, nodeId)
+    })
+    // `acceptRelay` has sent the reason and closed the stream.
+    accepted.catch(() => undefined)
+  }
+
+  #receive(relay: Channel, clientPeer: string): void {
+    // Otherwise a client could claim any peer id.
+    if (!this.#replica.state.members.all().some(({ peerId }) => peerId === relay.remotePeer)) {
+      throw new QuorumliteError('NOT_A_MEMBER', 'only members may forward clients')
+    }
+    this.#acceptClient(createRelayedChannel(relay, clientPeer))
+  }
+
+  async #forward(client: Channel, nodeId: number): Promise<void> {
+    const { nodeId: ownId, clock } = this.#replica
+    if (!this.#network.isConnected(nodeId)) {
+      throw new QuorumliteError('UNAVAILABLE', `node ${ownId} is not connected to node ${nodeId}`)
+    }
+    if (this.#forwardedCount >= RELAYED_STREAMS_MAX) {
+      const message = `node ${ownId} forwards ${RELAYED_STREAMS_MAX} client streams already`
+      throw new QuorumliteError('TOO_MANY_REQUESTS', message)
+    }
+    this.#forwardedCount++
+    void client.closed.then(() => this.#forwardedCount--)
+    const target = await this.#network.openStream(nodeId, RELAY_PROTOCOL)
+    await requestRelay(target, { nodeId, clientPeer: client.remotePeer }, clock)
+    pipeFrames(client, target)
+    pipeFrames(target, client)
+  }
+}

@@ -1,0 +1,101 @@
+// Sends and receives single handshake frames, with a time limit and refusals.
+
+import type { Clock } from '@quorumlite/runtime'
+import {
+  decodeHandshakeFrame,
+  encodeHandshakeFrame,
+  type HandshakeFrame,
+  type HandshakeFrames,
+  isErrorCode,
+  QuorumliteError,
+} from '@quorumlite/wire'
+import { HANDSHAKE_TIMEOUT_MS } from '../limits.ts'
+import type { Channel } from '../transport.ts'
+
+export interface FrameExchange {
+  send(bytes: Uint8Array): void
+  sendFrame(frame: HandshakeFrame): void
+  receive(): Promise<{ readonly frame: HandshakeFrame; readonly bytes: Uint8Array }>
+}
+
+/** If `run` throws, the other side gets the error as a refusal, and the channel is closed. */
+export async function exchange<T>(
+  channel: Channel,
+  options: { readonly clock: Clock; readonly timeoutMs?: number },
+  run: (frames: FrameExchange) => Promise<T>,
+): Promise<T> {
+  const timeoutMs = options.timeoutMs ?? HANDSHAKE_TIMEOUT_MS
+  const timer = options.clock.setTimer(timeoutMs, () => {
+    channel.abort(
+      new QuorumliteError(
+        'TIMEOUT',
+        `peer ${channel.remotePeer} did not finish the handshake within ${timeoutMs} ms`,
+      ),
+    )
+  })
+  try {
+    return await run({
+      send: (bytes) => void channel.send(bytes),
+      sendFrame: (frame) => void channel.send(encodeHandshakeFrame(frame)),
+      receive: () => receiveFrame(channel),
+    })
+  } catch (error) {
+    refuse(channel, error)
+    throw error
+  } finally {
+    timer.cancel()
+  }
+}
+
+/** Receives one frame. Further ones wait in the channel. */
+async function receiveFrame(
+  channel: Channel,
+): Promise<{ readonly frame: HandshakeFrame; readonly bytes: Uint8Array }> {
+  const bytes = await new Promise<Uint8Array>((resolve, reject) => {
+    channel.onFrame((frame) => {
+      channel.onFrame(undefined)
+      // Copied, because the proofs need the bytes after this call.
+      resolve(frame.slice())
+    })
+    void channel.closed.then((error) => {
+      reject(
+        error ??
+          new QuorumliteError('CLOSED', `peer ${channel.remotePeer} closed during the handshake`),
+      )
+    })
+  })
+  return { frame: decodeHandshakeFrame(bytes), bytes }
+}
+
+export function expectFrame<K extends keyof HandshakeFrames>(
+  frame: HandshakeFrame,
+  kind: K,
+): HandshakeFrames[K] {
+  if (frame.kind === 'refusal') {
+    const { code, message, hint } = frame.value
+    const known = isErrorCode(code)
+    throw new RefusedByPeer(
+      known ? code : 'INTERNAL',
+      known ? message : `${code}: ${message}`,
+      hint === '' ? {} : { hint },
+    )
+  }
+  if (frame.kind !== kind) {
+    throw new QuorumliteError('MALFORMED', `received '${frame.kind}' instead of '${kind}'`)
+  }
+  return frame.value as HandshakeFrames[K]
+}
+
+/** A refusal by the other side. It is not sent back. */
+class RefusedByPeer extends QuorumliteError {}
+
+/** Sends the reason to the other side and closes the channel. */
+function refuse(channel: Channel, error: unknown): void {
+  if (error instanceof QuorumliteError && !(error instanceof RefusedByPeer)) {
+    const { code, message, hint } = error
+    channel.send(encodeHandshakeFrame({ kind: 'refusal', value: { code, message, hint } }))
+  }
+  // Discards further frames.
+  channel.onFrame(() => {})
+  void channel.close()
+}

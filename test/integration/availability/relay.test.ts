@@ -1,0 +1,165 @@
+import type { Client } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
+import { createSeededRandom } from '@quorumlite/runtime'
+import {
+  createRelayedChannel,
+  initiateHandshake,
+  RELAY_PROTOCOL,
+  RELAYED_STREAMS_MAX,
+  requestRelay,
+  type Channel,
+  type Transport,
+} from '@quorumlite/transport'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { address, InlineCluster } from '../../support/inline-cluster.ts'
+
+/** The peer id of the first client of a cluster. */
+const CLIENT = 'client-0'
+let cluster: InlineCluster
+let leader: number
+let follower: number
+
+beforeEach(async () => {
+  cluster = await InlineCluster.start({ seed: 1 })
+  leader = await cluster.awaitLeader()
+  follower = (leader + 1) % 3
+})
+
+afterEach(async () => {
+  expect(cluster.failures).toEqual([])
+  await cluster.close()
+})
+
+const peerOf = (i: number): string => cluster.machines[i]!.peerId
+const idOf = (i: number): number => cluster.node(i).info.nodeId
+
+function cutOff(i: number): void {
+  cluster.network.partition(CLIENT, peerOf(i))
+  cluster.network.partition(peerOf(i), CLIENT)
+}
+
+async function connect(): Promise<Client> {
+  const client = await cluster.connect()
+  await cluster.run(client.execute('create table t (a)'))
+  return client
+}
+
+test('every kind of call works for a client that never reaches the leader', async () => {
+  cutOff(leader)
+  const client = await connect()
+  const calls = async (): Promise<void> => {
+    await client.execute('insert into t values (?)', [new Uint8Array(3 << 20)])
+    await client.transaction((tx) => tx.execute('insert into t values (1)'))
+    const chunks: Uint8Array[] = []
+    for await (const chunk of client.export({ readFrom: 'leader' })) chunks.push(chunk)
+    await client.createDatabase('copy')
+    await client.importDatabase('copy', Buffer.concat(chunks))
+    const readFrom = idOf(leader)
+    const rows = await client.database('copy').query('select length(a) n from t', [], { readFrom })
+    expect([...rows]).toEqual([{ n: 3 << 20 }, { n: 1 }])
+    expect(await clusterOf(client).status()).toMatchObject({ healthy: true, leaderId: readFrom })
+    await clusterOf(client).transferLeadership()
+    await client.close()
+  }
+  await cluster.run(calls())
+})
+
+test.each([
+  ['the leader', () => cutOff(leader)],
+  ['the answers of the leader', () => cluster.network.partition(peerOf(leader), CLIENT)],
+  ['a follower', () => cutOff(follower)],
+])('a busy client that loses %s completes each call once', async (_, cut) => {
+  const client = await connect()
+  const { clock } = cluster
+  const endMs = clock.nowMs() + 8_000
+  let written = 0
+  const calls = [
+    () => client.execute('insert into t values (?)', [++written]),
+    () => client.batch([`insert into t values (${++written})`]),
+    () => {
+      const insert = `insert into t values (${++written})`
+      return client.transaction((tx) => tx.execute(insert), { retries: 1 })
+    },
+    () => client.query('select 1'),
+    ...[0, 1, 2].map((i) => () => client.query('select 1', [], { readFrom: idOf(i) })),
+  ]
+  const callers = calls.map(async (call) => {
+    while (clock.nowMs() < endMs) {
+      await call()
+      await new Promise<void>((resolve) => void clock.setTimer(100, resolve))
+    }
+  })
+  clock.setTimer(1_500, cut)
+  await cluster.run(Promise.all(callers))
+  // Requests that the partition has held back arrive now.
+  cluster.network.heal()
+  await clock.advance(1_000)
+  const rows = await cluster.run(client.query('select count(*) n, count(distinct a) d from t'))
+  expect([...rows]).toEqual([{ n: written, d: written }])
+})
+
+test('a client changes to another relay when its own one ends', async () => {
+  cutOff(leader)
+  const client = await connect()
+  for (const i of [follower, (leader + 2) % 3]) {
+    const write = client.execute('insert into t values (1)')
+    cluster.crash(i)
+    await cluster.run(write)
+    await cluster.startNode(i)
+    await cluster.clock.advance(1_000)
+  }
+  expect(await cluster.run(client.query('select a from t'))).toHaveLength(2)
+})
+
+test('a client returns to a direct connection when it can', async () => {
+  cutOff(leader)
+  const client = await connect()
+  await cluster.clock.advance(5_000)
+  cluster.network.heal()
+  await cluster.clock.advance(30_000)
+  for (const i of [0, 1, 2]) if (i !== leader) cutOff(i)
+  await cluster.run(client.execute('insert into t values (1)'), 100)
+})
+
+describe('a relay stream', () => {
+  const random = createSeededRandom('relay')
+  let transport: Transport
+
+  beforeEach(() => {
+    transport = cluster.network.createTransport('raw', { listen: false })
+  })
+
+  function handshake(channel: Channel, key = cluster.key): Promise<unknown> {
+    const side = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
+    const credential = { role: 'client', key }
+    const { clock } = cluster
+    return initiateHandshake(channel, { localPeer: 'raw', side, credential, clock, random })
+  }
+
+  async function openThrough(i: number, nodeId = idOf(leader)): Promise<Channel> {
+    const channel = await transport.open(address(peerOf(i)), RELAY_PROTOCOL)
+    await handshake(channel)
+    await requestRelay(channel, { nodeId, clientPeer: 'forged' }, cluster.clock)
+    return createRelayedChannel(channel, peerOf(leader))
+  }
+
+  test('gives no rights: the leader checks the credential and the peer id of the client', async () => {
+    await cluster.run(openThrough(follower).then(handshake))
+    const wrongKey = openThrough(follower).then((channel) => handshake(channel, random.bytes(32)))
+    await expect(cluster.run(wrongKey)).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
+    await expect(cluster.run(openThrough(leader))).rejects.toMatchObject({ code: 'NOT_A_MEMBER' })
+  })
+
+  test('is refused for an unknown node, and above the limit', async () => {
+    await expect(cluster.run(openThrough(follower, 99))).rejects.toMatchObject({
+      code: 'UNAVAILABLE',
+    })
+    const opening = Array.from({ length: RELAYED_STREAMS_MAX }, () => openThrough(follower))
+    const [first] = await cluster.run(Promise.all(opening))
+    await expect(cluster.run(openThrough(follower))).rejects.toMatchObject({
+      code: 'TOO_MANY_REQUESTS',
+    })
+    first!.abort(new Error('no longer needed'))
+    await cluster.run(openThrough(follower))
+  })
+})
