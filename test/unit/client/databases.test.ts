@@ -99,7 +99,7 @@ describe('an import', () => {
     cluster.node(1).script = (request, stream) => {
       if (request.body.kind !== 'importChunk') return false
       most = Math.max(most, ++underWay)
-      cluster.clock.setTimer(1, () => {
+      cluster.clock.setTimer(20, () => {
         underWay--
         stream.serve(request)
       })
