@@ -8,7 +8,7 @@ check=
 if [ "${1:-}" = --check ]; then check=yes; fi
 committed=../packages/sqlite/wasm
 
-for tool in clang-19 wasm-ld-19 npm sha256sum; do
+for tool in clang-19 wasm-ld-19 awk npm sha256sum; do
   command -v "$tool" > /dev/null && continue
   echo "$tool is missing. On Debian: apt-get install clang-19 lld-19 libclang-rt-19-dev-wasm32 wasi-libc" >&2
   exit 1
@@ -35,14 +35,17 @@ own=(-matomics -std=c11 -O3 -msimd128 -Wall -Wextra -Werror -Iinclude -I.cache/s
 profile=profile/sqlite.profdata
 sqlite=(-Os -mno-bulk-memory "-fprofile-instr-use=$profile")
 
-# Caches the object file of SQLite, which rarely changes, under a hash of its inputs.
+# Caches the assembly of SQLite, which rarely changes, under a hash of its inputs.
 key=$({ cat sqlite.sha256 defines.txt "$profile"; clang-19 --version | head -1; echo "${target[@]} ${sqlite[@]}"; } | sha256sum | cut -c1-16)
-sqlite_object=.cache/sqlite3-wasm-$key.o
-if [ ! -f "$sqlite_object" ]; then
+assembly=.cache/sqlite3-wasm-$key.s
+if [ ! -f "$assembly" ]; then
   clang-19 "${target[@]}" "${sqlite[@]}" "${defines[@]}" -DSQLITE_USE_MALLOC_H=1 -DSQLITE_USE_MALLOC_USABLE_SIZE=1 \
-    -I.cache/sqlite -w -c .cache/sqlite/sqlite3.c -o "$sqlite_object.part"
-  mv "$sqlite_object.part" "$sqlite_object"
+    -I.cache/sqlite -w -S .cache/sqlite/sqlite3.c -o "$assembly.part"
+  mv "$assembly.part" "$assembly"
 fi
+# The type checker of the assembler rejects valid output of the compiler. V8 validates the module when it is loaded.
+sqlite_object=build/sqlite3.o
+awk -f meter-loops.awk "$assembly" | clang-19 "${target[@]}" -Wa,--no-type-check -x assembler -c - -o "$sqlite_object"
 
 for source in src/*.c; do
   extra=()
@@ -67,6 +70,7 @@ mkdir -p "$output"
 # Both modules import their memory. page-reader.wasm runs on the shared memory of quorumlite.wasm.
 mapfile -t exports < <(sed 's/^/-Wl,--export=/' exports.txt)
 clang-19 --target=wasm32-wasi -mexec-model=reactor "$sqlite_object" "$objects"/*.o -o "$output/quorumlite.wasm" "${exports[@]}" \
+  -Wl,--wrap=memchr,--wrap=strchr,--wrap=strcspn,--wrap=strlen,--wrap=strspn \
   -Wl,--import-memory -Wl,--max-memory=4294967296 -Wl,-z,stack-size=1048576 -Wl,--stack-first -Wl,--strip-all
 wasm-ld-19 "$page_reader" -o "$output/page-reader.wasm" --no-entry --import-memory --shared-memory \
   --max-memory=4294967296 --strip-all --export=ql_reader_pin --export=ql_reader_unpin --export=ql_reader_find --export=ql_reader_leave

@@ -14,7 +14,8 @@
 ** - Returned buffers (entry, rows) are valid until the next call of a function of the same section.
 **
 ** Imports (module "env"): memory; now() -> f64, milliseconds since 1970; poll() -> i32, not 0 to interrupt
-** the running statement; random(address, bytes), fills with good randomness; call_function(id, context, argc, argv), for
+** the running statement; watchdog(), which may throw to end it (ql_unwound);
+** random(address, bytes), fills with good randomness; call_function(id, context, argc, argv), for
 ** ql_create_function; and for readers in other threads, remote_pin, remote_unpin and remote_read (below). Nothing else is
 ** imported.
 ** Call sqlite3_initialize() once after instantiation.
@@ -31,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 7                    /* changes when a signature or a layout below does */
+#define QL_ABI 8                    /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 20) - 1) /* 4 GiB: no store can be larger than the memory it lives in */
 
@@ -278,6 +279,13 @@ int QL_EXPORT(ql_conn_setup)(sqlite3 *conn, uint32_t flags);
 ** (sqlite3_close_v2). An open transaction is rolled back. */
 int QL_EXPORT(ql_close)(sqlite3 *conn);
 
+/* To be called after a trap or an exception of an import. Returns the connection that was running: the host restores
+** __stack_pointer and abandons it. 0 if more than a connection is in an undefined state: the instance must not be used any more. */
+sqlite3 *QL_EXPORT(ql_unwound)(void);
+
+/* Frees a connection of ql_open and its statements, in whatever state they are. An open transaction is rolled back. */
+void QL_EXPORT(ql_abandon)(sqlite3 *conn);
+
 /* Restricts SQL. INTERNAL: no restrictions. READER, WRITER: the
 ** allow-list of authorizer.c; READER also refuses VACUUM. */
 #define QL_PROFILE_INTERNAL 0
@@ -312,7 +320,8 @@ int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 **    0 u32 1 in autocommit mode         16 i64 last_insert_rowid
 **    4 u32 sqlite3_txn_state            24 i64 changes of the last statement (0 if none since ql_conn_reset)
 **    8 u32 1 if doomed                  32 f64 pinned version, -1 if none
-**   12 u32 extended error code          40 u32 frames in the open write transaction, 44 u32 0 */
+**   12 u32 extended error code          40 u32 frames in the open write transaction
+**   44 u32 1 if settings of an FTS5 table were changed, which ql_conn_reset cannot undo */
 void QL_EXPORT(ql_conn_state)(sqlite3 *conn, uint8_t *out);
 
 /* Registers a scalar SQL function that the host implements, as sqlite3_create_function_v2. SQLite calls
@@ -345,6 +354,9 @@ int QL_EXPORT(ql_bind)(sqlite3_stmt *stmt, const uint8_t *params, uint32_t lengt
 **   32 cells of n rows
 ** `params` = 0: keep the bindings as they are. */
 #define QL_OUTPUT_HEADER 32
+
+/* sqlite3_step, under the watchdog. */
+int QL_EXPORT(ql_step)(sqlite3_stmt *stmt);
 
 /* Binds, runs to the end without keeping rows, resets, and (if it bound) clears the bindings. */
 uint8_t *QL_EXPORT(ql_run)(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length);

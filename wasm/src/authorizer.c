@@ -119,6 +119,7 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
     case SQLITE_INSERT:
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
+      if (!conn->preparing && sqlite3_strglob("*_config", a) == 0) conn->has_fts_settings = 1;
       /* ALTER and DROP also search the temporary schema, which is empty. */
       if (is_one_of(a, temp_schema_tables, sizeof temp_schema_tables / sizeof *temp_schema_tables)) return SQLITE_OK;
       return is_temp(schema) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;

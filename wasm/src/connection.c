@@ -22,6 +22,12 @@ static void changes_function(sqlite3_context *context, int argc, sqlite3_value *
   sqlite3_result_int64(context, ql_conn_changes(sqlite3_user_data(context), sqlite3_context_db_handle(context)));
 }
 
+/* SQLite calls it while it closes the connection, and frees more allocations afterwards. */
+static void free_conn(void *conn) {
+  ql_allocations_detach(ql_allocations_of(conn));
+  ql_free(conn);
+}
+
 int ql_conn_setup(sqlite3 *db, uint32_t flags) {
   ql_file *file = ql_file_of(db);
   if (!file) return SQLITE_MISUSE;
@@ -29,7 +35,8 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
   if (!conn) {
     conn = ql_alloc_zeroed(sizeof *conn);
     if (!conn) return SQLITE_NOMEM;
-    int code = sqlite3_set_clientdata(db, CLIENT_DATA, conn, ql_free);
+    ql_allocations_init(&conn->allocations);
+    int code = sqlite3_set_clientdata(db, CLIENT_DATA, conn, free_conn);
     if (code != SQLITE_OK) return code;
     conn->db = db;
     conn->file = file;
@@ -49,13 +56,19 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
 int ql_open(ql_store *store, uint32_t flags, sqlite3 **out) {
   *out = 0;
   if (store->committed.page_count == 0) return QL_NOT_A_DATABASE;
+  ql_allocations allocations;
+  ql_allocations_init(&allocations);
+  QL_CRITICAL_SECTION(); /* there is no connection to abandon yet */
+  QL_RUN(&allocations);
   sqlite3 *db = 0;
   int code = sqlite3_open_v2(store->name, &db, SQLITE_OPEN_READWRITE, "quorumlite");
   if (code == SQLITE_OK) code = ql_conn_setup(db, flags);
   if (code != SQLITE_OK) {
     sqlite3_close_v2(db);
+    ql_allocations_detach(&allocations);
     return code;
   }
+  ql_allocations_move(&allocations, &ql_conn_of(db)->allocations);
   *out = db;
   return SQLITE_OK;
 }
@@ -114,6 +127,8 @@ static int forget_next_auto_vacuum(const ql_conn *conn) {
 }
 
 static int restore_settings(ql_conn *conn) {
+  QL_CRITICAL_SECTION(); /* callers do not expect to lose the connection */
+  QL_RUN(&conn->allocations);
   int profile = conn->profile;
   conn->profile = QL_PROFILE_INTERNAL;
   int code = sqlite3_db_config(conn->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, (int *)0);
@@ -165,5 +180,5 @@ void ql_conn_state(sqlite3 *db, uint8_t *out) {
   ql_put_u64(out + 24, (uint64_t)ql_conn_changes(conn, db));
   ql_put_f64(out + 32, file && file->pin ? (double)file->pin->mark.version : -1);
   ql_put_u32(out + 40, file && ql_file_writes(file) ? file->store->transaction.frame_count : 0);
-  ql_put_u32(out + 44, 0);
+  ql_put_u32(out + 44, conn && conn->has_fts_settings ? 1 : 0);
 }

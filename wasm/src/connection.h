@@ -7,17 +7,21 @@
 typedef struct {
   sqlite3 *db;
   ql_file *file;
+  ql_allocations allocations;
   int profile;
   int allow_transactions;
   int preparing;        /* in ql_prepare: the statement was written by the user, not by SQLite itself */
   int settings_changed; /* by a PRAGMA since the last ql_conn_reset */
   sqlite3_int64 changes_before; /* sqlite3_total_changes64 at the last ql_conn_reset */
+  int has_fts_settings; /* FTS5 has changed its settings, which it keeps in the connection also after a rollback */
   int denied;
   char denied_reason[200];
 } ql_conn;
 
 /* Returns 0 if ql_conn_setup was not called for the connection. */
 ql_conn *ql_conn_of(sqlite3 *db);
+
+static inline ql_allocations *ql_allocations_of(ql_conn *conn) { return conn ? &conn->allocations : 0; }
 
 /* The value of changes() for this request. */
 sqlite3_int64 ql_conn_changes(const ql_conn *conn, sqlite3 *db);

@@ -1,8 +1,12 @@
 /* SQL functions that the host implements. */
 #include "quorumlite.h"
 #include "wasm-imports.h"
+#include "watchdog.h"
 
 static void call_host(sqlite3_context *context, int argc, sqlite3_value **argv) {
+  /* The host may use other connections, and its frames cannot be unwound together with SQLite's. */
+  QL_CRITICAL_SECTION();
+  QL_RUN(0);
   ql_import_call_function((uint32_t)(uintptr_t)sqlite3_user_data(context), context, argc, argv);
 }
 

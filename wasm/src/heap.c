@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "sqlite3.h"
+#include "watchdog.h"
 
 #define BUFFER_LIMIT 0x7fffffffu
 
@@ -34,6 +35,7 @@ void *ql_realloc(void *old, size_t bytes) { return REFUSED() ? 0 : realloc(old, 
 void ql_free(void *memory) { free(memory); }
 
 int ql_buffer_reserve(ql_buffer *buffer, uint32_t extra) {
+  QL_CRITICAL_SECTION();
   if (extra <= buffer->capacity - buffer->used) return SQLITE_OK;
   if (extra > BUFFER_LIMIT - buffer->used) return SQLITE_TOOBIG;
   uint32_t need = buffer->used + extra;
@@ -48,6 +50,7 @@ int ql_buffer_reserve(ql_buffer *buffer, uint32_t extra) {
 }
 
 void ql_buffer_clear(ql_buffer *buffer, uint32_t keep) {
+  QL_CRITICAL_SECTION();
   buffer->used = 0;
 #ifdef QL_TEST
   keep = 0; /* so that tests detect the use of outdated buffers */

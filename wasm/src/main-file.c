@@ -10,6 +10,7 @@ static const ql_mark *mark_of(const ql_file *file) {
 }
 
 static int main_close(sqlite3_file *base) {
+  QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   ql_store *store = file->store;
   ql_shm_release(file);
@@ -39,6 +40,7 @@ static int read_remote(ql_file *file, uint64_t pgno, uint32_t within, void *out,
 }
 
 static int main_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offset) {
+  QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   if (file->doomed) return QL_FILE_DOOMED;
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;

@@ -5,6 +5,8 @@
 #include <stdint.h>
 #include <wasm_simd128.h>
 
+#include "watchdog.h"
+
 /* The instruction is faster from this length on. */
 #define COPY_INSTRUCTION_FROM 256
 #define MOVE_INSTRUCTION_FROM 64
@@ -21,10 +23,12 @@ static inline void put32(unsigned char *p, uint32_t v) { ((word32 *)p)->v = v; }
 static inline void put16(unsigned char *p, uint16_t v) { ((word16 *)p)->v = v; }
 
 static inline void copy_instruction(void *to, const void *from, size_t n) {
+  ql_consume_fuel(n);
   __asm__("local.get %0\n local.get %1\n local.get %2\n memory.copy 0,0" ::"r"(to), "r"(from), "r"(n) : "memory");
 }
 
 static inline void fill_instruction(void *to, int c, size_t n) {
+  ql_consume_fuel(n);
   __asm__("local.get %0\n local.get %1\n local.get %2\n memory.fill 0" ::"r"(to), "r"(c), "r"(n) : "memory");
 }
 
@@ -111,6 +115,7 @@ static inline int order32(uint32_t x, uint32_t y) {
 
 int memcmp(const void *left, const void *right, size_t n) {
   const unsigned char *a = left, *b = right;
+  if (n > COPY_INSTRUCTION_FROM) ql_consume_fuel(n);
   for (; n >= 16; a += 16, b += 16, n -= 16) {
     uint32_t differing = (uint32_t)wasm_i8x16_bitmask(wasm_i8x16_ne(wasm_v128_load(a), wasm_v128_load(b)));
     if (differing) {
@@ -134,3 +139,35 @@ int memcmp(const void *left, const void *right, size_t n) {
   }
   return 0;
 }
+
+/* ---- Functions that SQLite calls on values of any length. build.sh wraps those of the C library, so that they consume fuel. */
+
+void *__real_memchr(const void *bytes, int c, size_t n);
+char *__real_strchr(const char *text, int c);
+size_t __real_strcspn(const char *text, const char *set);
+size_t __real_strlen(const char *text);
+size_t __real_strspn(const char *text, const char *set);
+
+static inline size_t metered(size_t bytes) {
+  ql_consume_fuel(bytes);
+  return bytes;
+}
+
+void *__wrap_memchr(const void *bytes, int c, size_t n) { return __real_memchr(bytes, c, metered(n)); }
+size_t __wrap_strcspn(const char *text, const char *set) { return metered(__real_strcspn(text, set)); }
+size_t __wrap_strlen(const char *text) { return metered(__real_strlen(text)); }
+size_t __wrap_strspn(const char *text, const char *set) { return metered(__real_strspn(text, set)); }
+
+char *__wrap_strchr(const char *text, int c) {
+  char *found = __real_strchr(text, c);
+  ql_consume_fuel(found ? (size_t)(found - text) : __real_strlen(text));
+  return found;
+}
+
+int strncmp(const char *left, const char *right, size_t n) {
+  size_t at = 0;
+  while (at < n && left[at] && left[at] == right[at]) at++;
+  return metered(at) == n ? 0 : (unsigned char)left[at] - (unsigned char)right[at];
+}
+
+int strcmp(const char *left, const char *right) { return strncmp(left, right, SIZE_MAX); }

@@ -21,6 +21,7 @@ void ql_set_row_limit(uint32_t bytes) { row_limit = bytes; }
 int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
                          uint32_t *tail_offset) {
   ql_conn *conn = ql_conn_of(db);
+  QL_RUN(ql_allocations_of(conn));
   const char *tail = sql;
   *stmt = 0;
   if (conn) {
@@ -93,6 +94,7 @@ static int reset_and_bind(sqlite3_stmt *stmt, const uint8_t *params, uint32_t le
 }
 
 int ql_bind(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length) {
+  QL_RUN(ql_allocations_of(ql_conn_of(sqlite3_db_handle(stmt))));
   return reset_and_bind(stmt, params, length, SQLITE_TRANSIENT);
 }
 
@@ -188,7 +190,8 @@ static int end_run(sqlite3_stmt *stmt, int code) {
 
 uint8_t *ql_run(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length) {
   sqlite3 *db = sqlite3_db_handle(stmt);
-  const ql_conn *conn = ql_conn_of(db);
+  ql_conn *conn = ql_conn_of(db);
+  QL_RUN(ql_allocations_of(conn));
   int code = begin_output();
   if (code == SQLITE_OK && is_doomed(conn)) code = QL_FILE_DOOMED;
   /* Binds without copies, because the bindings are cleared before this call returns. */
@@ -203,9 +206,15 @@ uint8_t *ql_run(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length) {
   return end_output(stmt, db, conn, code, 0);
 }
 
+int ql_step(sqlite3_stmt *stmt) {
+  QL_RUN(ql_allocations_of(ql_conn_of(sqlite3_db_handle(stmt))));
+  return sqlite3_step(stmt);
+}
+
 uint8_t *ql_step_rows(sqlite3_stmt *stmt, uint32_t max_rows, uint32_t max_bytes) {
   sqlite3 *db = sqlite3_db_handle(stmt);
-  const ql_conn *conn = ql_conn_of(db);
+  ql_conn *conn = ql_conn_of(db);
+  QL_RUN(ql_allocations_of(conn));
   uint32_t rows = 0;
   int code = begin_output();
   if (code == SQLITE_OK && is_doomed(conn)) code = QL_FILE_DOOMED;
@@ -222,7 +231,7 @@ uint8_t *ql_step_rows(sqlite3_stmt *stmt, uint32_t max_rows, uint32_t max_bytes)
 }
 
 uint8_t *ql_query(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length, uint32_t max_rows, uint32_t max_bytes) {
-  int code = reset_and_bind(stmt, params, length, SQLITE_TRANSIENT);
+  int code = ql_bind(stmt, params, length);
   if (code == SQLITE_OK) return ql_step_rows(stmt, max_rows, max_bytes);
   sqlite3 *db = sqlite3_db_handle(stmt);
   if (begin_output() != SQLITE_OK) code = SQLITE_NOMEM;

@@ -3,6 +3,7 @@
 #define QL_VFS_H
 
 #include "store.h"
+#include "watchdog.h"
 
 #define QL_SHM_REGION_BYTES 32768
 

@@ -42,6 +42,7 @@ static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t wit
 }
 
 static int wal_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offset) {
+  QL_CRITICAL_SECTION();
   const ql_file *file = ((ql_wal_file *)base)->main;
   if (file->doomed) return QL_FILE_DOOMED;
   uint8_t *to = out;
@@ -130,6 +131,7 @@ static int write_frame(ql_store *store, const uint8_t *from, uint64_t index, uin
 }
 
 static int wal_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int64 offset) {
+  QL_CRITICAL_SECTION();
   const ql_file *file = ((ql_wal_file *)base)->main;
   ql_store *store = file->store;
   if (file->doomed || !ql_file_writes(file)) return SQLITE_IOERR_WRITE;

@@ -64,6 +64,7 @@ static void write_header(ql_file *file, const ql_mark *mark) {
 }
 
 int ql_shm_map(sqlite3_file *base, int region, int bytes, int extend, void volatile **out) {
+  QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   QL_ASSERT(bytes == QL_SHM_REGION_BYTES && region >= 0);
   uint32_t index = (uint32_t)region;
@@ -88,6 +89,7 @@ int ql_shm_map(sqlite3_file *base, int region, int bytes, int extend, void volat
 }
 
 int ql_shm_unmap(sqlite3_file *base, int delete_flag) {
+  QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   (void)delete_flag;
   for (uint32_t i = 0; i < file->region_count; i++) ql_free(file->regions[i]);
@@ -167,6 +169,7 @@ static void unlock_write(ql_file *file) {
       ql_pin *reserved = store->transaction.pin;
       store->transaction.pin = 0;
       ql_transaction_commit(store, mx_frame - base, ql_get_u32(shm + PAGE_COUNT_AT));
+      ql_current_run.has_committed = 1;
       if (mx_frame >= RESTART_FROM_FRAME) {
         ql_put_u32(shm + BACKFILL_AT, mx_frame);
         ql_put_u32(shm + BACKFILL_ATTEMPTED_AT, mx_frame);
@@ -189,6 +192,7 @@ void ql_shm_release(ql_file *file) {
 }
 
 int ql_shm_lock(sqlite3_file *base, int offset, int n, int flags) {
+  QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   uint16_t locks = (uint16_t)(((1u << (offset + n)) - 1) & ~((1u << offset) - 1));
   if (flags & SQLITE_SHM_SHARED) {

@@ -18,6 +18,8 @@ QL_IMPORT("now") double ql_import_now(void);
 QL_IMPORT("utc_offset") int ql_import_utc_offset(double at_ms);
 /* Returns nonzero to interrupt the running statement. */
 QL_IMPORT("poll") int ql_import_poll(void);
+/* Throws to end the run: see watchdog.h. Not used by native builds. */
+QL_IMPORT("watchdog") void ql_import_watchdog(void);
 /* Fills a buffer with cryptographically secure random bytes. */
 QL_IMPORT("random") void ql_import_random(void *out, int bytes);
 /* Calls a function that ql_create_function registered. */

@@ -18,7 +18,7 @@ const random = (at, n) => {
 const unused = () => assert.fail('there is no remote store')
 const remote = { remote_pin: unused, remote_unpin: unused, remote_read: unused }
 const instance = new WebAssembly.Instance(module, {
-  env: { memory, now: () => Date.now(), utc_offset: () => 0, poll: () => 0, random, call_function: unused, ...remote },
+  env: { memory, now: () => Date.now(), utc_offset: () => 0, poll: () => 0, watchdog() {}, random, call_function: unused, ...remote },
 })
 const x = instance.exports
 x._initialize?.()
@@ -34,6 +34,7 @@ assert.deepEqual(imports.sort(), [
   'env.remote_pin',
   'env.remote_read',
   'env.remote_unpin', 'env.utc_offset',
+  'env.watchdog',
 ])
 
 const out = x.malloc(256)

@@ -337,6 +337,11 @@ class EmscriptenModule implements WaSqliteModule {
     }
     const connection = toWasm(this.#connect())
     if (connection === this.#connection) return connection
+    // The handles of this module are addresses in the memory of one engine.
+    if (connection.runtime !== this.#runtime) {
+      connection[Symbol.dispose]()
+      throw new ClosedError('engine', 'failed')
+    }
     this.#functions.copyTo(connection)
     this.#connection = connection
     return connection

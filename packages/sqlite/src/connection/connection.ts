@@ -52,7 +52,10 @@ export interface Prepared {
   readonly tailOffset: number
 }
 
-/** Every method throws ClosedError once the connection or its store is closed. */
+/**
+ * Every method throws ClosedError once the connection or its store is closed. SQLITE_INTERRUPT closes the connection if SQLite had
+ * to be stopped during a compilation or a single function call.
+ */
 export interface Connection extends Disposable {
   readonly view: ConnectionView
   readonly writable: boolean
@@ -62,6 +65,8 @@ export interface Connection extends Disposable {
   readonly autocommit: boolean
   /** Number of rows that the last completed INSERT, UPDATE or DELETE changed. */
   readonly changes: number
+  /** False once SQL has changed state that `resetRequestState` cannot restore: the settings of an FTS5 table. */
+  readonly isResettable: boolean
 
   /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
   prepare(sql: string, fromOffset?: number): Prepared
@@ -82,7 +87,7 @@ export interface Connection extends Disposable {
   /** Begins a transaction, also if the profile refuses BEGIN in SQL text. Default: immediate. */
   begin(mode?: 'deferred' | 'immediate'): void
   commit(): void
-  /** Does nothing outside a transaction. */
+  /** Does nothing outside a transaction, or if the connection is closed. */
   rollback(): void
   /** Applies until `resetRequestState`, which turns them on. Has no effect inside a transaction, as in SQLite. */
   setForeignKeys(on: boolean): void
@@ -148,6 +153,7 @@ export class WasmConnection implements Connection, StatementConnection {
     this.#onClose = onClose
     this.#pointer = pointer
     this.#allowTransactions = options.profile === 'unrestricted'
+    runtime.connections.set(pointer, this)
     const { exports } = runtime
     const code = exports.ql_conn_profile(pointer, PROFILES[options.profile])
     assert(code === SQLITE_OK, 'the profile is valid')
@@ -169,6 +175,10 @@ export class WasmConnection implements Connection, StatementConnection {
   get changes(): number {
     this.#refreshState()
     return this.#changes
+  }
+
+  get isResettable(): boolean {
+    return this.runtime.heap.u32(this.#queryState() + 44) === 0
   }
 
   lastInsertRowid(): number | bigint {
@@ -240,7 +250,12 @@ export class WasmConnection implements Connection, StatementConnection {
   }
 
   rollback(): void {
-    if (!this.autocommit) this.#controlTransaction('ROLLBACK')
+    try {
+      if (!this.autocommit) this.#controlTransaction('ROLLBACK')
+    } catch (error) {
+      // Closing a connection rolls its transaction back.
+      if (!this.closed) throw error
+    }
   }
 
   setForeignKeys(on: boolean): void {
@@ -256,6 +271,7 @@ export class WasmConnection implements Connection, StatementConnection {
     const pointer = this.usePointer()
     for (const statement of this.#statements) if (statement.running) statement[Symbol.dispose]()
     this.rollback()
+    if (this.closed) return
     this.setAllowTransactions(this.profile === 'unrestricted')
     const code = this.runtime.exports.ql_conn_reset(pointer)
     this.invalidateState()
@@ -279,8 +295,16 @@ export class WasmConnection implements Connection, StatementConnection {
     for (const statement of this.#statements) statement.close(reason)
     this.#statements.clear()
     this.#onClose(this)
-    if (this.runtime.closedReason === undefined) this.runtime.exports.ql_close(this.#pointer)
-    this.#pointer = 0
+    const { connections, closedReason, exports } = this.runtime
+    connections.delete(this.#pointer)
+    if (closedReason !== undefined) return
+    if (reason === 'abandoned') exports.ql_abandon(this.#pointer)
+    else exports.ql_close(this.#pointer)
+  }
+
+  /** Closes a connection whose state is undefined. */
+  abandon(): void {
+    this.close('abandoned')
   }
 
   readState(output: Pointer): void {

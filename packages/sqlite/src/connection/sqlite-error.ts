@@ -20,19 +20,18 @@ export function sqliteError(
   preparing?: SqlText,
 ): SqliteError {
   const { exports, heap, interrupts } = runtime
+  if (code === SQLITE_INTERRUPT || interrupts.wasInterrupted) return interrupts.error()
   // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from an earlier refusal.
   const mayBeDenied = preparing !== undefined || (code & 0xff) === SQLITE_AUTH
   const deniedReason = mayBeDenied
     ? heap.readText(exports.ql_denied_reason(connection) >>> 0)
     : undefined
-  const interruptedBy = code === SQLITE_INTERRUPT ? interrupts.reason : undefined
   const message = heap.readText(exports.sqlite3_errmsg(connection) >>> 0) ?? 'unknown error'
   const byteOffset = exports.sqlite3_error_offset(connection)
-  return new SqliteError(deniedReason ?? specificMessage(runtime, code) ?? message, {
+  return new SqliteError(deniedReason ?? specificMessage(code) ?? message, {
     code,
     offset: byteOffset < 0 ? undefined : preparing?.offsetAt(byteOffset),
     deniedReason,
-    interruptedBy,
   })
 }
 
@@ -45,13 +44,9 @@ export function notOneStatement(found: 'none' | 'several', offset: number): Sqli
 }
 
 /** Replaces messages of SQLite that do not name the cause. */
-function specificMessage({ interrupts }: Runtime, code: number): string | undefined {
+function specificMessage(code: number): string | undefined {
   if ((code & 0xff) === SQLITE_NOMEM) return 'out of memory, or nested too deeply'
   if (code === SQLITE_ERROR_SNAPSHOT) return 'the snapshot was evicted'
   if (code === SQLITE_PROTOCOL) return 'readers in other threads pin too many versions'
-  if (code !== SQLITE_INTERRUPT) return undefined
-  if (interrupts.reason === 'step-limit')
-    return 'interrupted: the statement exceeded its step limit'
-  if (interrupts.reason !== 'time-limit') return undefined
-  return `interrupted: the statement ran longer than ${interrupts.timeLimitMs} ms without a pause`
+  return undefined
 }

@@ -232,7 +232,7 @@ export class WasmStatement implements Statement {
     const { exports, interrupts } = this.#runtime
     interrupts.begin()
     this.#isExecuting = true
-    const code = exports.sqlite3_step(pointer)
+    const code = exports.ql_step(pointer)
     this.#isExecuting = false
     this.#running = code === SQLITE_ROW
     this.#connection.invalidateState()
@@ -294,7 +294,7 @@ export class WasmStatement implements Statement {
     if (this.#closed !== undefined) return
     this.#closed = reason
     // SQLite must not finalize a statement from within a function that it calls: stepOnce does so afterwards.
-    if (this.#runtime.closedReason === undefined && !this.#isExecuting) {
+    if (this.#runtime.closedReason === undefined && !this.#isExecuting && reason !== 'abandoned') {
       this.#runtime.exports.sqlite3_finalize(this.#pointer)
     }
     if (this.#running) this.#connection.invalidateState()
@@ -313,8 +313,9 @@ export class WasmStatement implements Statement {
   }
 
   #encode(parameters: SqlParameters): EncodedParameters {
+    // Each value is read once, before any is encoded: a getter could return a larger value later, or use the engine.
     const ordered = isPositional(parameters)
-      ? parameters
+      ? [...parameters]
       : orderByName(new Map(Object.entries(parameters)), this.parameterNames)
     if (ordered.length !== this.parameterCount) throw this.#wrongCount(ordered.length)
     return encodeParameters(this.#runtime.heap, ordered)
@@ -337,6 +338,7 @@ export class WasmStatement implements Statement {
 
   #bind(pointer: Pointer, { address, bytes }: EncodedParameters): void {
     const given = this.#runtime.heap.u32(address)
+    this.#runtime.interrupts.begin()
     const code = this.#runtime.exports.ql_bind(pointer, address, bytes)
     this.#runtime.heap.trimScratch()
     if (this.#running) this.#connection.invalidateState()

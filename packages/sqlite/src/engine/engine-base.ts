@@ -26,14 +26,19 @@ export interface MemoryUsage {
 export interface EngineBase extends Disposable {
   readonly sqliteVersion: string
   readonly closed: boolean
+  /**
+   * How often the module has trapped. The call that traps throws ClosedError `failed`. A trap in SQLite closes all connections,
+   * and the stores should be verified then. A trap in the page store closes the engine.
+   */
+  readonly traps: number
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
-  /** Maximum duration of one call of SQLite in milliseconds. Undefined: no limit. */
+  /** Maximum duration of one call of SQLite, also of a compilation, in milliseconds. Undefined: no limit. */
   setTimeLimit(timeLimitMs: number | undefined): void
   /**
    * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands. Undefined: no limit. Most steps
-   * take a few tens of nanoseconds.
+   * take a few tens of nanoseconds. It also bounds the work of compilations and of single steps.
    */
   setStepLimit(stepsMax: number | undefined): void
 }
@@ -51,6 +56,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
 
   get closed(): boolean {
     return this.#runtime.closedReason !== undefined
+  }
+
+  get traps(): number {
+    return this.#runtime.traps
   }
 
   memoryUsage(): MemoryUsage {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 7
+export const ABI_VERSION = 8
 export const PAGE_BYTES = 4096
 
 export const SQLITE_OK = 0
@@ -139,6 +139,9 @@ export interface Exports {
   ql_open(store: Pointer, flags: number, out: Pointer): number
   ql_conn_setup(connection: Pointer, flags: number): number
   ql_close(connection: Pointer): number
+  ql_unwound(): Pointer
+  ql_abandon(connection: Pointer): void
+  ql_step(statement: Pointer): number
   ql_conn_profile(connection: Pointer, profile: number): number
   ql_conn_allow_transactions(connection: Pointer, allow: number): void
   ql_denied_reason(connection: Pointer): Pointer
@@ -183,7 +186,6 @@ export interface Exports {
   sqlite3_clear_bindings(statement: Pointer): number
   sqlite3_stmt_readonly(statement: Pointer): number
   sqlite3_stmt_isexplain(statement: Pointer): number
-  sqlite3_step(statement: Pointer): number
   sqlite3_reset(statement: Pointer): number
   sqlite3_finalize(statement: Pointer): number
   sqlite3_limit(connection: Pointer, limit: number, value: number): number

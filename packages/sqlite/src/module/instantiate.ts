@@ -12,11 +12,16 @@ export interface InstantiateOptions {
   readonly now?: (() => number) | undefined
   readonly random?: ((into: Uint8Array) => void) | undefined
   readonly poll: () => number
+  /** May throw, which ends the run: see wasm/src/watchdog.h. */
+  readonly watchdog: () => void
   readonly callFunction: HostFunctionCall
   /** Set in a reader engine, which reads the pages of another instance. */
   readonly remote?: RemotePages | undefined
-  /** Called for every exception that the module throws. Its state is undefined afterwards. Returns the error to throw. */
-  readonly onTrap: (cause: unknown) => Error
+  /**
+   * Called for every exception that leaves the module. Returns the error to throw. `connection` is in an undefined state; if it is
+   * 0, the whole instance is.
+   */
+  readonly onUnwound: (cause: unknown, connection: Pointer) => Error
 }
 
 /** SQLite calls the function that `ql_create_function` registered under `id`. It must not throw. */
@@ -77,6 +82,7 @@ export function instantiate(options: InstantiateOptions): Instance {
       now: options.now ?? Date.now,
       utc_offset: (atMs: number): number => -60 * new Date(atMs).getTimezoneOffset(),
       poll: options.poll,
+      watchdog: options.watchdog,
       call_function: options.callFunction,
       random: (address: number, bytes: number): void => {
         // Copied, because some sources of randomness reject views of shared memory.
@@ -89,7 +95,14 @@ export function instantiate(options: InstantiateOptions): Instance {
   })
   const initialize = instance.exports['_initialize'] as (() => void) | undefined
   initialize?.()
-  const exports = guardExports(instance.exports, options.onTrap)
+  const stack = instance.exports['__stack_pointer'] as { value: number }
+  const emptyStack = stack.value
+  const unwound = instance.exports['ql_unwound'] as () => Pointer
+  const exports = guardExports(instance.exports, (cause) => {
+    const connection = unwound() >>> 0
+    if (connection !== 0) stack.value = emptyStack
+    return options.onUnwound(cause, connection)
+  })
   assert(exports.ql_abi() === ABI_VERSION, 'module and package have the same ABI version')
   assert(exports.sqlite3_initialize() === SQLITE_OK, 'SQLite initialises')
   return { exports, memory }

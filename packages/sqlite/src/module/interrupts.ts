@@ -1,6 +1,13 @@
 // Interrupts statements that run too long, or that the host cancels. WebAssembly cannot be stopped from outside, so SQLite
-// calls `poll` after every thousand steps of its virtual machine.
-import type { InterruptReason } from '../errors.ts'
+// calls `poll` after every thousand steps of its virtual machine, and `watchdog` from its loops.
+import { type InterruptReason, SqliteError } from '../errors.ts'
+import { SQLITE_INTERRUPT } from './abi.ts'
+
+/**
+ * Calls of `watchdog` for which an overdue run may continue, about a millisecond in all. Most runs reach a poll by then, where
+ * SQLite ends them without losing the connection.
+ */
+const GRACE_CALLS = 8
 
 export interface InterruptSources {
   readonly flag?: Int32Array | undefined
@@ -10,12 +17,14 @@ export interface InterruptSources {
 
 export class Interrupts {
   timeLimitMs: number | undefined = undefined
-  /** The number of polls after which a run is interrupted. */
+  /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
   pollLimit: number = Infinity
 
   readonly #sources: InterruptSources
   #startedMs: number | undefined
   #polls = 0
+  #watchdogCalls = 0
+  #overdueCalls = 0
   #reason: InterruptReason | undefined
 
   constructor(sources: InterruptSources) {
@@ -26,30 +35,49 @@ export class Interrupts {
   begin(): void {
     this.#startedMs = undefined
     this.#polls = 0
+    this.#watchdogCalls = 0
+    this.#overdueCalls = 0
     this.#reason = undefined
   }
 
-  /** Why the run that just ended was interrupted. */
-  get reason(): InterruptReason | undefined {
-    return this.#reason
+  /** The error of a run that was interrupted. */
+  error(): SqliteError {
+    const interruptedBy = this.#reason
+    this.#reason = undefined
+    const message = {
+      flag: 'interrupted',
+      'step-limit': 'interrupted: the statement exceeded its step limit',
+      'time-limit': `interrupted: the statement ran longer than ${this.timeLimitMs} ms without a pause`,
+    }[interruptedBy ?? 'flag']
+    return new SqliteError(message, { code: SQLITE_INTERRUPT, interruptedBy })
+  }
+
+  /** True if the last run had to be interrupted. Virtual tables report that with codes of their own. */
+  get wasInterrupted(): boolean {
+    return this.#reason !== undefined
   }
 
   /** Returns nonzero to interrupt the run. */
   poll(): number {
+    this.#reason = this.#whyOverdue(++this.#polls)
+    return this.#reason === undefined ? 0 : 1
+  }
+
+  /** Ends a run that is overdue and does not poll. @throws SqliteError SQLITE_INTERRUPT, through the frames of SQLite */
+  watchdog(): void {
+    const reason = this.#whyOverdue(++this.#watchdogCalls)
+    if (reason === undefined || ++this.#overdueCalls <= GRACE_CALLS) return
+    this.#reason = reason
+    throw this.error()
+  }
+
+  #whyOverdue(calls: number): InterruptReason | undefined {
     const { flag, onPoll, monotonicMs } = this.#sources
-    if ((flag !== undefined && Atomics.load(flag, 0) !== 0) || onPoll?.() === true) {
-      this.#reason = 'flag'
-      return 1
-    }
-    if (++this.#polls >= this.pollLimit) {
-      this.#reason = 'step-limit'
-      return 1
-    }
-    if (this.timeLimitMs === undefined) return 0
+    if ((flag !== undefined && Atomics.load(flag, 0) !== 0) || onPoll?.() === true) return 'flag'
+    if (calls >= this.pollLimit) return 'step-limit'
+    if (this.timeLimitMs === undefined) return undefined
     const nowMs = monotonicMs()
     this.#startedMs ??= nowMs
-    if (nowMs - this.#startedMs < this.timeLimitMs) return 0
-    this.#reason = 'time-limit'
-    return 1
+    return nowMs - this.#startedMs < this.timeLimitMs ? undefined : 'time-limit'
   }
 }

@@ -1,12 +1,15 @@
 // A module instance with its memory and interrupts. All stores, connections and statements of an engine use it.
 import type { Exports, Pointer } from './abi.ts'
-import { ClosedError, type ClosedReason } from '../errors.ts'
+import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate } from './instantiate.ts'
 import { type InterruptSources, Interrupts } from './interrupts.ts'
 import type { RemotePages } from '../engine/page-reader.ts'
 
-export type RuntimeOptions = Omit<InstantiateOptions, 'poll' | 'callFunction' | 'onTrap'> &
+export type RuntimeOptions = Omit<
+  InstantiateOptions,
+  'poll' | 'watchdog' | 'callFunction' | 'onUnwound'
+> &
   InterruptSources
 
 /** `values` is the address of `count` pointers to SQLite's values. It must not throw. */
@@ -18,6 +21,10 @@ export class Runtime {
   readonly interrupts: Interrupts
   /** SQL functions in JavaScript, by the id that `ql_create_function` was given. */
   readonly functions: Map<number, HostFunction> = new Map()
+  /** The open connections, by address. */
+  readonly connections: Map<Pointer, { abandon(): void }> = new Map()
+  /** The number of traps so far. */
+  traps = 0
   readonly #remote: RemotePages | undefined
   #closed: ClosedReason | undefined
   #cause: unknown
@@ -29,7 +36,8 @@ export class Runtime {
       ...options,
       poll: () => this.interrupts.poll(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
-      onTrap: (cause) => this.#trap(cause),
+      watchdog: () => this.interrupts.watchdog(),
+      onUnwound: (cause, connection) => this.#recover(cause, connection),
     })
     this.exports = exports
     this.heap = new Heap(memory, exports)
@@ -55,8 +63,21 @@ export class Runtime {
     this.#closed ??= 'disposed'
   }
 
-  /** A trap leaves SQLite in an undefined state, so the engine is closed. */
-  #trap(cause: unknown): ClosedError {
+  /** Discards what an exception has left in an undefined state. Returns the error for the caller. */
+  #recover(cause: unknown, connection: Pointer): Error {
+    const running = this.connections.get(connection)
+    if (running && cause instanceof SqliteError) {
+      running.abandon()
+      return cause
+    }
+    this.traps++
+    if (!running || this.#closed) return this.#fail(cause)
+    // Unlike the watchdog, a trap is the result of a bug, which may have changed the caches of other connections.
+    for (const open of this.connections.values()) open.abandon()
+    return new ClosedError('connection', 'failed', { cause })
+  }
+
+  #fail(cause: unknown): ClosedError {
     if (this.#closed !== 'failed') {
       this.#closed = 'failed'
       this.#cause = cause

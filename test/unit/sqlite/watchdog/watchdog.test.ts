@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest'
+import { SLOW_STATEMENTS } from '../../../support/engine/slow-statements.ts'
+import { openDatabase, openReader, openWriter, thrownBy, value } from '../support.ts'
+
+/** A clock that advances whenever it is read. */
+function countingClock(): () => number {
+  let nowMs = 0
+  return () => nowMs++
+}
+
+test.each(Object.entries(SLOW_STATEMENTS))(
+  '%s: is stopped, and leaves nothing behind',
+  async (_, sql) => {
+    using database = await openDatabase({ monotonicMs: countingClock() })
+    const { engine, store, writer } = database
+    writer.exec('CREATE TABLE t (v); INSERT INTO t VALUES (1), (2)')
+    store.publish(2)
+    const bystander = openReader(store).cached('SELECT v FROM t')
+    bystander.step(1)
+    const attempt = (): number => {
+      using connection = openWriter(store)
+      connection.exec('BEGIN; DELETE FROM t')
+      engine.setTimeLimit(300)
+      expect(thrownBy(() => connection.exec(sql))).toMatchObject({ interruptedBy: 'time-limit' })
+      connection[Symbol.dispose]()
+      return engine.memoryUsage().allocatedBytes
+    }
+    const allocatedBytes = attempt()
+    expect(attempt()).toBe(allocatedBytes)
+    expect(bystander.step(1).rows).toEqual([[2]])
+    expect(value(writer, 'SELECT count(*) FROM t')).toBe(2)
+    expect(store.info()).toMatchObject({ writing: false, speculativeCount: 0 })
+  },
+)
+
+test('a write that traps at any point changes nothing, and its memory is freed', async () => {
+  let pollsLeft = Infinity
+  const onPoll = (): boolean => {
+    if (--pollsLeft === 0) throw new Error('planted trap')
+    return false
+  }
+  using database = await openDatabase({ onPoll })
+  const { engine, store } = database
+  database.writer.exec('CREATE VIRTUAL TABLE f USING fts5(v)')
+  store.publish(1)
+  const write = (): void => {
+    using writer = openWriter(store)
+    writer.exec(`PRAGMA cache_size = 5;
+      WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 600)
+      INSERT INTO f SELECT i || ' ' || hex(zeroblob(200)) || i FROM n`)
+  }
+  for (let polls = 1; store.speculativeCount === 0; polls++) {
+    pollsLeft = polls
+    try {
+      write()
+    } catch (error) {
+      expect(error).toMatchObject({ reason: 'failed' })
+      expect(store.info()).toMatchObject({ speculativeCount: 0, connections: 0, pinnedVersions: 0 })
+    }
+  }
+  pollsLeft = Infinity
+  expect(engine.traps).toBeGreaterThan(30)
+  expect(engine.memoryUsage().allocatedBytes).toBeLessThan(2 << 20)
+  expect(value(openWriter(store), 'PRAGMA integrity_check')).toBe('ok')
+})
+
+test('a step limit bounds a compilation', async () => {
+  using database = await openDatabase()
+  database.engine.setStepLimit(4_000)
+  const compile = (): unknown =>
+    database.writer.prepare(SLOW_STATEMENTS['common table expressions']!)
+  expect(thrownBy(compile)).toMatchObject({ interruptedBy: 'step-limit' })
+})
+
+test('parameters that change while they are read do not overwrite memory', async () => {
+  using database = await openDatabase()
+  let reads = 0
+  const get = (): string => (reads++ === 0 ? 'x' : 'x'.repeat(4 << 20))
+  const parameters = Object.defineProperty([''], 0, { get })
+  expect(database.writer.cached('SELECT length(?)').get(parameters)).toEqual([1])
+})
