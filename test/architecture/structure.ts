@@ -25,7 +25,17 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'monitoring',
     'api',
   ],
-  sql: ['.', 'service', 'client', 'databases', 'writer', 'reader', 'execution', 'protocol'],
+  sql: [
+    '.',
+    'service',
+    'client',
+    'databases',
+    'writer',
+    'reader',
+    'import',
+    'execution',
+    'protocol',
+  ],
 }
 
 const SOURCES = filesBelow('packages', '.ts').filter((path) => /^packages\/[^/]+\/src\//.test(path))

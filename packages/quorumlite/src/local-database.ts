@@ -18,7 +18,8 @@ import { openWaSqlite, type WaSqlite } from './wa-sqlite.ts'
  * each other. A long read blocks the calling thread: use `query()` of the database for it.
  *
  * Every method throws QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (it writes), PARAMETER_COUNT, PARAMETER_TYPE,
- * INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD, DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED.
+ * INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD, DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED,
+ * ENGINE_FAILED.
  *
  * @example
  * const { position } = await db.execute('insert into job (state) values (?)', ['new'])
@@ -149,6 +150,7 @@ class NodeLocalDatabase implements LocalDatabase {
   }
 
   read<T>(sql: string, work: (connection: Connection) => T): T {
+    if (this.#connection?.closed && !this.#isInSnapshot) this.#connection = undefined
     return this.#retryReplaced(sql, () =>
       work((this.#connection ??= this.#databases.connect(this.#name))),
     )

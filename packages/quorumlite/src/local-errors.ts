@@ -11,6 +11,7 @@ export function isGone(error: unknown): boolean {
 }
 
 export function snapshotGone(cause: unknown): QuorumliteError {
-  const message = 'the snapshot is gone: the database was replaced'
+  const message =
+    'the snapshot is gone: the database was replaced, or a statement had to be stopped'
   return new QuorumliteError('SNAPSHOT_TOO_OLD', message, { cause })
 }

@@ -90,7 +90,7 @@ export async function openWaSqlite(databases: LocalDatabases, name: string): Pro
 function connector(databases: LocalDatabases, name: string): () => Connection {
   let connection: Connection | undefined
   return () => {
-    if (connection && isAlive(connection)) return connection
+    if (connection && !connection.closed && isAlive(connection)) return connection
     connection?.[Symbol.dispose]()
     connection = databases.connect(name)
     connection.setAllowTransactions(true)

@@ -32,6 +32,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Make the statement cheaper, or run it as a read on a node that is not the leader.',
   },
+  ENGINE_FAILED: {
+    retryable: false,
+    hint: 'The request changed nothing, and the node recovers by itself. Do not repeat the statement: report it as a bug.',
+  },
   TOO_MANY_REQUESTS: {
     retryable: true,
     hint: 'Wait for earlier requests to be answered before sending more.',

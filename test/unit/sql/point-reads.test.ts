@@ -10,6 +10,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PointReads } from '../../../packages/sql/src/client/point-reads.ts'
 import type { SqlClient } from '../../../packages/sql/src/client/sql-client.ts'
 import { POINT_READ } from '../../../packages/sql/src/reader/point-reader.ts'
+import { SLOW_STATEMENTS } from '../../support/engine/slow-statements.ts'
 import { TestWorker, MAIN, sql } from './support/sql-worker.ts'
 
 let worker: TestWorker
@@ -93,7 +94,9 @@ function read(
   parameters: SqlParameters = [],
   database = MAIN,
 ): SqlValue[][] | undefined {
-  const rows = points.query(database, encodeStatement(sql(text, parameters)))
+  const statement = encodeStatement(sql(text, parameters))
+  points.noteAnswered(statement)
+  const rows = points.query(database, statement)
   return rows && decodeRows(rows.cells, rows.rowCount, rows.columns)
 }
 
@@ -274,4 +277,16 @@ test('a reader that fails is detached, and the SQL worker runs the queries', asy
   expect(read('SELECT id FROM t WHERE id = 1')).toBeUndefined()
   await worker.runPending()
   expect(worker.engine.attachReader()).toBe(0)
+})
+
+test('a text that the SQL worker has not answered is not compiled', () => {
+  expect(points.query(MAIN, encodeStatement(sql('SELECT v FROM t WHERE id = 1')))).toBeUndefined()
+  expect(engine.memoryUsage().connections).toBe(0)
+})
+
+test('a known text that has become slow to compile is given up, and other reads resume', async () => {
+  await commit(`CREATE VIEW slow AS ${SLOW_STATEMENTS['common table expressions']}`)
+  expect(read('SELECT * FROM slow')).toBeUndefined()
+  const reads = Array.from({ length: 1000 }, () => read('SELECT v FROM t WHERE id = 1'))
+  expect([reads[0], reads.at(-1)]).toEqual([undefined, [['value 1']]])
 })

@@ -222,8 +222,9 @@ export class ExactlyOnceRequests {
     this.#router.noteFailure(connection, error)
     if (deadline.reason) return this.#outcomes.resolveEnded(number, deadline.reason, error)
     const outcome = await this.#outcomes.resolve(number, deadline, error)
-    if (outcome.result.kind === 'notExecuted') throw notExecuted(error)
-    return outcome
+    if (outcome.result.kind !== 'notExecuted') return outcome
+    // NOT_EXECUTED would make the transaction run again.
+    throw error.code === 'ENGINE_FAILED' ? error : notExecuted(error)
   }
 
   #complete(number: SequenceNumber, { position, result }: RecordedOutcome): RecordedOutcome {
@@ -253,6 +254,8 @@ const UNCERTAIN_CODES: ReadonlySet<ErrorCode> = new Set([
   'CLOSED',
   'REMOVED',
   'INTERNAL',
+  // Asking for the outcome records it, so that no late copy reaches the engine of the next leader.
+  'ENGINE_FAILED',
   'DISK_FULL',
   'STORAGE_DAMAGED',
   'FORMAT_VERSION',

@@ -1,7 +1,7 @@
 import type { Engine } from '@quorumlite/sqlite'
 import { createInlinePorts, type PortDelay } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
-import { createNodeEngine, serveSql, type SqlService } from '@quorumlite/sql/service'
+import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { LocalDatabases, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
@@ -28,7 +28,7 @@ export async function openInlineNode(
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const databases: InlineDatabases = new InlineDatabases((id) => sql.loadDatabase(id))
   const sqlOptions = { port: sqlPort, options, clock, random, storeListener: databases }
-  const sql: SqlService = serveSql(sqlOptions, engine)
+  const sql: SqlSupervisor = new SqlSupervisor(sqlOptions, engine)
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))
   try {
@@ -45,13 +45,13 @@ export class InlineNode implements Node {
   readonly info: NodeInfo
   readonly failed: Promise<Error>
   readonly server: NodeServer
-  readonly #sql: SqlService
+  readonly #sql: SqlSupervisor
   readonly #databases: InlineDatabases
   readonly #platform: InlinePlatform
 
   constructor(
     server: NodeServer,
-    sql: SqlService,
+    sql: SqlSupervisor,
     databases: InlineDatabases,
     failed: Promise<Error>,
     platform: InlinePlatform,

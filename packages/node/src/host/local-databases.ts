@@ -36,43 +36,108 @@ export async function openSharedMemoryDatabases(
   { timeLimitMs = TIME_LIMIT_MS }: LocalDatabasesOptions,
   applied: AppliedPosition = new AppliedPosition(),
 ): Promise<LocalDatabases> {
-  const directory = new StoreDirectory()
-  const send = (command: AddressCommand): void => port.postMessage([command])
-  let receive: (batch: readonly AddressReport[]) => void = () => undefined
-  const attached = new Promise<AddressReport | undefined>((resolve) => {
-    receive = (batch) => {
-      for (const report of batch) {
-        if (report.kind === 'databaseAddress') directory.update(report)
-        else resolve(report)
-      }
-    }
-    port.on('message', receive)
-    port.on('close', () => resolve(undefined))
-  })
-  send({ kind: 'attachReader', requestId: 0 })
-  const found = await attached
-  // The port does not keep the process of the application running.
-  port.unref()
-  if (found?.kind !== 'readerAttached') {
-    const hint = 'Use query(), which needs no memory in this thread.'
-    throw new QuorumliteError('UNAVAILABLE', 'the node does not share its memory', { hint })
+  const databases = new AttachedDatabases(port, applied, timeLimitMs)
+  try {
+    await databases.attach()
+  } finally {
+    // The port does not keep the process of the application running.
+    port.unref()
   }
-  const onClose = (): void => send({ kind: 'detachReader', reader: found.reader })
-  const engine = await openReader(found).catch((cause: unknown) => {
-    onClose()
-    throw cause
-  })
-  engine.setTimeLimit(timeLimitMs)
-  const receivePending = (): void => {
+  return databases
+}
+
+/** Keeps a reader engine attached to the SQL worker: starts a new one when this one or that of the worker has failed. */
+class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
+  readonly #port: MessagePort
+  readonly #applied: AppliedPosition
+  readonly #timeLimitMs: number
+  readonly #directory = new StoreDirectory()
+  #current: SharedMemoryDatabases | undefined
+  /** The request id of the last `attach`, which supersedes earlier ones. */
+  #attempt = 0
+  #onAnswer: (answer: AddressReport | undefined) => void = () => undefined
+  #closed = false
+
+  constructor(port: MessagePort, applied: AppliedPosition, timeLimitMs: number) {
+    this.#port = port
+    this.#applied = applied
+    this.#timeLimitMs = timeLimitMs
+    port.on('message', (batch: AddressReport[]) => this.#receive(batch))
+    port.on('close', () => this.#onAnswer(undefined))
+  }
+
+  /** @throws QuorumliteError UNAVAILABLE */
+  async attach(): Promise<void> {
+    const requestId = ++this.#attempt
+    this.#onAnswer(undefined)
+    this.send({ kind: 'attachReader', requestId })
+    const answer = await new Promise<AddressReport | undefined>(
+      (resolve) => (this.#onAnswer = resolve),
+    )
+    if (requestId !== this.#attempt) return
+    if (answer?.kind !== 'readerAttached') {
+      const hint = 'Use query(), which needs no memory in this thread.'
+      throw new QuorumliteError('UNAVAILABLE', 'the node does not share its memory', { hint })
+    }
+    const engine = await openReader(answer)
+    if (this.#closed || requestId !== this.#attempt) return engine[Symbol.dispose]()
+    engine.setTimeLimit(this.#timeLimitMs)
+    this.#current = new SharedMemoryDatabases(
+      engine,
+      answer.reader,
+      this.#directory,
+      this,
+      this.#applied,
+      this.#timeLimitMs,
+    )
+  }
+
+  connect(database: string): Connection {
+    if (this.#closed) throw closed()
+    if (this.#current?.isClosed) this.#reattach()
+    if (this.#current) return this.#current.connect(database)
+    throw new QuorumliteError('UNAVAILABLE', 'SQLite is being restarted after a failure')
+  }
+
+  pointRead(database: string, statement: Statement): LocalPointRows | undefined {
+    return this.#current?.pointRead(database, statement)
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#detach()
+  }
+
+  send(command: AddressCommand): void {
+    this.#port.postMessage([command])
+  }
+
+  receivePending(): void {
     for (;;) {
-      const received = receiveMessageOnPort(port) as { message: AddressReport[] } | undefined
+      const received = receiveMessageOnPort(this.#port) as { message: AddressReport[] } | undefined
       if (!received) return
-      receive(received.message)
+      this.#receive(received.message)
     }
   }
-  const requestLoad = (database: number): void => send({ kind: 'loadDatabase', database })
-  const worker = { receivePending, requestLoad, onClose }
-  return new SharedMemoryDatabases(engine, directory, worker, applied, timeLimitMs)
+
+  #receive(batch: readonly AddressReport[]): void {
+    for (const report of batch) {
+      if (report.kind === 'databaseAddress') this.#directory.update(report)
+      else if (report.kind === 'engineFailed') this.#reattach()
+      else if (report.requestId === this.#attempt) this.#onAnswer(report)
+    }
+  }
+
+  #reattach(): void {
+    this.#detach()
+    // Without memory for a new engine, `connect` keeps throwing UNAVAILABLE.
+    if (!this.#closed) this.attach().catch(() => undefined)
+  }
+
+  #detach(): void {
+    this.#current?.close()
+    this.#current = undefined
+  }
 }
 
 /** The addresses of the databases in the memory of the SQL worker, by name. */
@@ -104,14 +169,14 @@ class StoreDirectory {
 /** The connection to the SQL worker. */
 interface SqlWorkerPort {
   /** Processes reports that were posted already. A caller that blocks its thread gets no events. */
-  readonly receivePending: () => void
-  /** Asks for an evicted database to be loaded. */
-  readonly requestLoad: (database: number) => void
-  readonly onClose: () => void
+  receivePending(): void
+  send(command: AddressCommand): void
 }
 
+/** The databases as one reader engine sees them. */
 class SharedMemoryDatabases implements LocalDatabases {
   readonly #engine: ReaderEngine
+  readonly #reader: number
   readonly #directory: StoreDirectory
   readonly #worker: SqlWorkerPort
   readonly #applied: AppliedPosition
@@ -122,12 +187,14 @@ class SharedMemoryDatabases implements LocalDatabases {
 
   constructor(
     engine: ReaderEngine,
+    reader: number,
     directory: StoreDirectory,
     worker: SqlWorkerPort,
     applied: AppliedPosition,
     timeLimitMs: number,
   ) {
     this.#engine = engine
+    this.#reader = reader
     this.#directory = directory
     this.#worker = worker
     this.#applied = applied
@@ -136,18 +203,20 @@ class SharedMemoryDatabases implements LocalDatabases {
     directory.onEvicted = (name) => this.#close(name)
   }
 
+  get isClosed(): boolean {
+    return this.#engine.closed
+  }
+
   connect(database: string): Connection {
-    if (this.#engine.closed) throw closed()
-    const { receivePending, requestLoad } = this.#worker
     const endMs = systemClock.nowMs() + this.#timeLimitMs
     let isRequested = false
     for (;;) {
-      receivePending()
+      this.#worker.receivePending()
       const { database: id, store: address } = this.#directory.get(database)
       const isEvicted = address === 'evicted'
       const store = isEvicted ? undefined : this.#open(address, database)
       if (store) return store.connect({ profile: 'reader' })
-      if (isEvicted && !isRequested) requestLoad(id)
+      if (isEvicted && !isRequested) this.#worker.send({ kind: 'loadDatabase', database: id })
       isRequested = isEvicted
       if (systemClock.nowMs() >= endMs) throw isEvicted ? beingLoaded(database) : absent(database)
       // Blocks this thread while the workers load the database, since `connect` is synchronous.
@@ -174,9 +243,8 @@ class SharedMemoryDatabases implements LocalDatabases {
   }
 
   close(): void {
-    if (this.#engine.closed) return
     this.#engine[Symbol.dispose]()
-    this.#worker.onClose()
+    this.#worker.send({ kind: 'detachReader', reader: this.#reader })
   }
 
   /** To compile a statement that is used once takes longer than to send it to the node. */

@@ -84,6 +84,7 @@ export class ResultStream {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
       const { columns, rowCount, cells, last } = report
+      if (last) points.noteAnswered(statement)
       this.#sendRows({ columns, rowCount, cells, last, unfinished: false, ...this.#getOrigin() })
     })
   }

@@ -1,7 +1,7 @@
 import type { ReaderEngine, StoreAddress } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
 import { decodeStatement, QuorumliteError } from '@quorumlite/wire'
-import { POINT_READ, type PointRows } from '../reader/point-reader.ts'
+import { POINT_READ, TEXT_UNITS_MAX, type PointRows } from '../reader/point-reader.ts'
 import { PointReaderCache } from '../reader/point-reader-cache.ts'
 import type { ReaderAttached } from '../protocol/address-messages.ts'
 import type { SqlClient } from './sql-client.ts'
@@ -19,6 +19,7 @@ export interface PointReadsOptions {
 
 /** The page caches of all databases, and the memory of SQLite itself. */
 const MEMORY_BYTES_MAX = 128 * 1024 * 1024
+const KNOWN_TEXTS_MAX = 1024
 
 /**
  * Runs reads that end within microseconds in this thread, which saves two messages to the SQL worker.
@@ -27,15 +28,20 @@ const MEMORY_BYTES_MAX = 128 * 1024 * 1024
  * That holds because all reports are ordered: when an index is known to be published, so are all
  * changes of databases before it. A store whose closing was not reported yet cannot be read, or has a
  * later state than that index.
+ *
+ * Only texts that the SQL worker has answered are compiled here, and the step limit bounds their compilation as well.
  */
 export class PointReads {
   readonly #env: PointReadsOptions
   readonly #stores = new Map<number, StoreAddress>()
+  readonly #knownTexts = new Set<string>()
   #engine: ReaderEngine | undefined
   #readers: PointReaderCache<number> | undefined
   /** The number of the reader in the SQL worker. */
   #number = 0
   #closed = false
+  /** Counts the failures of the engine of the SQL worker. */
+  #generation = 0
   #attaching: Promise<void> | undefined
 
   constructor(env: PointReadsOptions) {
@@ -44,6 +50,11 @@ export class PointReads {
       this.#readers?.forget(database)
       if (typeof store === 'object') this.#stores.set(database, store)
       else this.#stores.delete(database)
+    })
+    env.sql.on('engineFailed', () => {
+      this.#generation++
+      this.#attaching = undefined
+      this.#release()
     })
   }
 
@@ -60,13 +71,28 @@ export class PointReads {
       return undefined
     }
     const address = this.#stores.get(database)
-    const rows = address && this.#readers.query(database, address, decodeStatement(statement))
+    if (!address || statement.length > POINT_READ.valueBytesMax) return undefined
+    const decoded = decodeStatement(statement)
+    if (!this.#knownTexts.has(decoded.sql)) return undefined
+    const rows = this.#readers.query(database, address, decoded)
     if (this.#engine.closed) this.#detach()
     return rows
   }
 
+  /** The SQL worker has answered this query without an error. */
+  noteAnswered(statement: Uint8Array): void {
+    if (!this.#env.openReader || statement.length > POINT_READ.valueBytesMax) return
+    const { sql } = decodeStatement(statement)
+    if (this.#knownTexts.size >= KNOWN_TEXTS_MAX) this.#knownTexts.clear()
+    if (sql.length <= TEXT_UNITS_MAX) this.#knownTexts.add(sql)
+  }
+
   close(): void {
     this.#closed = true
+    this.#release()
+  }
+
+  #release(): void {
     this.#readers = undefined
     this.#stores.clear()
     this.#engine?.[Symbol.dispose]()
@@ -76,18 +102,20 @@ export class PointReads {
   async #attach(): Promise<void> {
     const { sql, openReader } = this.#env
     if (!openReader || this.#closed) return
+    const generation = this.#generation
     let attached: ReaderAttached | undefined
     try {
       attached = await sql.request({ kind: 'attachReader' }, 'readerAttached')
       const engine = await openReader(attached)
-      if (this.#closed) return engine[Symbol.dispose]()
+      if (this.#closed || generation !== this.#generation) return engine[Symbol.dispose]()
       engine.setStepLimit(POINT_READ.stepsMax)
       engine.setMemoryLimit(MEMORY_BYTES_MAX)
       this.#engine = engine
       this.#readers = new PointReaderCache(engine, () => this.#env.clock.nowMs())
       this.#number = attached.reader
     } catch (cause) {
-      if (attached) sql.send({ kind: 'detachReader', reader: attached.reader })
+      if (attached && generation === this.#generation)
+        sql.send({ kind: 'detachReader', reader: attached.reader })
       // There is no memory for the reader, or it is not shared: the SQL worker runs all reads.
       if (!(cause instanceof QuorumliteError)) this.#env.onFailure(cause)
     }

@@ -48,6 +48,10 @@ export class SqlClient {
       for (const report of batch) this.#deliver(report)
       this.#emit({ kind: 'batchEnd' })
     })
+    // The service that had these requests has stopped.
+    this.on('engineFailed', () =>
+      this.refuseAll(new QuorumliteError('DIVERGED', 'the engine of this node has crashed')),
+    )
     port.onClosed((cause) => {
       this.#emit({ kind: 'workerExited', cause })
       this.close(cause)

@@ -62,6 +62,12 @@ export class PageAddresses {
     this.#hostThread?.onStore(database, name, state)
   }
 
+  /** Withdraws all addresses, without using the engine. */
+  onEngineFailed(): void {
+    for (const [name, { database }] of this.#newest) this.onClosing(database, name, undefined)
+    this.#report({ kind: 'engineFailed' })
+  }
+
   /** All databases were dropped. The host thread gets no new ones until `endReplay`. */
   beginReplay(): void {
     this.#isReplaying = true
@@ -91,11 +97,18 @@ export function connectHostThread(
   engine: Engine,
   loadDatabase: (database: number) => void,
 ): StoreListener {
+  // The host thread may still detach a reader of an engine that has failed.
+  const readers = new Set<number>()
+  const attach = (requestId: number): void => {
+    const answer = attachReader(engine, requestId)
+    if (answer.kind === 'readerAttached') readers.add(answer.reader)
+    port.post(answer)
+  }
   port.onBatch((batch) => {
     for (const command of batch) {
-      if (command.kind === 'attachReader') port.post(attachReader(engine, command.requestId))
+      if (command.kind === 'attachReader') attach(command.requestId)
       else if (command.kind === 'loadDatabase') loadDatabase(command.database)
-      else engine.detachReader(command.reader)
+      else if (readers.delete(command.reader)) engine.detachReader(command.reader)
     }
   })
   return { onStore: (...store) => port.post(addressOf(...store)) }

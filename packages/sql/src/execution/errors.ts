@@ -95,6 +95,21 @@ export function toCorruptionFailure(error: Error): Failure {
 
 const CORRUPTION_CODES: ReadonlySet<string> = new Set(['DIVERGED', 'BASE_MISMATCH', 'PAGE_DAMAGED'])
 
+/** The WebAssembly module has trapped. */
+export function isTrap(error: unknown): error is ClosedError & { reason: 'failed' } {
+  return error instanceof ClosedError && error.reason === 'failed'
+}
+
+/** SQLite has found an error by itself, and was not interrupted: the connection is open, and another attempt is cheap. */
+export function isOrdinarySqlError(error: unknown): boolean {
+  return error instanceof SqliteError && error.interruptedBy === undefined
+}
+
+/** The request has used up its time, or has crashed SQLite. It must not run again. */
+export function wasStopped({ code }: Failure): boolean {
+  return code === 'INTERRUPTED' || code === 'ENGINE_FAILED'
+}
+
 /** The page store found no memory, and has changed nothing. */
 export function isOutOfMemory(error: unknown): error is PageStoreError {
   return error instanceof PageStoreError && error.code === 'NO_MEMORY'
@@ -122,16 +137,17 @@ function toQuorumliteError(error: unknown, source: FailureSource): QuorumliteErr
     return new QuorumliteError(error.code, error.message, { cause: error })
   }
   if (error instanceof SqliteError) return fromSqlite(error, source)
-  if (
-    source.readOnly &&
-    error instanceof ClosedError &&
-    error.reason !== 'disposed' &&
-    error.reason !== 'failed'
-  ) {
+  if (isTrap(error)) {
+    const message = `SQLite crashed while it ran the request: ${String(error.cause)}`
+    return new QuorumliteError('ENGINE_FAILED', message, { cause: error })
+  }
+  if (!(error instanceof ClosedError)) throw error
+  if (source.readOnly && error.reason !== 'disposed') {
     // The snapshot of the read was closed: its database was replaced, or memory was low.
     return new QuorumliteError('SNAPSHOT_TOO_OLD', error.message, { cause: error })
   }
-  throw error
+  if (error.reason !== 'abandoned') throw error
+  return new QuorumliteError('TRANSACTION_LOST', error.message, { cause: error })
 }
 
 function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError {

@@ -8,12 +8,19 @@ export class Scheduler {
   readonly clock: Clock
   readonly #sliceMs: number
   readonly #onError: (error: unknown) => void
+  readonly #afterTask: () => void
   #sliceEndsAtMs = 0
   #atSliceEnd: (() => void)[] = []
   #tasks = 0
   #isStopped = false
 
-  constructor(clock: Clock, sliceMs: number, onError: (error: unknown) => void) {
+  constructor(
+    clock: Clock,
+    sliceMs: number,
+    onError: (error: unknown) => void,
+    afterTask: () => void = () => undefined,
+  ) {
+    this.#afterTask = afterTask
     this.clock = clock
     this.#sliceMs = sliceMs
     this.#onError = onError
@@ -73,6 +80,7 @@ export class Scheduler {
     this.#tasks++
     try {
       work(message)
+      this.#afterTask()
     } catch (error) {
       this.#onError(error)
     }

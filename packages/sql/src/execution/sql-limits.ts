@@ -23,6 +23,10 @@ export interface SqlLimits {
   readonly statementTimeLimitMs: number
   /** The same for VACUUM, REINDEX, ANALYZE, and CREATE INDEX, which cannot be split. */
   readonly maintenanceTimeLimitMs: number
+  /** After a write had to be stopped, further writes of its session are refused for so long. */
+  readonly sessionPauseMs: number
+  /** The check of a file before it is imported, in a reader thread. */
+  readonly importCheckMs: number
   /** A query that takes longer in the SQL worker starts again in a reader thread. */
   readonly shortReadMs: number
   /** One run of SQLite in a reader thread, which blocks the other reads of that thread. */
@@ -79,6 +83,8 @@ export const DEFAULT_SQL_LIMITS: SqlLimits = checkedSqlLimits({
   stepResultBytesMax: 8 * MIB,
   statementTimeLimitMs: 1_000,
   maintenanceTimeLimitMs: 60_000,
+  sessionPauseMs: 250,
+  importCheckMs: 20_000,
   shortReadMs: 2,
   readerTimeLimitMs: 60_000,
   readerMemoryBytesMax: 1024 * MIB,

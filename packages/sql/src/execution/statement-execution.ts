@@ -1,10 +1,10 @@
-import { SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
+import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
 } from '@quorumlite/wire'
-import { RowError } from './errors.ts'
+import { RowError, isOrdinarySqlError } from './errors.ts'
 import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
 import { firstWord, mayHoldOtherThanOne } from './sql-text.ts'
 
@@ -22,7 +22,7 @@ export function prepareOne(connection: Connection, sql: string): Statement | und
   try {
     return connection.cached(sql)
   } catch (error) {
-    if (!(error instanceof SqliteError) || !mayHoldOtherThanOne(sql)) throw error
+    if (!isOrdinarySqlError(error) || !mayHoldOtherThanOne(sql)) throw error
     return undefined
   }
 }

@@ -38,4 +38,8 @@ export interface DatabaseAddress {
   /** 'evicted': `loadDatabase` brings the pages back. Undefined: the database was dropped or replaced. */
   readonly store: StoreAddress | 'evicted' | undefined
 }
-export type AddressReport = ReaderAttached | DatabaseAddress | Refused
+/** The shared memory is not used any more, and all addresses were withdrawn. Readers have to attach again. */
+export interface EngineFailed {
+  readonly kind: 'engineFailed'
+}
+export type AddressReport = EngineFailed | ReaderAttached | DatabaseAddress | Refused

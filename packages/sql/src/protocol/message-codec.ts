@@ -31,6 +31,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.u8(Tag.execute)
         writer.number(command.requestId)
         writer.number(command.database)
+        writer.number(command.session ?? 0)
         writer.count(command.count)
         writer.bytes(command.statements)
         return true
@@ -73,6 +74,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           kind: 'execute',
           requestId: reader.number(),
           database: reader.number(),
+          session: reader.number(),
           count: reader.count(),
           statements: reader.bytes(),
         }

@@ -13,6 +13,7 @@ import type {
 export type ReaderCommand =
   | ReaderQuery
   | ReaderBegin
+  | ReaderCheck
   | StepCommand
   | CommitCommand
   | RollbackCommand
@@ -31,6 +32,12 @@ export interface ReaderBegin {
   readonly kind: 'begin'
   readonly requestId: number
   readonly transaction: number
+  readonly store: StoreAddress
+}
+/** Checks the copy of a file before it is imported. Answer: `rolledBack` if it passed, otherwise `refused`. */
+export interface ReaderCheck {
+  readonly kind: 'check'
+  readonly requestId: number
   readonly store: StoreAddress
 }
 /** The store is closed: ends its reads. */

@@ -44,6 +44,8 @@ export interface ExecuteCommand {
   readonly kind: 'execute'
   readonly requestId: number
   readonly database: number
+  /** The session of the client, which is paused if the write has to be stopped. Default: 0, none. */
+  readonly session?: number
   /** As in EncodedWrites. */
   readonly count: number
   readonly statements: Uint8Array
@@ -79,6 +81,9 @@ export interface ImportCommand {
   readonly requestId: number
   readonly database: number
   readonly file: Uint8Array
+  /** Set by the SQL worker when it has checked the file, with what it found. */
+  readonly isChecked?: boolean
+  readonly failure?: Failure | undefined
 }
 /** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; or `refused`. */
 export interface BeginCommand {

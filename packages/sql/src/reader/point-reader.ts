@@ -39,7 +39,7 @@ export const POINT_READ: PointReadLimits = {
 
 /** Texts whose plans are remembered. */
 const PLANS_MAX = 256
-const TEXT_UNITS_MAX = 4 * 1024
+export const TEXT_UNITS_MAX: number = 4 * 1024
 /** A text that is not a point read is checked again after so many queries. */
 const SKIPS = 1_000
 
@@ -57,18 +57,18 @@ interface Plan {
 export class PointReader {
   readonly #store: ReaderStore
   readonly #nowMs: () => number
-  readonly #connection: Connection
+  #connection: Connection
   readonly #plans = new Map<string, Plan>()
   /** The schema for which the plans were made, and a version of the database that has it. */
   #schemaCookie: unknown
   #version = -1
+  #skipsSinceStop = 0
 
   /** `store`: of an engine with a step limit. @throws ClosedError, PageStoreError */
   constructor(store: ReaderStore, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
-    const { valueBytesMax } = POINT_READ
-    this.#connection = store.connect({ profile: 'reader', valueBytesMax })
+    this.#connection = this.#connect()
   }
 
   /** @throws ClosedError if the engine has failed */
@@ -77,6 +77,11 @@ export class PointReader {
     if (sql.length > TEXT_UNITS_MAX) return undefined
     const plan = this.#plans.get(sql)
     if (plan && !plan.isPointRead && plan.skipsLeft-- > 0) return undefined
+    if (this.#connection.closed) {
+      // A statement had to be stopped. The pause keeps a series of them from adding up.
+      if (++this.#skipsSinceStop % SKIPS !== 0) return undefined
+      this.#connection = this.#connect()
+    }
     try {
       const statement = prepareOne(this.#connection, sql)
       if (!statement) return this.#skip(sql)
@@ -92,6 +97,10 @@ export class PointReader {
   close(): void {
     this.#connection[Symbol.dispose]()
     this.#store[Symbol.dispose]()
+  }
+
+  #connect(): Connection {
+    return this.#store.connect({ profile: 'reader', valueBytesMax: POINT_READ.valueBytesMax })
   }
 
   #run(statement: Statement, text: StatementText): PointRows | undefined {

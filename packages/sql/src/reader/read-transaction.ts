@@ -68,7 +68,10 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
       const refusal = toStatementFailure(error, { sql: statement.sql, readOnly: true })
       report({ kind: 'refused', requestId, failure: refusal })
       if (!this.#connection.closed && !this.#connection.autocommit) return
-      transactions.end(this, failure('SNAPSHOT_TOO_OLD', 'the database was replaced by an import'))
+      transactions.end(
+        this,
+        failure('SNAPSHOT_TOO_OLD', 'the database was replaced, or a statement had to be stopped'),
+      )
     }
   }
 

@@ -7,9 +7,11 @@ import {
 } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
 import { QuorumliteError, errorToFailure } from '@quorumlite/wire'
+import { toStatementFailure } from '../execution/errors.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
+import { checkContent } from '../import/content-check.ts'
 import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
@@ -34,7 +36,12 @@ export class ReaderService {
   readonly #stores = new Map<number, { store: ReaderStore; pool: ConnectionPool }>()
 
   constructor({ port, engine, clock, limits, onRun }: ReaderServiceOptions) {
-    const scheduler = new Scheduler(clock, limits.sliceMs, rethrow)
+    const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
+      // Ends the thread after its reports were sent: the read that caused the trap must get its final error.
+      if (!engine.closed) return
+      scheduler.stop()
+      clock.setImmediate(() => rethrow(new Error('its engine has failed')))
+    })
     const report: ReadServices['report'] = (message, transfer) => port.post(message, transfer)
     const snapshots = new SnapshotRegistry(scheduler, limits)
     const transactions = new OpenTransactions(report)
@@ -65,6 +72,8 @@ export class ReaderService {
           this.#onRun(command.requestId)
           beginReadTransaction(this.#services, command.requestId, command.transaction, pool)
         })
+      case 'check':
+        return this.#withPool(command, (pool) => this.#check(command.requestId, pool))
       case 'step':
         this.#onRun(command.requestId)
         return transactions.step(command)
@@ -75,6 +84,19 @@ export class ReaderService {
       case 'closeStore':
         return this.#closeStore(command.storeId)
     }
+  }
+
+  #check(requestId: number, pool: ConnectionPool): void {
+    const { scheduler, limits, report } = this.#services
+    this.#onRun(requestId)
+    try {
+      // The pool is closed with its store after the check.
+      checkContent(this.#engine, pool.acquire(), scheduler.clock, limits)
+      report({ kind: 'rolledBack', requestId })
+    } catch (error) {
+      report({ kind: 'refused', requestId, failure: toStatementFailure(error, {}) })
+    }
+    if (!this.#engine.closed) this.#engine.setTimeLimit(limits.readerTimeLimitMs)
   }
 
   #withPool(

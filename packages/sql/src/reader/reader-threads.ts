@@ -78,6 +78,13 @@ export class ReaderThreads {
     thread.post({ kind: 'begin', requestId, transaction, store: store.address })
   }
 
+  /** Checks the content of a store. The outcome goes to `onChecked`, and is not reported. */
+  check(requestId: number, store: PageStore, onChecked: (failure?: Failure) => void): void {
+    const thread = this.#leastBusy()
+    thread.run(requestId, { store, onChecked })
+    thread.post({ kind: 'check', requestId, store: store.address })
+  }
+
   /** Passes a command on to the thread whose read it concerns. Returns false if there is none. */
   forward(command: Extract<SqlCommand, { kind: ForwardedKind }>): boolean {
     for (const thread of this.#threads) if (thread.forward(command)) return true
@@ -222,7 +229,9 @@ class ReaderThread {
   }
 
   #refuse(requestId: number, why: Failure): void {
+    const onChecked = this.#reads.get(requestId)?.onChecked
     this.#reads.delete(requestId)
+    if (onChecked) return onChecked(why)
     this.#report({ kind: 'refused', requestId, failure: why })
   }
 
@@ -246,6 +255,8 @@ class ReaderThread {
       this.#reads.delete(report.requestId)
       read.onEnd?.()
     }
+    if (read.onChecked)
+      return read.onChecked(report.kind === 'refused' ? report.failure : undefined)
     this.#report(report, transferOf(report))
   }
 }
@@ -255,6 +266,7 @@ interface Read {
   /** The transaction that the request begins. */
   readonly begins?: number
   readonly onEnd?: () => void
+  readonly onChecked?: (failure?: Failure) => void
 }
 
 function transferOf(report: ReaderReport): ArrayBuffer[] {

@@ -1,3 +1,11 @@
+import type { Engine } from '@quorumlite/sqlite'
+import type { Clock, Port } from '@quorumlite/runtime'
+import type { Failure } from '@quorumlite/wire'
+import type { StoreListener } from '../databases/page-addresses.ts'
+import type { SqlLimits } from '../execution/sql-limits.ts'
+import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
+import type { ReaderThreadsOptions } from '../reader/reader-threads.ts'
+
 /** The options of a node that concern its SQL worker. */
 export interface SqlOptions {
   /** False: each commit is published before the next request runs. Slow; a reference for tests. */
@@ -12,4 +20,22 @@ export interface SqlOptions {
     /** A database that was not used for so long may be evicted. */
     readonly evictIdleMs: number
   }
+}
+
+export interface SqlServiceOptions {
+  readonly port: Port<SqlReport, SqlCommand>
+  /** The service closes it. */
+  readonly engine: Engine
+  readonly clock: Clock
+  readonly limits?: Partial<SqlLimits>
+  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
+  readonly pipeline?: boolean
+  /** Runs long reads in threads. Needs an engine with shared memory. Default: they run in time slices. */
+  readonly readerThreads?: ReaderThreadsOptions | undefined
+  /** Reads the databases in the host thread. */
+  readonly storeListener?: StoreListener | undefined
+  /** Why an earlier service has lost its databases. Commands are refused until `resetDatabases`. */
+  readonly corruption?: Failure | undefined
+  /** The engine has failed, and this service has stopped. Another one has to continue on the port. */
+  readonly onEngineFailed?: (why: Failure) => void
 }

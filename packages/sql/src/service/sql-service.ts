@@ -1,5 +1,5 @@
 import { type Engine, type PageStore } from '@quorumlite/sqlite'
-import { type Clock, assert, type Port } from '@quorumlite/runtime'
+import { assert, type Port } from '@quorumlite/runtime'
 import { failureToError, type Failure } from '@quorumlite/wire'
 import { CheckpointReads } from '../databases/checkpoint-reads.ts'
 import { DatabaseFactory } from '../databases/database-factory.ts'
@@ -8,8 +8,14 @@ import { Databases } from '../databases/databases.ts'
 import { EvictedDatabases } from '../databases/evicted-databases.ts'
 import { Evictor } from '../databases/evictor.ts'
 import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
-import { PageAddresses, type StoreListener } from '../databases/page-addresses.ts'
-import { failure, isCorruption, toCorruptionFailure, toNodeFailure } from '../execution/errors.ts'
+import { PageAddresses } from '../databases/page-addresses.ts'
+import {
+  failure,
+  isCorruption,
+  isTrap,
+  toCorruptionFailure,
+  toNodeFailure,
+} from '../execution/errors.ts'
 import { measureMemory } from '../execution/heap-usage.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { Scheduler } from '../execution/scheduler.ts'
@@ -20,23 +26,13 @@ import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/repli
 import type { RequestCommand } from '../protocol/request-messages.ts'
 import { DatabaseExports } from '../reader/database-exports.ts'
 import { QueryRunner } from '../reader/query-runner.ts'
-import { ReaderThreads, type ReaderThreadsOptions } from '../reader/reader-threads.ts'
+import { ReaderThreads } from '../reader/reader-threads.ts'
 import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
+import { PausedSessions } from '../writer/paused-sessions.ts'
+import { ImportChecks } from './import-checks.ts'
 import { ReadRouter } from './read-router.ts'
-
-export interface SqlServiceOptions {
-  readonly port: Port<SqlReport, SqlCommand>
-  /** The service closes it. */
-  readonly engine: Engine
-  readonly clock: Clock
-  readonly limits?: Partial<SqlLimits>
-  /** False: each commit is published before the next request runs. Slow; a reference for tests. */
-  readonly pipeline?: boolean
-  /** Runs long reads in threads. Needs an engine with shared memory. Default: they run in time slices. */
-  readonly readerThreads?: ReaderThreadsOptions | undefined
-  /** Reads the databases in the host thread. */
-  readonly storeListener?: StoreListener | undefined
-}
+import type { SqlServiceOptions } from './sql-options.ts'
+import { verifyAfterTraps } from './verify-after-traps.ts'
 
 /**
  * Runs the commands of the replica in their order, and reports results. It works the same in a worker
@@ -63,17 +59,26 @@ export class SqlService {
   readonly #exports: DatabaseExports
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
+  readonly #imports: ImportChecks
+  readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
   /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
   #corruption: Failure | undefined
 
   constructor(options: SqlServiceOptions) {
     const { port, engine, clock, pipeline = true, readerThreads, storeListener } = options
     const limits = checkedSqlLimits({ ...DEFAULT_SQL_LIMITS, ...options.limits })
-    const scheduler = new Scheduler(clock, limits.sliceMs, (error) => this.#onError(error))
+    const scheduler = new Scheduler(
+      clock,
+      limits.sliceMs,
+      (error) => this.#onError(error),
+      verifyAfterTraps(engine, () => this.#databases),
+    )
     const report: SendReport = (message, transfer) => {
       if (!scheduler.isStopped) port.post(message, transfer)
     }
     const sizeLimits = this.#sizeLimits
+    this.#corruption = options.corruption
+    this.#onEngineFailed = options.onEngineFailed
     this.#port = port
     this.#engine = engine
     this.#report = report
@@ -118,7 +123,7 @@ export class SqlService {
     })
     this.#evictor = memory
 
-    const factory = new DatabaseFactory(databases, {
+    const writerServices = {
       engine,
       scheduler,
       memory,
@@ -127,8 +132,11 @@ export class SqlService {
       sizeLimits,
       leadership: this.#leadership,
       pipeline,
+      paused: new PausedSessions(clock, limits.sessionPauseMs),
       report,
-    })
+    }
+    this.#imports = new ImportChecks(writerServices, threads, (command) => this.#handle(command))
+    const factory = new DatabaseFactory(databases, writerServices)
     this.#factory = factory
     this.#evicted = new EvictedDatabases({
       databases,
@@ -185,14 +193,22 @@ export class SqlService {
     this.#evictor.close()
   }
 
-  /** Corruption costs the databases, any other error the node: its consequences are unknown. */
+  /** Corruption costs the databases, a trap the engine, any other error the node: its consequences are unknown. */
   #onError(error: unknown): void {
     try {
       if (isCorruption(error)) return this.#discardDatabases(toCorruptionFailure(error))
     } catch (cause) {
       error = cause
     }
-    this.#report({ kind: 'sqlFailed', failure: toNodeFailure(error) })
+    if (isTrap(error) && this.#onEngineFailed) {
+      const why = failure('DIVERGED', `its engine has crashed (${String(error.cause)})`)
+      this.#threads?.close()
+      this.#report({ kind: 'corruption', failure: why, pages: [] })
+      this.#addresses.onEngineFailed()
+      this.#onEngineFailed(why)
+    } else {
+      this.#report({ kind: 'sqlFailed', failure: toNodeFailure(error) })
+    }
     this.#stopTimers()
     this.#scheduler.stop()
   }
@@ -232,6 +248,7 @@ export class SqlService {
       case 'execute':
         return this.#withDatabase(command, ({ writer }) => writer.execute(command))
       case 'import':
+        if (!command.isChecked) return this.#imports.start(command)
         return this.#withDatabase(command, ({ writer }) => writer.enqueue(command))
       case 'begin':
         return this.#withDatabase(command, (database) => {
@@ -367,6 +384,7 @@ export class SqlService {
     if (term === 0) {
       const why = failure('NOT_LEADER', 'this node lost its leadership before the request ran')
       for (const { writer } of this.#databases.all()) writer.failQueue(why)
+      this.#imports.refuseAll(why)
       this.#evicted.withdraw((_, role) => role === 'write', why)
     }
     for (const { database, epoch } of epochs) {
@@ -401,6 +419,7 @@ export class SqlService {
   }
 
   #reset(why = failure('UNAVAILABLE', 'a snapshot replaces all databases')): void {
+    this.#imports.refuseAll(why)
     this.#databases.reset(why)
     this.#factory.discardUnfinished()
     this.#evicted.reset(why)

@@ -28,7 +28,7 @@ await startSqlService({
   options: data.options,
   clock: systemClock,
   random: systemRandom,
-  memory: sharedMemory(),
+  createMemory: sharedMemory,
   startReader: startReaderThread,
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
 })

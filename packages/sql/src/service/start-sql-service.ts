@@ -1,9 +1,12 @@
 import { createEngine, type Engine, type WebAssemblyMemory } from '@quorumlite/sqlite'
 import type { Clock, Random, Port } from '@quorumlite/runtime'
+import type { Failure } from '@quorumlite/wire'
+import { toNodeFailure } from '../execution/errors.ts'
 import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
 import type { AddressCommand, AddressReport } from '../protocol/address-messages.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReaderSetup, StartedReader } from '../reader/reader-threads.ts'
+import { ReusablePort } from './reusable-port.ts'
 import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 
@@ -16,8 +19,8 @@ export interface StartSqlOptions {
   readonly options: SqlOptions
   readonly clock: Clock
   readonly random: Random
-  /** Shared memory, from which other threads can read pages. */
-  readonly memory?: WebAssemblyMemory | undefined
+  /** Creates shared memory, from which other threads can read pages. */
+  readonly createMemory?: () => WebAssemblyMemory | undefined
   /** Needs shared memory. */
   readonly startReader?: (setup: ReaderSetup) => StartedReader
   /** To the host thread, if it is another one. */
@@ -27,9 +30,9 @@ export interface StartSqlOptions {
 }
 
 /** Starts SQLite and the SQL service in this thread. */
-export async function startSqlService(options: StartSqlOptions): Promise<SqlService> {
-  const { clock, random, memory } = options
-  return serveSql(options, await createNodeEngine(clock, random, memory))
+export async function startSqlService(options: StartSqlOptions): Promise<SqlSupervisor> {
+  const { clock, random, createMemory } = options
+  return new SqlSupervisor(options, await createNodeEngine(clock, random, createMemory?.()))
 }
 
 /** Starts SQLite with the clock and the randomness of the node. */
@@ -46,23 +49,65 @@ export function createNodeEngine(
   })
 }
 
-export function serveSql(
-  { port, options, clock, startReader, hostPort, storeListener }: StartSqlOptions,
-  engine: Engine,
-): SqlService {
-  const { pipeline, readerThreads: threadsMax } = options
-  const { memoryBytesMax, fragmentBytesMax, evictIdleMs } = options.limits
-  engine.setMemoryLimit(memoryBytesMax)
-  const service: SqlService = new SqlService({
-    port,
-    engine,
-    clock,
-    pipeline,
-    limits: { fragmentBytesMax, evictIdleMs },
-    readerThreads: startReader && threadsMax > 0 ? { threadsMax, start: startReader } : undefined,
-    storeListener: hostPort
-      ? connectHostThread(hostPort, engine, (database) => service.loadDatabase(database))
-      : storeListener,
-  })
-  return service
+/**
+ * Runs the SQL service. If its engine fails, starts another one with a new engine and new memory, on the same ports. The replica
+ * fills it with databases as it does after corruption.
+ */
+export class SqlSupervisor {
+  readonly #options: StartSqlOptions
+  readonly #port: ReusablePort<SqlReport, SqlCommand>
+  readonly #hostPort: ReusablePort<AddressReport, AddressCommand> | undefined
+  #service: SqlService
+
+  constructor(options: StartSqlOptions, engine: Engine) {
+    this.#options = options
+    this.#port = new ReusablePort(options.port)
+    this.#hostPort = options.hostPort && new ReusablePort(options.hostPort)
+    this.#service = this.#serve(engine)
+  }
+
+  /** Loads a database if it is evicted. */
+  loadDatabase(database: number): void {
+    this.#service.loadDatabase(database)
+  }
+
+  close(): void {
+    this.#service.close()
+  }
+
+  #serve(engine: Engine, corruption?: Failure): SqlService {
+    const { options, clock, startReader, storeListener } = this.#options
+    const { pipeline, readerThreads: threadsMax } = options
+    const { memoryBytesMax, fragmentBytesMax, evictIdleMs } = options.limits
+    engine.setMemoryLimit(memoryBytesMax)
+    return new SqlService({
+      port: this.#port,
+      engine,
+      clock,
+      pipeline,
+      limits: { fragmentBytesMax, evictIdleMs },
+      readerThreads: startReader && threadsMax > 0 ? { threadsMax, start: startReader } : undefined,
+      storeListener: this.#hostPort
+        ? connectHostThread(this.#hostPort, engine, (database) => this.loadDatabase(database))
+        : storeListener,
+      corruption,
+      onEngineFailed: (why) => void this.#restart(why),
+    })
+  }
+
+  async #restart(why: Failure): Promise<void> {
+    const { clock, random, createMemory } = this.#options
+    this.#port.pause()
+    this.#hostPort?.pause()
+    this.#hostPort?.post({ kind: 'engineFailed' })
+    try {
+      const engine = await createNodeEngine(clock, random, createMemory?.())
+      if (this.#port.isClosed) return
+      this.#service = this.#serve(engine, why)
+      this.#hostPort?.resume()
+      this.#port.resume()
+    } catch (error) {
+      this.#port.post({ kind: 'sqlFailed', failure: toNodeFailure(error) })
+    }
+  }
 }

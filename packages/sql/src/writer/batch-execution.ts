@@ -6,7 +6,7 @@ import {
   type StatementResult,
 } from '@quorumlite/wire'
 import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encoding.ts'
-import { toStatementFailure, type FailureSource } from '../execution/errors.ts'
+import { toStatementFailure, wasStopped, type FailureSource } from '../execution/errors.ts'
 import { isMaintenance, isVacuum } from '../execution/sql-text.ts'
 import {
   changesRows,
@@ -23,11 +23,18 @@ export interface WriteOutcome {
   readonly failed: boolean
   /** It failed because memory is low, and may succeed later. */
   readonly lackedMemory?: boolean
+  /** It has used up its time, or has crashed SQLite. */
+  readonly wasStopped?: boolean
 }
 
 export function failedOutcome(failure: Failure): WriteOutcome {
   const lackedMemory = failure.code === 'MEMORY_LOW'
-  return { result: encodeFailed(failure), failed: true, lackedMemory }
+  return {
+    result: encodeFailed(failure),
+    failed: true,
+    lackedMemory,
+    wasStopped: wasStopped(failure),
+  }
 }
 
 export interface WriteRules {

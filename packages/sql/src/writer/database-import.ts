@@ -1,36 +1,43 @@
-import { PageStoreError, SqliteError, type PageStore } from '@quorumlite/sqlite'
-import { QuorumliteError, memoryLow, sizeOf } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
-import { contentPages, readSqliteFile, unsupported, type DatabaseFile } from './sqlite-file.ts'
+import { PageStoreError, type PageStore } from '@quorumlite/sqlite'
+import { QuorumliteError, memoryLow, sizeOf, type Failure } from '@quorumlite/wire'
+import {
+  contentPages,
+  readSqliteFile,
+  unsupported,
+  type DatabaseFile,
+} from '../import/sqlite-file.ts'
 import { heapCapacity } from '../execution/heap-usage.ts'
 import { encodeOk } from '../execution/result-encoding.ts'
 import { toStatementFailure } from '../execution/errors.ts'
 import { failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import type { WriterServices } from './writer-services.ts'
 
-const SQLITE_NOMEM = 7
-
-/**
- * Replaces the content of a database by that of an SQLite file, in one commit. There must be no
- * speculative commits: a corrupt file is found after its pages were written, and aborted. No time
- * limit applies, because the integrity check reads every page.
- */
+/** Replaces the content of a database by that of an SQLite file that was checked, in one commit. */
 export function importDatabase(
   services: WriterServices,
   store: PageStore,
   database: number,
   bytes: Uint8Array,
 ): WriteOutcome {
-  assert(store.speculativeCount === 0, 'an import can be aborted alone')
+  const failure = writeFile(services, store, database, bytes)
+  if (failure) return failedOutcome(failure)
+  return { result: encodeOk([], services.limits.recordedResultBytesMax), failed: false }
+}
+
+/** Makes the file a speculative version of `store`, within the limits of `database`. If it returns a failure, the store is unchanged. */
+export function writeFile(
+  services: WriterServices,
+  store: PageStore,
+  database: number,
+  bytes: Uint8Array,
+): Failure | undefined {
   try {
     const file = readSqliteFile(bytes)
     checkSize(services, database, file)
     putPages(store, file)
-    checkContent(services, store)
-    return { result: encodeOk([], services.limits.recordedResultBytesMax), failed: false }
+    return undefined
   } catch (error) {
-    if (store.speculativeCount > 0) store.abort()
-    return failedOutcome(toStatementFailure(toRefusal(error), {}))
+    return toStatementFailure(toRefusal(error), {})
   }
 }
 
@@ -64,22 +71,6 @@ function putPages(store: PageStore, file: DatabaseFile): void {
   } catch (error) {
     writer.cancel()
     throw error
-  }
-}
-
-/** https://sqlite.org/pragma.html#pragma_quick_check */
-function checkContent({ engine, limits }: WriterServices, store: PageStore): void {
-  using reader = store.connect({ view: 'speculative', profile: 'unrestricted' })
-  engine.setTimeLimit(undefined)
-  try {
-    const finding = reader.cached('PRAGMA quick_check(1)').get()?.[0]
-    if (finding !== 'ok') throw unsupported(`it is damaged (${String(finding)})`)
-  } catch (error) {
-    if (!(error instanceof SqliteError)) throw error
-    if (error.primaryCode === SQLITE_NOMEM) throw outOfMemory()
-    throw unsupported(`it is damaged (${error.message})`)
-  } finally {
-    engine.setTimeLimit(limits.statementTimeLimitMs)
   }
 }
 

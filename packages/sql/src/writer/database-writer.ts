@@ -10,12 +10,12 @@ import { assert } from '@quorumlite/runtime'
 import { GrowthLimits } from './growth-limits.ts'
 import { importDatabase } from './database-import.ts'
 import { transferable } from '../execution/result-encoding.ts'
-import { connectOrRefuse, failure, toStatementFailure } from '../execution/errors.ts'
+import { connectOrRefuse, failure, isTrap, toStatementFailure } from '../execution/errors.ts'
 import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import { executeShared, SHARED_REQUESTS_MAX } from './shared-transaction.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
-import { executeBatch, type WriteOutcome } from './batch-execution.ts'
+import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import { WriteTransaction, type TransactionHost } from './write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
 import { WriterQueue, type ExecuteTask, type WriterTask } from './writer-queue.ts'
@@ -89,7 +89,7 @@ export class DatabaseWriter implements TransactionHost {
     else this.run()
   }
 
-  execute({ requestId, ...encoded }: ExecuteCommand): void {
+  execute({ requestId, session = 0, ...encoded }: ExecuteCommand): void {
     let writes: StatementBatch[]
     try {
       writes = decodeWrites(encoded)
@@ -100,7 +100,7 @@ export class DatabaseWriter implements TransactionHost {
         failure: toStatementFailure(error, {}),
       })
     }
-    this.enqueue({ kind: 'execute', requestId, writes })
+    this.enqueue({ kind: 'execute', requestId, session, writes })
   }
 
   /** Closes the connection if the database is idle. Returns whether it did. */
@@ -119,6 +119,7 @@ export class DatabaseWriter implements TransactionHost {
 
   /** Runs queued tasks until the time slice is over, or until a task has to wait. */
   run(): void {
+    this.#refusePaused()
     while (!this.#held && !this.#closed) {
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
@@ -214,7 +215,16 @@ export class DatabaseWriter implements TransactionHost {
   ): void {
     const { database } = this
     const { leadership, memory, limits, report } = this.services
-    const written = memory.retry(() => this.#speculation.take(limits.fragmentBytesMax))
+    let written: ReturnType<SpeculativeCommits['take']>
+    try {
+      written = memory.retry(() => this.#speculation.take(limits.fragmentBytesMax))
+    } catch (error) {
+      if (!isTrap(error)) throw error
+      // The engine has ended, so this node cannot record the failure. The driver has the next leader do so.
+      for (const task of [{ requestId }, ...others])
+        this.#refuse(task, toStatementFailure(error, {}))
+      return
+    }
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
     const { result } = outcome
     const pages = written?.commit.bytes ?? NO_PAGES
@@ -273,9 +283,14 @@ export class DatabaseWriter implements TransactionHost {
       .shareable(SHARED_REQUESTS_MAX)
       .flatMap(({ writes }) => writes.map(sharedStatement))
     if (requests.length < 2) return false
-    const { results, failedAt } = executeShared(this.#writer.connection, requests, {
+    const { results, failedAt, stopped } = executeShared(this.#writer.connection, requests, {
       isOver: () => this.services.scheduler.isSliceOver,
     })
+    if (stopped) {
+      for (let left = stopped.count; left > 0; left--) this.#failWrite(failedAt!, stopped.failure)
+      this.#writer.endRequest()
+      return true
+    }
     const next = queue.taskOf(failedAt ?? results.length)
     if (next && (next.position > 0 || failedAt !== undefined)) this.#splitCoalesced(next.task)
     const [first, ...others] = answersOf(queue.shareable(SHARED_REQUESTS_MAX), results)
@@ -288,6 +303,23 @@ export class DatabaseWriter implements TransactionHost {
     }
     this.#writer.endRequest()
     return first !== undefined || failed !== undefined
+  }
+
+  /** `write` is counted from the head of the queue. */
+  #failWrite(write: number, why: Failure): void {
+    this.#splitCoalesced(this.#queue.taskOf(write)!.task)
+    const { task } = this.#queue.taskOf(write)!
+    this.#queue.remove((queued) => queued === task)
+    this.#conclude(task, failedOutcome(why))
+  }
+
+  #refusePaused(): void {
+    const { sessions, refusal } = this.services.paused
+    if (sessions.size === 0) return
+    for (const task of this.#queue.drain()) {
+      if (task.kind === 'execute' && sessions.has(task.session)) this.#refuse(task, refusal)
+      else this.#queue.push(task)
+    }
   }
 
   #runFirst(): void {
@@ -322,6 +354,7 @@ export class DatabaseWriter implements TransactionHost {
         return this.#writer.endRequest()
       }
       case 'import': {
+        if (task.failure) return this.#conclude(task, failedOutcome(task.failure))
         const outcome = importDatabase(this.services, this.store, this.database, task.file)
         return this.#conclude(task, outcome)
       }
@@ -340,6 +373,10 @@ export class DatabaseWriter implements TransactionHost {
     } else {
       this.reportExecuted(task.requestId, outcome)
     }
+    if (!outcome.wasStopped) return
+    if (task.kind === 'execute') this.services.paused.add(task.session)
+    // After a trap, the pages are verified before the next request runs.
+    this.#runNextSlice()
   }
 
   #runAtSliceEnd(): void {
@@ -363,7 +400,7 @@ export class DatabaseWriter implements TransactionHost {
     if (this.#transaction) this.services.transactions.end(this.#transaction, why)
   }
 
-  #refuse(task: WriterTask, why: Failure): void {
+  #refuse(task: Pick<WriterTask, 'requestId'>, why: Failure): void {
     this.services.report({ kind: 'refused', requestId: task.requestId, failure: why })
   }
 }

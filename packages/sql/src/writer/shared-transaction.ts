@@ -1,7 +1,7 @@
-import { SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
-import type { Statement as StatementText } from '@quorumlite/wire'
+import type { Connection, Statement } from '@quorumlite/sqlite'
+import type { Failure, Statement as StatementText } from '@quorumlite/wire'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
-import { toStatementFailure } from '../execution/errors.ts'
+import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import { changesRows, prepareOne, runPrepared } from '../execution/statement-execution.ts'
 
 /** Requests in one transaction. The first one waits for the last one. */
@@ -16,6 +16,8 @@ export interface SharedOutcome {
   readonly results: readonly Uint8Array[]
   /** Nothing was committed. The request at this index has to run alone. */
   readonly failedAt?: number
+  /** The `count` requests from `failedAt` on must not run again: they have failed with this. */
+  readonly stopped?: { readonly count: number; readonly failure: Failure }
 }
 
 /**
@@ -33,13 +35,12 @@ export function executeShared(
   { isOver }: { readonly isOver: () => boolean },
 ): SharedOutcome {
   const results: Uint8Array[] = []
-  if (!schemaMayShare(writer)) return { results }
   let resultBytes = SHARED_RESULT_BYTES_MAX
-  let next = sharedStatement(writer, requests[0])
-  if (!next) return { results }
   let parameterBytes = 0
   let isComplete = false
   try {
+    let next = schemaMayShare(writer) ? sharedStatement(writer, requests[0]) : undefined
+    if (!next) return { results }
     writer.begin()
     while (next) {
       const result = runPrepared(writer, next.statement, next.text, new ResultBudget(resultBytes))
@@ -58,8 +59,13 @@ export function executeShared(
     return { results }
   } catch (error) {
     // Throws errors that no statement can cause.
-    toStatementFailure(error, {})
+    const failure = toStatementFailure(error, { statementIndex: 0 })
     writer.rollback()
+    if (wasStopped(failure)) {
+      // Any of the requests may have caused what happened during the commit.
+      const [failedAt, count] = isComplete ? [0, results.length] : [results.length, 1]
+      return { results: [], failedAt, stopped: { count, failure } }
+    }
     return { results: [], failedAt: isComplete ? results.length >> 1 : results.length }
   }
 }
@@ -121,7 +127,7 @@ function schemaMayShare(writer: Connection): boolean {
     }
     return schema!.mayShare
   } catch (error) {
-    if (error instanceof SqliteError) return false
+    if (isOrdinarySqlError(error)) return false
     throw error
   }
 }
@@ -131,7 +137,7 @@ function prepareOrNot(writer: Connection, sql: string): Statement | undefined {
   try {
     return prepareOne(writer, sql)
   } catch (error) {
-    if (error instanceof SqliteError) return undefined
+    if (isOrdinarySqlError(error)) return undefined
     throw error
   }
 }

@@ -58,7 +58,7 @@ export class WriteTransaction implements OpenTransaction {
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
       services.report({ kind: 'refused', requestId, failure })
       const isIncomplete = failure.code === 'RESULT_TOO_LARGE' && !this.#readsOnly(statement.sql)
-      if (isIncomplete || this.#writer.autocommit) this.#endLost()
+      if (isIncomplete || this.#writer.closed || this.#writer.autocommit) this.#endLost()
     }
   }
 

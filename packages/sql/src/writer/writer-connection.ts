@@ -33,6 +33,7 @@ export class WriterConnection {
     const connection = this.#connection
     if (!connection || connection.closed) return
     connection.resetRequestState()
+    if (connection.closed || !connection.isResettable) return this.close()
     assert(connection.autocommit, 'no transaction outlives its request')
   }
 

@@ -1,4 +1,4 @@
-import type { StatementBatch } from '@quorumlite/wire'
+import type { Failure, StatementBatch } from '@quorumlite/wire'
 
 /** A request that waits for the writer of a database. */
 export type WriterTask = (
@@ -6,12 +6,19 @@ export type WriterTask = (
       readonly kind: 'execute'
       /** The id of the first write. Those of the others follow. */
       readonly requestId: number
+      readonly session: number
       /** One, unless they are coalesced. */
       readonly writes: readonly StatementBatch[]
       /** It failed in a shared transaction. */
       runsAlone?: boolean
     }
-  | { readonly kind: 'import'; readonly requestId: number; readonly file: Uint8Array }
+  | {
+      readonly kind: 'import'
+      readonly requestId: number
+      readonly file: Uint8Array
+      /** The file did not pass its check. The task only records that. */
+      readonly failure?: Failure | undefined
+    }
   | { readonly kind: 'begin'; readonly requestId: number; readonly transaction: number }
 ) & {
   /** It failed because memory was low, and runs once more. */
@@ -61,6 +68,7 @@ export class WriterQueue {
     const tasks = task.writes.map((write, position) => ({
       kind: 'execute' as const,
       requestId: task.requestId + position,
+      session: task.session,
       writes: [write],
     }))
     this.#tasks.splice(this.#tasks.indexOf(task, this.#head), 1, ...tasks)

@@ -204,6 +204,7 @@ export class WriteService {
         return this.#runIn(database, write, (id) => ({
           kind: 'execute',
           database: id,
+          session: write.request.session,
           count,
           statements,
         }))

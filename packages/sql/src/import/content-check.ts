@@ -1,0 +1,111 @@
+import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
+import type { Clock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { SqlLimits } from '../execution/sql-limits.ts'
+import { unsupported } from './sqlite-file.ts'
+
+const SQLITE_NOMEM = 7
+
+/**
+ * Errors that the program which wrote the file may not have had. Others, such as a view of a table that was dropped, are the same
+ * everywhere, and must not prevent the restore of a backup.
+ */
+const NOT_AVAILABLE =
+  /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)/
+
+/**
+ * Checks that a database is intact, and that its schema works here. Changes the time limit of the engine.
+ * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, MEMORY_LOW
+ */
+export function checkContent(
+  engine: EngineBase,
+  connection: Connection,
+  clock: Clock,
+  { importCheckMs, statementTimeLimitMs }: SqlLimits,
+): void {
+  const endsAtMs = clock.nowMs() + importCheckMs
+  const within = <T>(limitMs: number, what: string, work: () => T): T => {
+    const leftMs = endsAtMs - clock.nowMs()
+    if (leftMs <= 0) throw tooSlow('checking it', importCheckMs)
+    engine.setTimeLimit(Math.min(limitMs, leftMs))
+    try {
+      return work()
+    } catch (error) {
+      if (!(error instanceof SqliteError)) throw error
+      if (!error.interruptedBy) throw toRefusal(error, what)
+      throw leftMs < limitMs ? tooSlow('checking it', importCheckMs) : tooSlow(what, limitMs)
+    }
+  }
+  // Each new connection reads the schema within the time of its first statement. Half of that leaves room for a busy node.
+  const objects = within(statementTimeLimitMs / 2, 'reading its schema', () =>
+    connection.cached("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all(),
+  )
+  for (const [type, name] of objects) {
+    const what = `${String(type)} ${quote(name)}`
+    within(statementTimeLimitMs, `compiling ${what}`, () => compile(connection, String(name), what))
+  }
+  // https://sqlite.org/pragma.html#pragma_quick_check
+  const finding = within(
+    importCheckMs,
+    'checking it',
+    () => connection.cached('PRAGMA quick_check(1)').get()?.[0],
+  )
+  if (finding !== 'ok') throw unsupported(`it is damaged (${String(finding)})`)
+}
+
+/** Compiles each kind of statement on a table or view, and so its module, constraints, and triggers. Runs none of them. */
+function compile(connection: Connection, name: string, what: string): void {
+  const table = quote(name)
+  const compiles = (sql: string, describe: () => string): boolean => {
+    try {
+      connection.prepare(sql).statement?.[Symbol.dispose]()
+      return true
+    } catch (error) {
+      if (!(error instanceof SqliteError) || error.interruptedBy) throw error
+      if (!NOT_AVAILABLE.test(error.message)) return false
+      const hint =
+        'Change or drop it with the sqlite3 shell, and import the file again. Strings need single quotes.'
+      throw refusal(`${describe()} does not compile here (${error.message})`, hint)
+    }
+  }
+  if (!compiles(`SELECT * FROM ${table}`, () => what)) return
+  const assignments = connection
+    .cached('SELECT name FROM pragma_table_info(?)')
+    .all([name])
+    .map(([column]) => `${quote(column)} = NULL`)
+  const describeWrite = (): string => {
+    const triggers = connection
+      .cached(
+        "SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE LIMIT 10",
+      )
+      .all([name])
+      .map(([trigger]) => `trigger ${quote(trigger)}`)
+    return `a write to ${what}${triggers.length > 0 ? `, with ${triggers.join(', ')},` : ''}`
+  }
+  compiles(`INSERT INTO ${table} DEFAULT VALUES`, describeWrite)
+  compiles(`UPDATE ${table} SET ${assignments.join(', ')}`, describeWrite)
+  compiles(`DELETE FROM ${table}`, describeWrite)
+}
+
+function quote(name: unknown): string {
+  return `"${String(name).replaceAll('"', '""')}"`
+}
+
+function toRefusal(error: SqliteError, what: string): QuorumliteError {
+  if (error.primaryCode !== SQLITE_NOMEM) return unsupported(`it is damaged (${error.message})`)
+  return new QuorumliteError(
+    'MEMORY_LOW',
+    `the database file cannot be imported: ${what} needs too much memory`,
+  )
+}
+
+function tooSlow(what: string, limitMs: number): QuorumliteError {
+  const hint =
+    'Simplify its schema and CHECK constraints, or create the schema here and copy the rows.'
+  return refusal(`${what} takes longer than ${limitMs} ms`, hint)
+}
+
+function refusal(why: string, hint: string): QuorumliteError {
+  const { code, message } = unsupported(why)
+  return new QuorumliteError(code, message, { hint })
+}

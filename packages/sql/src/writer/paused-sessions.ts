@@ -1,0 +1,34 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { Failure } from '@quorumlite/wire'
+import { failure } from '../execution/errors.ts'
+
+/**
+ * Sessions whose last write had to be stopped. Their next writes are refused for a moment, and sent again by the driver. So other
+ * clients wait for one slow statement, however many of them a session has queued.
+ */
+export class PausedSessions {
+  readonly refusal: Failure
+  readonly #clock: Clock
+  readonly #pauseMs: number
+  readonly #sessions = new Set<number>()
+  /** One end for all: sessions that take turns must not use up each other's pauses. */
+  #endsAtMs = 0
+
+  constructor(clock: Clock, pauseMs: number) {
+    this.#clock = clock
+    this.#pauseMs = pauseMs
+    const message = `a write of this client had to be stopped: other clients go first for ${pauseMs} ms`
+    this.refusal = failure('TOO_MANY_REQUESTS', message)
+  }
+
+  get sessions(): ReadonlySet<number> {
+    if (this.#sessions.size > 0 && this.#clock.nowMs() >= this.#endsAtMs) this.#sessions.clear()
+    return this.#sessions
+  }
+
+  add(session: number): void {
+    if (session === 0) return
+    this.#sessions.add(session)
+    this.#endsAtMs = this.#clock.nowMs() + this.#pauseMs
+  }
+}

@@ -1,0 +1,77 @@
+import { expect, test } from 'vitest'
+import { createEngine } from '@quorumlite/sqlite'
+import { encodeWrite } from '@quorumlite/wire'
+import { SLOW_STATEMENTS } from '../../../support/engine/slow-statements.ts'
+import { MAIN, TestWorker, openLeader, outcomeOf, sql } from '../support/sql-worker.ts'
+
+const LIMIT_MS = 300
+const SLOW = ['instr', 'common table expressions'].map(
+  (name) => [name, `INSERT INTO t ${SLOW_STATEMENTS[name]}`] as const,
+)
+
+/** The clock of the engine, which advances whenever it is read. */
+let engineMs = 0
+
+async function open(): Promise<TestWorker> {
+  const engine = await createEngine({ monotonicMs: () => engineMs++ })
+  const worker = new TestWorker(engine, { limits: { statementTimeLimitMs: LIMIT_MS } })
+  worker.createDatabase()
+  worker.lead()
+  await worker.result('CREATE TABLE t (v)')
+  engineMs = 0
+  return worker
+}
+
+test.each(SLOW)('%s in a shared transaction runs once, and fails alone', async (_, slow) => {
+  using worker = await open()
+  const texts = ['INSERT INTO t VALUES (1)', slow, 'INSERT INTO t VALUES (2)']
+  const [, stopped] = worker.executeCoalesced(texts.map((text) => sql(text)))
+  await worker.runPending()
+  expect(outcomeOf(worker.answer(stopped!, 'executed')).error?.code).toBe('INTERRUPTED')
+  expect(engineMs).toBeLessThan(2 * LIMIT_MS)
+  for (const executed of worker.of('executed').slice(1)) worker.publish(executed)
+  expect(await worker.rows('SELECT v FROM t')).toEqual([[1], [2]])
+})
+
+test.each(SLOW)('%s ends its transaction', async (_, slow) => {
+  using worker = await open()
+  worker.request({ kind: 'begin', database: MAIN, transaction: 1, readOnly: false })
+  await worker.runPending()
+  worker.request({ kind: 'step', transaction: 1, statement: sql('INSERT INTO t VALUES (1)') })
+  const stopped = worker.request({ kind: 'step', transaction: 1, statement: sql(slow) })
+  await worker.result('INSERT INTO t VALUES (2)')
+  expect(worker.refusal(stopped).code).toBe('INTERRUPTED')
+  expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
+})
+
+test('another client waits for one slow write of a session, not for all of them', async () => {
+  using worker = await open()
+  const write = (session: number, text: string): number => {
+    const encoded = encodeWrite({ database: '', statements: [sql(text)], foreignKeysOff: false })
+    return worker.request({ ...encoded, kind: 'execute', database: MAIN, session })
+  }
+  const slow = Array.from({ length: 5 }, () => write(1, SLOW[0]![1]))
+  const other = write(2, 'INSERT INTO t VALUES (1)')
+  await worker.runPending()
+  worker.answer(other, 'executed')
+  expect(engineMs).toBeLessThan(2 * LIMIT_MS)
+  expect(worker.refusal(slow[4]!)).toMatchObject({ code: 'TOO_MANY_REQUESTS', retryable: true })
+
+  await worker.clock.advance(250)
+  const later = write(1, 'INSERT INTO t VALUES (2)')
+  await worker.runPending()
+  worker.answer(later, 'executed')
+})
+
+test('settings of FTS5 do not survive a batch that was rolled back', async () => {
+  using worker = await openLeader()
+  await worker.result('CREATE VIRTUAL TABLE f USING fts5(v)')
+  await worker.result("INSERT INTO f VALUES ('word')")
+  const rank = "SELECT rank FROM f('word')"
+  const before = await worker.result(rank)
+  await worker.error([
+    sql("INSERT INTO f (f, rank) VALUES ('rank', 'bm25(100.0)')"),
+    sql('SELECT missing'),
+  ])
+  expect(await worker.result(rank)).toEqual(before)
+})
