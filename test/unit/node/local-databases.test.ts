@@ -39,7 +39,7 @@ test('a read of a database that is being evicted waits until it is loaded again'
     transferList: [reports, port1],
   })
   const report = (...batch: AddressReport[]): void => reportPort.postMessage(batch)
-  const attached = { requestId: 0, sharing: engine.sharing!, reader: engine.attachReader() }
+  const attached = { requestId: 1, sharing: engine.sharing!, reader: engine.attachReader() }
   report({ kind: 'readerAttached', ...attached }, addressOf(first))
   const databases = await openSharedMemoryDatabases(port2, { timeLimitMs: 30_000 })
   expect(databases.connect('main').cached('SELECT v FROM t').get()).toEqual([1])
