@@ -78,7 +78,7 @@ function toResponse(error) {
     return { status: 500, message: 'internal error' }
   }
   // The request violates a constraint of the schema.
-  if (error.code === 'SQL_ERROR') return { status: 422, message: error.message }
+  if (error.code.startsWith('CONSTRAINT')) return { status: 422, message: error.message }
   // The cluster has no majority, or is too slow. With an Idempotency-Key the client can safely send the request again.
   return { status: 503, message: `${error.code}: ${error.message}` }
 }

@@ -52,7 +52,7 @@ describe('writes', () => {
     const batch = client.batch(['insert into once values (1)', 'insert into once values (1)'])
     const error = await run(batch).catch((cause: unknown) => cause)
     expect(error).toBeInstanceOf(QuorumliteError)
-    expect((error as QuorumliteError).code).toBe('SQL_ERROR')
+    expect((error as QuorumliteError).code).toBe('CONSTRAINT_PRIMARYKEY')
     expect((error as QuorumliteError).details.statementIndex).toBe(1)
     expect(await run(client.query('select * from once', [], { values: true }))).toHaveLength(0)
     const results = await run(client.batch(['insert into once values (1)', 'delete from once']))

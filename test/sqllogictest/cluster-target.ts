@@ -65,7 +65,7 @@ export class ClusterTarget implements Target {
     } catch (error) {
       if (!(error instanceof QuorumliteError)) throw error
       const { code, details, message } = error
-      const isSql = code === 'SQL_ERROR' && details.sqliteCode !== undefined
+      const isSql = /^(SQL_ERROR|CONSTRAINT)/.test(code) && details.sqliteCode !== undefined
       throw new Refusal(isSql ? resultCodeName(details.sqliteCode) : code, message)
     }
   }

@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 8                    /* changes when a signature or a layout below does */
+#define QL_ABI 9                    /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 20) - 1) /* 4 GiB: no store can be larger than the memory it lives in */
 
@@ -307,8 +307,19 @@ int QL_EXPORT(ql_conn_set_view)(sqlite3 *conn, int speculative);
 /* Calls env.poll every `operations` VDBE operations (0: never). */
 void QL_EXPORT(ql_conn_poll_every)(sqlite3 *conn, int operations);
 
-/* Resets the state between requests: last_insert_rowid() and changes() are 0, foreign keys are on, all settings that the authoriser
-** allows SQL to change have their defaults, ql_denied_reason is 0. Does not finalise statements. SQLITE_BUSY inside a transaction. */
+/* Changes a setting until ql_conn_reset, also inside a transaction: 0 foreign_keys, 1 defer_foreign_keys, 2 recursive_triggers,
+** 3 legacy_alter_table, 4 writable_schema. */
+int QL_EXPORT(ql_conn_set)(sqlite3 *conn, uint32_t setting, int on);
+
+/* Separates the statements of a request: outputs and ql_conn_state report rowid 0 until a row is inserted. The SQL function
+** last_insert_rowid() keeps its value. */
+void QL_EXPORT(ql_conn_next_statement)(sqlite3 *conn);
+
+/* Whether a write has exceeded a size limit of the store since the last call. SQLITE_FULL has other causes, too. */
+int QL_EXPORT(ql_conn_take_limit_reached)(sqlite3 *conn);
+
+/* Resets the state between requests: last_insert_rowid() and changes() are 0, the settings of ql_conn_set
+** have their defaults, ql_denied_reason is 0. Does not finalise statements. SQLITE_BUSY inside a transaction. */
 int QL_EXPORT(ql_conn_reset)(sqlite3 *conn);
 
 /* Separates requests that share a transaction, each of which is a single INSERT, UPDATE or DELETE: sets last_insert_rowid() and
@@ -330,9 +341,22 @@ int QL_EXPORT(ql_create_function)(sqlite3 *conn, const char *name, int argc, int
 
 /* ---- Statements -------------------------------------------------------------------------------- */
 
+/* A flag of ql_prepare. On a restricted connection, transaction control and PRAGMAs that change a setting are not refused, but
+** compile to empty programs. The host finds them by their kind, and decides what they do. */
+#define QL_PREPARE_HOST_CONTROL 0x10000u
+
+/* Kinds of statements. */
+#define QL_STATEMENT_ORDINARY 0u
+#define QL_STATEMENT_DESCRIBES_SCHEMA 1u /* EXPLAIN, PRAGMA index_list, ...: its rows are those of the schema at ql_prepare */
+#define QL_STATEMENT_BEGIN 2u
+#define QL_STATEMENT_COMMIT 3u
+#define QL_STATEMENT_ROLLBACK 4u
+#define QL_STATEMENT_SAVEPOINT 5u /* also RELEASE and ROLLBACK TO */
+#define QL_STATEMENT_SETTING 6u   /* plus 2 * setting + on, as for ql_conn_set */
+
 /* Compiles the first statement of sql[0..length); sql[length] must be 0. `flags` are SQLite's
-** (SQLITE_PREPARE_PERSISTENT = 1). Writes 8 bytes to `out`: 0 u32 statement (0: only white space and comments),
-** 4 u32 offset of the rest. Names, types and so on come from the sqlite3_ functions listed in exports.txt. */
+** (SQLITE_PREPARE_PERSISTENT = 1). Writes 12 bytes to `out`: 0 u32 statement (0: only white space and comments),
+** 4 u32 offset of the rest, 8 u32 kind. Names, types and so on come from the sqlite3_ functions listed in exports.txt. */
 int QL_EXPORT(ql_prepare)(sqlite3 *conn, const char *sql, uint32_t length, uint32_t flags, uint8_t *out);
 
 /* Parameters: u32 count, then as many cells. Rows: cells, column by column. A cell is

@@ -6,8 +6,7 @@
 #include "wasm-imports.h"
 
 #define CLIENT_DATA "quorumlite"
-#define LARGEST_ROOT_AT 52      /* in page 1: not 0 with auto_vacuum */
-#define INCREMENTAL_VACUUM_AT 64 /* in page 1: not 0 with auto_vacuum=incremental */
+#define NO_ROWID INT64_MIN /* SQLite's last rowid, from ql_conn_next_statement until a row is inserted */
 
 ql_conn *ql_conn_of(sqlite3 *db) { return sqlite3_get_clientdata(db, CLIENT_DATA); }
 
@@ -28,6 +27,29 @@ static void free_conn(void *conn) {
   ql_free(conn);
 }
 
+sqlite3_int64 ql_conn_inserted_rowid(sqlite3 *db) {
+  sqlite3_int64 rowid = sqlite3_last_insert_rowid(db);
+  return rowid == NO_ROWID ? 0 : rowid;
+}
+
+static sqlite3_int64 last_rowid(const ql_conn *conn) {
+  sqlite3_int64 rowid = sqlite3_last_insert_rowid(conn->db);
+  return rowid == NO_ROWID ? conn->earlier_rowid : rowid;
+}
+
+/* Replaces SQLite's last_insert_rowid(), which would return NO_ROWID. */
+static void last_rowid_function(sqlite3_context *context, int argc, sqlite3_value **argv) {
+  (void)argc, (void)argv;
+  sqlite3_result_int64(context, last_rowid(sqlite3_user_data(context)));
+}
+
+void ql_conn_next_statement(sqlite3 *db) {
+  ql_conn *conn = ql_conn_of(db);
+  if (!conn) return;
+  conn->earlier_rowid = last_rowid(conn);
+  sqlite3_set_last_insert_rowid(db, NO_ROWID);
+}
+
 int ql_conn_setup(sqlite3 *db, uint32_t flags) {
   ql_file *file = ql_file_of(db);
   if (!file) return SQLITE_MISUSE;
@@ -41,6 +63,8 @@ int ql_conn_setup(sqlite3 *db, uint32_t flags) {
     conn->db = db;
     conn->file = file;
     code = sqlite3_create_function_v2(db, "changes", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, changes_function, 0, 0, 0);
+    if (code != SQLITE_OK) return code;
+    code = sqlite3_create_function_v2(db, "last_insert_rowid", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, conn, last_rowid_function, 0, 0, 0);
     if (code != SQLITE_OK) return code;
     /* Set once: setting the authorizer again would make SQLite recompile all statements. */
     code = sqlite3_set_authorizer(db, ql_authorize, conn);
@@ -92,6 +116,13 @@ const char *ql_denied_reason(sqlite3 *db) {
   return conn && conn->denied ? conn->denied_reason : 0;
 }
 
+int ql_conn_take_limit_reached(sqlite3 *db) {
+  ql_file *file = ql_file_of(db);
+  if (!file || !file->store->limit_reached) return 0;
+  file->store->limit_reached = 0;
+  return 1;
+}
+
 int ql_conn_set_view(sqlite3 *db, int speculative) {
   ql_conn *conn = ql_conn_of(db);
   if (!conn) return SQLITE_MISUSE;
@@ -110,39 +141,9 @@ void ql_conn_poll_every(sqlite3 *db, int operations) {
   sqlite3_progress_handler(db, operations, operations > 0 ? poll_host : 0, 0);
 }
 
-/* SQLite stores the mode for the next VACUUM when it compiles the PRAGMA. Running the PRAGMA would write to the
-** database. */
-static int forget_next_auto_vacuum(const ql_conn *conn) {
-  const ql_store *store = conn->file->store;
-  const ql_mark *mark = conn->file->speculative ? &store->speculative : &store->committed;
-  const ql_page_version *page = ql_page_at(store, 1, mark->version);
-  if (!page || !page->data) return SQLITE_OK;
-  int mode = !ql_get_be32(page->data + LARGEST_ROOT_AT) ? 0 : ql_get_be32(page->data + INCREMENTAL_VACUUM_AT) ? 2 : 1;
-  char sql[] = "PRAGMA auto_vacuum=0";
-  sql[sizeof sql - 2] = (char)('0' + mode);
-  sqlite3_stmt *stmt = 0;
-  int code = sqlite3_prepare_v2(conn->db, sql, -1, &stmt, 0);
-  sqlite3_finalize(stmt);
-  return code;
-}
-
-static int restore_settings(ql_conn *conn) {
-  QL_CRITICAL_SECTION(); /* callers do not expect to lose the connection */
-  QL_RUN(&conn->allocations);
-  int profile = conn->profile;
-  conn->profile = QL_PROFILE_INTERNAL;
-  int code = sqlite3_db_config(conn->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, (int *)0);
-  if (code == SQLITE_OK) {
-    code = sqlite3_exec(conn->db, "PRAGMA recursive_triggers=0; PRAGMA defer_foreign_keys=0", 0, 0, 0);
-  }
-  if (code == SQLITE_OK) code = forget_next_auto_vacuum(conn);
-  if (code == SQLITE_OK) conn->settings_changed = 0;
-  conn->profile = profile;
-  return code;
-}
-
 static void forget_effects(ql_conn *conn) {
   sqlite3_set_last_insert_rowid(conn->db, 0);
+  conn->earlier_rowid = 0;
   conn->changes_before = sqlite3_total_changes64(conn->db);
 }
 
@@ -152,7 +153,7 @@ int ql_conn_reset(sqlite3 *db) {
   if (!sqlite3_get_autocommit(db)) return SQLITE_BUSY;
   conn->denied = 0;
   if (conn->settings_changed) {
-    int code = restore_settings(conn);
+    int code = ql_settings_restore(conn);
     if (code != SQLITE_OK) return code;
   }
   forget_effects(conn);
@@ -176,7 +177,7 @@ void ql_conn_state(sqlite3 *db, uint8_t *out) {
   ql_put_u32(out + 4, (uint32_t)sqlite3_txn_state(db, "main"));
   ql_put_u32(out + 8, file && file->doomed ? 1 : 0);
   ql_put_u32(out + 12, (uint32_t)sqlite3_extended_errcode(db));
-  ql_put_u64(out + 16, (uint64_t)sqlite3_last_insert_rowid(db));
+  ql_put_u64(out + 16, (uint64_t)ql_conn_inserted_rowid(db));
   ql_put_u64(out + 24, (uint64_t)ql_conn_changes(conn, db));
   ql_put_f64(out + 32, file && file->pin ? (double)file->pin->mark.version : -1);
   ql_put_u32(out + 40, file && ql_file_writes(file) ? file->store->transaction.frame_count : 0);

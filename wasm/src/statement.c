@@ -18,22 +18,59 @@ static uint32_t row_limit = ROW_LIMIT_DEFAULT;
 
 void ql_set_row_limit(uint32_t bytes) { row_limit = bytes; }
 
-int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
-                         uint32_t *tail_offset) {
+static int compile(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt, uint32_t *tail_offset) {
   ql_conn *conn = ql_conn_of(db);
-  QL_RUN(ql_allocations_of(conn));
   const char *tail = sql;
   *stmt = 0;
   if (conn) {
     conn->denied = 0;
     conn->preparing = 1;
+    conn->host_control = (flags & QL_PREPARE_HOST_CONTROL) != 0;
+    conn->statement_kind = QL_STATEMENT_ORDINARY;
   }
+  flags &= ~QL_PREPARE_HOST_CONTROL;
   /* If the length includes the terminating 0, SQLite does not copy the text. */
   int code = length < 0x7fffffff ? sqlite3_prepare_v3(db, sql, (int)length + 1, flags, stmt, &tail) : SQLITE_TOOBIG;
-  if (conn) conn->preparing = 0;
+  if (conn) {
+    conn->preparing = conn->host_control = 0;
+    if (sqlite3_stmt_isexplain(*stmt)) conn->statement_kind = QL_STATEMENT_DESCRIBES_SCHEMA;
+  }
   uint32_t offset = (uint32_t)(tail - sql);
   *tail_offset = offset < length ? offset : length;
   return code;
+}
+
+/* SQLite notices a schema change of another connection only when a statement reads the database. */
+static int refresh_schema(sqlite3 *db, int *changed) {
+  sqlite3_stmt *probe;
+  int code = sqlite3_prepare_v2(db, "SELECT 1 FROM sqlite_schema LIMIT 0", -1, &probe, 0);
+  if (code != SQLITE_OK) return code;
+  sqlite3_step(probe);
+  *changed = sqlite3_stmt_status(probe, SQLITE_STMTSTATUS_REPREPARE, 0) > 0;
+  return sqlite3_finalize(probe);
+}
+
+/* Dumps have this statement after their tables with AUTOINCREMENT, so the table exists. Defensive mode would refuse its
+** name. Returns the length of the statement, or 0 if the text begins with another one. */
+static uint32_t sequence_table_length(const char *sql) {
+  static const char create[] = "CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq)";
+  size_t blanks = strspn(sql, " \t\r\n"), length = sizeof create - 1;
+  return strncmp(sql + blanks, create, length) == 0 ? (uint32_t)(blanks + length) : 0;
+}
+
+int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
+                         uint32_t *tail_offset) {
+  ql_conn *conn = ql_conn_of(db);
+  QL_RUN(ql_allocations_of(conn));
+  int code = compile(db, sql, length, flags, stmt, tail_offset);
+  if (code == SQLITE_ERROR && (*tail_offset = sequence_table_length(sql)) > 0) return SQLITE_OK;
+  if (code != SQLITE_OK || !conn || conn->statement_kind != QL_STATEMENT_DESCRIBES_SCHEMA) return code;
+  int changed = 0;
+  code = refresh_schema(db, &changed);
+  if (code == SQLITE_OK && !changed) return SQLITE_OK;
+  sqlite3_finalize(*stmt);
+  *stmt = 0;
+  return code == SQLITE_OK ? compile(db, sql, length, flags, stmt, tail_offset) : code;
 }
 
 int ql_prepare(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, uint8_t *out) {
@@ -42,6 +79,8 @@ int ql_prepare(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, ui
   int code = ql_prepare_statement(db, sql, length, flags, &stmt, &tail_offset);
   ql_put_u32(out, (uint32_t)(uintptr_t)stmt);
   ql_put_u32(out + 4, tail_offset);
+  const ql_conn *conn = ql_conn_of(db);
+  ql_put_u32(out + 8, conn ? conn->statement_kind : QL_STATEMENT_ORDINARY);
   return code;
 }
 
@@ -176,7 +215,7 @@ static uint8_t *end_output(sqlite3_stmt *stmt, sqlite3 *db, const ql_conn *conn,
   ql_put_u32(header + 4, rows);
   ql_put_u32(header + 8, output.bytes ? output.used : QL_OUTPUT_HEADER);
   ql_put_u32(header + 12, (uint32_t)sqlite3_column_count(stmt));
-  ql_put_u64(header + 16, (uint64_t)sqlite3_last_insert_rowid(db));
+  ql_put_u64(header + 16, (uint64_t)ql_conn_inserted_rowid(db));
   ql_put_u32(header + 24, changes > 0xffffffffll ? 0xffffffffu : (uint32_t)changes);
   ql_put_u32(header + 28, (sqlite3_get_autocommit(db) ? 1u : 0u) | (is_doomed(conn) ? 2u : 0u));
   return header;

@@ -136,6 +136,7 @@ struct ql_store {
   uint32_t chunk_end; /* all chunks are below this index */
   uint32_t max_pages;
   uint32_t max_transaction_pages;
+  int limit_reached; /* a write exceeded max_pages or max_transaction_pages */
   uint32_t kept_count;
   uint32_t connection_count;
   uint32_t pin_count;

@@ -70,9 +70,14 @@ static int wal_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offs
   return SQLITE_OK;
 }
 
+static int reach_limit(ql_store *store) {
+  store->limit_reached = 1;
+  return SQLITE_FULL;
+}
+
 static int append_frame(ql_store *store) {
   ql_transaction *transaction = &store->transaction;
-  if (transaction->frame_count >= store->max_transaction_pages) return SQLITE_FULL;
+  if (transaction->frame_count >= store->max_transaction_pages) return reach_limit(store);
   if (transaction->frame_count == transaction->frame_capacity) {
     uint32_t capacity = transaction->frame_capacity ? transaction->frame_capacity * 2 : 64;
     ql_frame *frames = ql_realloc(transaction->frames, capacity * sizeof *frames);
@@ -92,7 +97,7 @@ static int append_frame(ql_store *store) {
 ** database. */
 static int prepare_frame(ql_store *store, const ql_frame *frame) {
   uint32_t pgno = ql_get_be32(frame->header), page_count = ql_get_be32(frame->header + 4);
-  if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return SQLITE_FULL;
+  if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return reach_limit(store);
   frame->page->pgno = pgno;
   if (ql_slot_reserve(store, pgno) != SQLITE_OK) return SQLITE_IOERR_NOMEM;
   ql_transaction *transaction = &store->transaction;

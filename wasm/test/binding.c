@@ -165,7 +165,9 @@ static void nothing_leaks_into_the_next_request(sqlite3 *conn) {
   CHECK(query_int(conn, "SELECT last_insert_rowid()") > 0);
   CHECK_EQUAL(query_int(conn, "SELECT changes()"), 1);
   CHECK_EQUAL(ql_conn_profile(conn, QL_PROFILE_WRITER), SQLITE_OK);
-  SQL(conn, "PRAGMA foreign_keys = 0; PRAGMA recursive_triggers = 1; PRAGMA auto_vacuum = 2");
+  CHECK_EQUAL(ql_conn_set(conn, 0, 0), SQLITE_OK);
+  CHECK_EQUAL(ql_conn_set(conn, 2, 1), SQLITE_OK);
+  CHECK_EQUAL(query_int(conn, "PRAGMA recursive_triggers"), 1);
   CHECK_EQUAL(ql_conn_reset(conn), SQLITE_OK);
   CHECK_EQUAL(query_int(conn, "SELECT last_insert_rowid()"), 0);
   CHECK_EQUAL(query_int(conn, "SELECT changes()"), 0);
@@ -180,11 +182,6 @@ static void nothing_leaks_into_the_next_request(sqlite3 *conn) {
   CHECK_EQUAL(query_int(conn, "SELECT changes()"), 0);
   SQL(conn, "DELETE FROM w WHERE v = 'leak'");
   CHECK_EQUAL(query_int(conn, "SELECT changes()"), 1);
-  /* A VACUUM must not apply the auto_vacuum mode that an earlier request has set. */
-  SQL(conn, "VACUUM");
-  CHECK_EQUAL(query_int(conn, "PRAGMA auto_vacuum"), 0);
-  SQL(conn, "PRAGMA auto_vacuum = 1; VACUUM");
-  CHECK_EQUAL(query_int(conn, "PRAGMA auto_vacuum"), 1);
   CHECK_EQUAL(ql_conn_profile(conn, QL_PROFILE_INTERNAL), SQLITE_OK);
   SQL(conn, "BEGIN");
   CHECK_EQUAL(ql_conn_reset(conn), SQLITE_BUSY);

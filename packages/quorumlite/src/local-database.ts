@@ -221,7 +221,10 @@ class NodeLocalStatement<T> implements LocalStatement<T> {
   }
 
   #on(connection: Connection): Statement {
-    if (this.#connection === connection && this.#statement) return this.#statement
+    if (this.#connection === connection && this.#statement) {
+      if (this.#statement.kind !== 'describes-schema') return this.#statement
+      this.#statement[Symbol.dispose]()
+    }
     this.#statement = connection.prepare(this.sql).statement
     this.#connection = connection
     if (this.#statement) return this.#statement

@@ -13,6 +13,8 @@ export interface SqliteErrorDetails {
   readonly deniedReason?: string | undefined
   /** Set with SQLITE_INTERRUPT. */
   readonly interruptedBy?: InterruptReason | undefined
+  /** With SQLITE_FULL: a size limit of the page store was exceeded. Otherwise SQLite has run out of rowids. */
+  readonly isSizeLimit?: boolean
 }
 
 /** `name` is the symbol of the extended result code, for example `SQLITE_CONSTRAINT_UNIQUE`. */
@@ -21,6 +23,7 @@ export class SqliteError extends Error {
   readonly offset: number | undefined
   readonly deniedReason: string | undefined
   readonly interruptedBy: InterruptReason | undefined
+  readonly isSizeLimit: boolean
 
   constructor(message: string, details: SqliteErrorDetails) {
     super(message)
@@ -29,6 +32,7 @@ export class SqliteError extends Error {
     this.offset = details.offset
     this.deniedReason = details.deniedReason
     this.interruptedBy = details.interruptedBy
+    this.isSizeLimit = details.isSizeLimit ?? false
   }
 
   /** The primary result code: the low byte of `code`. */

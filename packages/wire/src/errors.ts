@@ -104,6 +104,34 @@ export const ERROR_CODES = {
   },
   TRANSACTION_TOO_LARGE: { retryable: false, hint: 'Write less in one transaction.' },
 
+  // Constraints, named as SQLite's extended result codes.
+  CONSTRAINT_UNIQUE: {
+    retryable: false,
+    hint: 'Another row has these values. Change them, or use ON CONFLICT.',
+  },
+  CONSTRAINT_PRIMARYKEY: {
+    retryable: false,
+    hint: 'Another row has this key. Change it, or use ON CONFLICT.',
+  },
+  CONSTRAINT_FOREIGNKEY: {
+    retryable: false,
+    hint: 'Insert parents before their children, and delete children before their parents.',
+  },
+  CONSTRAINT_NOTNULL: { retryable: false, hint: 'Give the column a value.' },
+  CONSTRAINT_CHECK: { retryable: false, hint: 'Give values that satisfy the CHECK constraint.' },
+  CONSTRAINT_DATATYPE: {
+    retryable: false,
+    hint: 'The table is STRICT: give a value of the type of the column.',
+  },
+  CONSTRAINT_TRIGGER: {
+    retryable: false,
+    hint: 'A trigger refused the change. The message is from its RAISE().',
+  },
+  CONSTRAINT: {
+    retryable: false,
+    hint: 'Correct the values. They violate a constraint, usually of a virtual table.',
+  },
+
   // Databases.
   DATABASE_NOT_FOUND: { retryable: false, hint: 'Create the database first, or correct its name.' },
   DATABASE_EXISTS: {
@@ -135,6 +163,10 @@ export const ERROR_CODES = {
   TRANSACTION_LOST: {
     retryable: true,
     hint: 'Run the transaction again. The node is no longer the leader and rolled it back.',
+  },
+  TRANSACTION_ROLLED_BACK: {
+    retryable: false,
+    hint: 'Nothing was committed. OR ROLLBACK, RAISE(ROLLBACK) and exceeded limits end the whole transaction: correct the statement that failed.',
   },
   TRANSACTION_TIMEOUT: {
     retryable: true,
@@ -219,6 +251,11 @@ export interface ErrorDetails {
   readonly statementIndex?: number
   /** `executeMany`: index of the failed row, from 0. */
   readonly rowIndex?: number
+  /** CONSTRAINT_UNIQUE, _PRIMARYKEY, _NOTNULL, _DATATYPE: as SQLite names them. It names none for a foreign key. */
+  readonly table?: string
+  readonly columns?: readonly string[]
+  /** The name or expression of a CHECK constraint, or the name of a unique index on expressions. */
+  readonly constraint?: string
   /** NOT_LEADER: the leader, if it is known. */
   readonly leaderId?: number
   readonly leaderAddresses?: readonly string[]
@@ -243,7 +280,7 @@ export interface QuorumliteErrorOptions {
  * try {
  *   await db.execute('insert into account values (1)')
  * } catch (error) {
- *   if (error instanceof QuorumliteError && error.code === 'SQL_ERROR') console.error(error.message)
+ *   if (error instanceof QuorumliteError && error.code === 'CONSTRAINT_UNIQUE') console.error(error.details.columns)
  *   else throw error
  * }
  */
@@ -253,6 +290,10 @@ export class QuorumliteError extends Error {
   readonly retryable: boolean
   readonly hint: string
   readonly details: ErrorDetails
+  /** The statement that failed, up to 10,000 characters. */
+  declare readonly sql?: string
+  /** Its parameters, if the client has the option `paramsInErrors`. */
+  declare readonly params?: object
 
   constructor(code: ErrorCode, message: string, options: QuorumliteErrorOptions = {}) {
     super(message, 'cause' in options ? { cause: options.cause } : undefined)
@@ -261,8 +302,24 @@ export class QuorumliteError extends Error {
     this.hint = options.hint ?? ERROR_CODES[code].hint
     this.details = options.details ?? NO_DETAILS
   }
+
+  /** An equal error of the same class, with a new stack. A subclass must not have `#private` fields. */
+  copy(): this {
+    const options = 'cause' in this ? { cause: this.cause } : undefined
+    return Object.assign(
+      Reflect.construct(Error, [this.message, options], this.constructor) as this,
+      this,
+    )
+  }
+
+  /** Sets `sql` and `params`. */
+  setStatement(sql: string, params?: object): this {
+    return Object.assign(this, { sql: sql.slice(0, SQL_CHARS_MAX) }, params && { params })
+  }
 }
 
+/** Errors are logged, and a script can have megabytes. */
+const SQL_CHARS_MAX = 10_000
 const NO_DETAILS: ErrorDetails = Object.freeze({})
 
 export function isErrorCode(code: string): code is ErrorCode {

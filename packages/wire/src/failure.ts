@@ -1,3 +1,4 @@
+import { constraintDetails } from './constraint-errors.ts'
 import { type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
 import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 
@@ -49,6 +50,7 @@ function shortened(message: string): string {
 /** Converts a failure to an error. An unknown code becomes INTERNAL and is added to the message. */
 export function failureToError(failure: Failure): QuorumliteError {
   const details: ErrorDetails = {
+    ...constraintDetails(failure.code, failure.message),
     ...(failure.sqliteCode !== 0 && { sqliteCode: failure.sqliteCode }),
     ...(failure.sqlOffset !== undefined && { sqlOffset: failure.sqlOffset }),
     ...(failure.statementIndex !== undefined && { statementIndex: failure.statementIndex }),

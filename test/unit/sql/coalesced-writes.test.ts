@@ -51,7 +51,7 @@ test('coalesced writes are one commit with one answer', async () => {
 
 test('a write that fails does not affect the others', async () => {
   const { errors, commits, isSplit } = await runCoalesced(...['a', 'b', 'a', 'c', 'd'].map(insert))
-  expect(errors).toEqual([undefined, undefined, 'SQL_ERROR', undefined, undefined])
+  expect(errors).toEqual([undefined, undefined, 'CONSTRAINT_UNIQUE', undefined, undefined])
   expect([commits, isSplit]).toEqual([[[0, 1], [2], [3, 4]], true])
   expect(await names()).toEqual(['a', 'b', 'c', 'd'])
 })

@@ -116,7 +116,7 @@ describe('failures', () => {
       sql("INSERT INTO t (name) VALUES ('b')"),
       sql("INSERT INTO t (name) VALUES ('a')"),
     ])
-    expect(error).toMatchObject({ code: 'SQL_ERROR', retryable: false })
+    expect(error).toMatchObject({ code: 'CONSTRAINT_UNIQUE', retryable: false })
     expect(error.message).toContain('UNIQUE constraint failed: t.name')
     expect(error.details).toMatchObject({ sqliteCode: 2067, statementIndex: 1 })
     expect(await names()).toEqual(['a'])
@@ -140,7 +140,7 @@ describe('failures', () => {
       sql(text),
       sql("INSERT INTO t (name) VALUES ('after')"),
     ])
-    expect(error.code).toBe('SQL_ERROR')
+    expect(error.code).toMatch(/^CONSTRAINT_/)
     expect(error.details.statementIndex).toBe(1)
     expect(await names()).toEqual(['a'])
   })
@@ -158,8 +158,8 @@ describe('failures', () => {
       await worker.run(
         "CREATE TABLE watched (x); CREATE TRIGGER r BEFORE INSERT ON watched WHEN new.x = 3 BEGIN SELECT RAISE(FAIL, 'no'); END",
       )
-      expect((await worker.error(text)).code).toBe('SQL_ERROR')
-      expect((await worker.error(text)).code).toBe('SQL_ERROR')
+      expect((await worker.error(text)).code).toMatch(/^CONSTRAINT_/)
+      expect((await worker.error(text)).code).toMatch(/^CONSTRAINT_/)
       expect(await names()).toEqual(['a', 'd'])
       expect(await worker.rows('SELECT x FROM picky UNION ALL SELECT x FROM watched')).toEqual([])
     },

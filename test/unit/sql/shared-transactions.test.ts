@@ -134,7 +134,7 @@ describe('a request that fails', () => {
     expect(outcomes.map((outcome) => outcome?.error?.code)).toEqual([
       undefined,
       undefined,
-      'SQL_ERROR',
+      'CONSTRAINT_UNIQUE',
       undefined,
       undefined,
     ])
@@ -156,7 +156,7 @@ describe('a request that fails', () => {
     const { outcomes } = await together(...before, "INSERT INTO t VALUES (0, datetime('now'))")
     expect(outcomes.map((outcome) => outcome?.error?.code)).toEqual([
       ...before.map(() => undefined),
-      'SQL_ERROR',
+      'CONSTRAINT_PRIMARYKEY',
     ])
     expect(wallMs).toHaveBeenCalledTimes(2)
   })
@@ -171,7 +171,7 @@ describe('a request that fails', () => {
       )
       expect(outcomes.map((outcome) => outcome?.error?.code)).toEqual([
         undefined,
-        'SQL_ERROR',
+        'CONSTRAINT_UNIQUE',
         undefined,
       ])
       expect(await names()).toEqual(['a', 'b'])

@@ -125,7 +125,7 @@ describe('a write transaction', () => {
     const done = commit(1)
     await worker.runPending()
     expect(worker.refusal(failed)).toMatchObject({
-      code: 'SQL_ERROR',
+      code: 'CONSTRAINT_UNIQUE',
       details: { sqliteCode: 2067 },
     })
     expect(worker.refusal(refused).code).toBe('STATEMENT_REFUSED')
@@ -139,8 +139,10 @@ describe('a write transaction', () => {
     const failed = step(1, 'INSERT OR ROLLBACK INTO t VALUES (1)')
     const [late, next] = [step(1, 'INSERT INTO t VALUES (2)'), begin(2)]
     await worker.runPending()
-    expect(worker.refusal(failed).code).toBe('SQL_ERROR')
-    expect(worker.ended).toMatchObject([{ transaction: 1, failure: { code: 'TRANSACTION_LOST' } }])
+    expect(worker.refusal(failed).code).toBe('CONSTRAINT_UNIQUE')
+    expect(worker.ended).toMatchObject([
+      { transaction: 1, failure: { code: 'TRANSACTION_ROLLED_BACK' } },
+    ])
     expect(worker.refusal(late).code).toBe('TRANSACTION_LOST')
     worker.answer(next, 'begun')
     expect(await values()).toEqual([])
@@ -158,7 +160,9 @@ describe('a write transaction', () => {
     const write = step(1, many('INSERT INTO t SELECT i + 1 FROM n RETURNING zeroblob(2000)'))
     await worker.runPending()
     expect(worker.refusal(write).code).toBe('RESULT_TOO_LARGE')
-    expect(worker.ended).toMatchObject([{ transaction: 1, failure: { code: 'TRANSACTION_LOST' } }])
+    expect(worker.ended).toMatchObject([
+      { transaction: 1, failure: { code: 'TRANSACTION_ROLLED_BACK' } },
+    ])
   })
 
   test('records the error of a constraint that fails in COMMIT', async () => {

@@ -45,6 +45,8 @@ describe.each(['writer', 'reader'] as const)('the %s profile refuses', (profile)
     'PRAGMA ignore_check_constraints = ON',
     'PRAGMA case_sensitive_like = ON',
     'PRAGMA reverse_unordered_selects = ON',
+    'PRAGMA auto_vacuum = FULL',
+    'PRAGMA foreign_keys = OFF',
     'PRAGMA no_such_pragma',
     "ATTACH 'other' AS other",
     "ATTACH ':memory:' AS other",
@@ -117,7 +119,7 @@ describe('the writer profile', () => {
 describe('after a request', () => {
   test('foreign keys are enforced again', () => {
     writer.exec('CREATE TABLE child (t_id REFERENCES t (id))')
-    writer.setForeignKeys(false)
+    writer.set('foreign_keys', false)
     writer.exec('INSERT INTO child VALUES (99)')
     writer.resetRequestState()
     expect(value(writer, 'PRAGMA foreign_keys')).toBe(1)
@@ -130,18 +132,11 @@ describe('after a request', () => {
     ['foreign_keys', 0, 1],
     ['defer_foreign_keys', 1, 0],
     ['recursive_triggers', 1, 0],
-  ])('PRAGMA %s = %d, which is allowed, is reset', (pragma, set, expected) => {
-    writer.exec(`PRAGMA ${pragma} = ${set}`)
+  ] as const)('the setting %s = %d is reset', (pragma, set, expected) => {
+    writer.set(pragma, set === 1)
     expect(value(writer, `PRAGMA ${pragma}`)).toBe(set)
     writer.resetRequestState()
     expect(value(writer, `PRAGMA ${pragma}`)).toBe(expected)
-  })
-
-  test('a VACUUM does not apply the auto_vacuum mode of an earlier request', () => {
-    writer.exec('PRAGMA auto_vacuum = FULL')
-    writer.resetRequestState()
-    writer.exec('VACUUM')
-    expect(value(writer, 'PRAGMA auto_vacuum')).toBe(0)
   })
 
   test('last_insert_rowid() and changes() are 0', () => {
@@ -235,10 +230,10 @@ describe('inside a transaction', () => {
     expect(value(writer, 'SELECT count(*) FROM t')).toBe(1)
   })
 
-  test('foreign keys cannot be changed, as in SQLite', () => {
+  test('foreign keys can be changed, unlike in SQLite', () => {
     writer.begin()
-    writer.setForeignKeys(false)
-    expect(value(writer, 'PRAGMA foreign_keys')).toBe(1)
+    writer.set('foreign_keys', false)
+    expect(value(writer, 'PRAGMA foreign_keys')).toBe(0)
     writer.rollback()
   })
 })

@@ -2,10 +2,12 @@ import { ClosedError, PageStoreError, ParameterError, SqliteError } from '@quoru
 import {
   QuorumliteError,
   ROW_BYTES_MAX,
+  constraintCode,
   errorToFailure,
   type ErrorCode,
   type Failure,
 } from '@quorumlite/wire'
+import { READ_ONLY_HINT, refusalHint } from './refusal-hints.ts'
 
 /** What is known about a statement that failed. */
 export interface FailureSource {
@@ -43,9 +45,12 @@ const SQLITE_READONLY = 8
 const SQLITE_INTERRUPT = 9
 const SQLITE_FULL = 13
 const SQLITE_TOOBIG = 18
-const TRANSACTION_HINT =
-  'Send the statements together with batch(), or use transaction(): one request makes at most one commit.'
-const READ_ONLY_HINT = 'Queries only read: use execute() for statements that write.'
+const SQLITE_CONSTRAINT = 19
+const ROWIDS_HINT =
+  'The table has used the largest rowid, which AUTOINCREMENT cannot exceed. Renumber its rows, and lower its entry in sqlite_sequence.'
+const SCHEMA_WRITE = 'table sqlite_master may not be modified'
+const SCHEMA_WRITE_HINT =
+  'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 
@@ -60,7 +65,8 @@ export function toStatementFailure(error: unknown, source: FailureSource): Failu
 
 /** Converts an error of a read in the host thread. Throws errors that no statement can cause. */
 export function readError(error: unknown, sql?: string): QuorumliteError {
-  return toQuorumliteError(error, { sql, readOnly: true })
+  const known = toQuorumliteError(error, { sql, readOnly: true })
+  return sql === undefined ? known : known.copy().setStatement(sql)
 }
 
 /** A failure that no statement caused. */
@@ -101,7 +107,7 @@ export function isTrap(error: unknown): error is ClosedError & { reason: 'failed
 }
 
 /** SQLite has found an error by itself, and was not interrupted: the connection is open, and another attempt is cheap. */
-export function isOrdinarySqlError(error: unknown): boolean {
+export function isOrdinarySqlError(error: unknown): error is SqliteError {
   return error instanceof SqliteError && error.interruptedBy === undefined
 }
 
@@ -164,9 +170,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     new QuorumliteError(code, error.message, { cause: error, details, ...(hint && { hint }) })
 
   if (error.deniedReason !== undefined) {
-    if (isTransactionControl(error.deniedReason))
-      return refuse('STATEMENT_REFUSED', TRANSACTION_HINT)
-    return refuse('STATEMENT_REFUSED', source.readOnly ? READ_ONLY_HINT : undefined)
+    return refuse('STATEMENT_REFUSED', refusalHint(error.deniedReason))
   }
   if (source.readOnly) {
     // A reader thread gets these when its snapshot was evicted or its database dropped.
@@ -183,17 +187,20 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
       return refuse('INTERRUPTED')
     case SQLITE_TOOBIG:
       return refuse('SQL_ERROR', `One row takes at most ${ROW_BYTES_MAX} bytes.`)
+    case SQLITE_CONSTRAINT:
+      return refuse(constraintCode(error.code, error.message))
     case SQLITE_FULL:
+      if (!error.isSizeLimit) {
+        const options = { cause: error, details, hint: ROWIDS_HINT }
+        return new QuorumliteError('SQL_ERROR', 'no rowid is left for a new row', options)
+      }
       return because(source.capacity?.fullError()) ?? refuse('DATABASE_FULL')
     case SQLITE_NOMEM:
       return because(source.capacity?.noMemoryError()) ?? refuse('SQL_ERROR')
     default:
+      if (error.message === SCHEMA_WRITE) return refuse('STATEMENT_REFUSED', SCHEMA_WRITE_HINT)
       return refuse('SQL_ERROR')
   }
-}
-
-function isTransactionControl(deniedReason: string): boolean {
-  return /\b(BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|transaction)\b/i.test(deniedReason)
 }
 
 function withIndex(error: QuorumliteError, statementIndex: number | undefined): QuorumliteError {

@@ -1,21 +1,16 @@
 // Facts about SQL text that SQLite does not report.
 
-/** The first word of a statement after comments, in lower case; empty if there is none. */
+/** The first word of a statement after comments and semicolons, in lower case; empty if there is none. */
 export function firstWord(sql: string): string {
   WORD.lastIndex = skipBlanks(sql)
   return WORD.exec(sql)?.[0].toLowerCase() ?? ''
-}
-
-/** True if the text may have no statement, or several. */
-export function mayHoldOtherThanOne(sql: string): boolean {
-  return /;\s*[^\s;]/.test(sql) || /^[;-]|^\/\*|^$/.test(sql.trimStart())
 }
 
 const WORD = /[a-z]+/iy
 
 function skipBlanks(sql: string): number {
   for (let at = 0; ;) {
-    if (/\s/.test(sql.charAt(at))) at++
+    if (/[\s;]/.test(sql.charAt(at))) at++
     else if (sql.startsWith('--', at)) at = endOf(sql, '\n', at)
     else if (sql.startsWith('/*', at)) at = endOf(sql, '*/', at)
     else return at

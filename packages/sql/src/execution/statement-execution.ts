@@ -6,7 +6,7 @@ import {
 } from '@quorumlite/wire'
 import { RowError, isOrdinarySqlError } from './errors.ts'
 import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
-import { firstWord, mayHoldOtherThanOne } from './sql-text.ts'
+import { firstWord } from './sql-text.ts'
 
 const ROWS_MAX = 0x7fff_ffff
 /** The engine counts the header of its output as output. */
@@ -14,31 +14,46 @@ const OUTPUT_SLACK_BYTES = 64
 
 /**
  * The statement of a text, from the cache of the connection. Undefined if the text has none or
- * several. A text that does not compile may be a script whose first statement creates a table for
- * the second one.
+ * several.
  * @throws SqliteError
  */
 export function prepareOne(connection: Connection, sql: string): Statement | undefined {
   try {
     return connection.cached(sql)
   } catch (error) {
-    if (!isOrdinarySqlError(error) || !mayHoldOtherThanOne(sql)) throw error
+    if (!isOrdinarySqlError(error) || error.name !== 'SQLITE_MISUSE') throw error
     return undefined
   }
 }
 
-/** Runs all statements of a text. Throws errors that `toStatementFailure` converts. */
-export function executeStatement(
+/**
+ * As `prepareOne`, but also undefined for a refused statement. It may be transaction control or a setting, which only
+ * `StatementRunner` can run.
+ */
+export function prepareOrdinary(
   connection: Connection,
   text: StatementText,
-  room: ResultBudget,
-): StatementResult {
-  const statement = prepareOne(connection, text.sql)
-  if (!statement) return runScript(connection, text, room)
-  return runPrepared(connection, statement, text, room)
+): Statement | undefined {
+  try {
+    return prepareOne(connection, text.sql)
+  } catch (error) {
+    const isRefused = isOrdinarySqlError(error) && error.deniedReason !== undefined
+    if (!isRefused || text.parameters.cells.length > 0) throw error
+    return undefined
+  }
 }
 
-/** `executeStatement` for the only statement of the text. */
+/** As `prepareOne`, but also undefined for a text that does not compile. */
+export function prepareOrNot(connection: Connection, sql: string): Statement | undefined {
+  try {
+    return prepareOne(connection, sql)
+  } catch (error) {
+    if (isOrdinarySqlError(error)) return undefined
+    throw error
+  }
+}
+
+/** Runs a statement with the parameters of its text. Throws errors that `toStatementFailure` converts. */
 export function runPrepared(
   connection: Connection,
   statement: Statement,
@@ -73,7 +88,7 @@ function runMany(
   return { ...EMPTY_RESULT, changes }
 }
 
-/** `executeStatement` for a prepared statement without columns. */
+/** `runPrepared` for a statement without columns. */
 export function runWithoutRows(
   connection: Connection,
   statement: Statement,
@@ -92,28 +107,6 @@ export function bindParameters(
   const { cells, names } = parameters
   if (cells.length === 0) return
   statement.bindCells(cells, names.length === 0 ? undefined : names)
-}
-
-/** Runs several statements, or none. Returns the rows of the last one, and the changes of all. */
-function runScript(
-  connection: Connection,
-  { sql, parameters }: StatementText,
-  room: ResultBudget,
-): StatementResult {
-  if (parameters.cells.length > 0) {
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      'a text with parameters must hold exactly one statement',
-      { hint: 'Send each statement with its own parameters; batch() keeps them together.' },
-    )
-  }
-  let last = EMPTY_RESULT
-  let changes = 0
-  for (const statement of connection.statements(sql)) {
-    last = run(connection, statement, room)
-    changes += last.changes
-  }
-  return { ...last, changes }
 }
 
 function run(connection: Connection, statement: Statement, room: ResultBudget): StatementResult {

@@ -3,7 +3,7 @@ import type { QuorumliteError, Statement } from '@quorumlite/wire'
 import { failure, toStatementFailure } from '../execution/errors.ts'
 import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { encodeStepped, ResultBudget, transferable } from '../execution/result-encoding.ts'
-import { executeStatement } from '../execution/statement-execution.ts'
+import { StatementRunner } from '../execution/statement-runner.ts'
 import type { ConnectionPool } from './connection-pool.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
 
@@ -33,6 +33,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly #services: ReadServices
   readonly #pool: ConnectionPool
   readonly #connection: Connection
+  readonly #runner: StatementRunner
 
   /** Pins the committed version. Throws errors that `toStatementFailure` converts. */
   constructor(services: ReadServices, transaction: number, pool: ConnectionPool) {
@@ -42,6 +43,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     this.#services = services
     this.#pool = pool
     this.#connection = pool.acquire()
+    this.#runner = new StatementRunner(this.#connection, 'interactive')
     try {
       this.#connection.begin('deferred')
       // A deferred transaction opens its snapshot with its first read.
@@ -61,7 +63,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     const { stepResultBytesMax } = limits
     try {
       const budget = new ResultBudget(stepResultBytesMax)
-      const rows = executeStatement(this.#connection, statement, budget)
+      const rows = this.#runner.step(statement, budget)
       const result = encodeStepped(rows, stepResultBytesMax)
       report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {

@@ -8,12 +8,8 @@ import {
 import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { toStatementFailure, wasStopped, type FailureSource } from '../execution/errors.ts'
 import { isMaintenance, isVacuum } from '../execution/sql-text.ts'
-import {
-  changesRows,
-  prepareOne,
-  executeStatement,
-  runWithoutRows,
-} from '../execution/statement-execution.ts'
+import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
+import { StatementRunner } from '../execution/statement-runner.ts'
 import type { GrowthLimits } from './growth-limits.ts'
 
 export interface WriteOutcome {
@@ -58,10 +54,11 @@ export function executeBatch(
 ): WriteOutcome {
   const progress: Progress = { statementIndex: 0 }
   try {
-    if (batch.foreignKeysOff) writer.setForeignKeys(false)
+    const runner = new StatementRunner(writer, 'batch')
+    if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
-      ? rules.maintain(() => runMigration(writer, batch, rules, progress))
-      : runAll(writer, batch.statements, rules, progress)
+      ? rules.maintain(() => runMigration(writer, runner, batch, rules, progress))
+      : runAll(writer, runner, batch.statements, rules, progress)
     return { result, failed: false }
   } catch (error) {
     const { statementIndex } = progress
@@ -85,13 +82,14 @@ type Statements = StatementBatch['statements']
 
 function runAll(
   writer: Connection,
+  runner: StatementRunner,
   statements: Statements,
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
   const { recordedResultBytesMax } = rules
   const only = statements.length === 1 ? statements[0] : undefined
-  const prepared = only && prepareOne(writer, only.sql)
+  const prepared = only && prepareOrdinary(writer, only)
   if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
     // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
     // clause FAIL it would otherwise commit the rows changed before the error.
@@ -101,7 +99,7 @@ function runAll(
     return encodeOk([result], recordedResultBytesMax)
   }
   writer.begin()
-  const results = runEach(writer, statements, rules, progress)
+  const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
   const encoded = encodeOk(results, recordedResultBytesMax)
   writer.commit()
@@ -110,13 +108,14 @@ function runAll(
 
 function runMigration(
   writer: Connection,
+  runner: StatementRunner,
   { statements, foreignKeysOff }: StatementBatch,
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
   const batchTimeLimitMs = rules.maintenanceTimeLimitMs
   writer.begin()
-  const results = runEach(writer, statements, { ...rules, batchTimeLimitMs }, progress)
+  const results = runEach(writer, runner, statements, { ...rules, batchTimeLimitMs }, progress)
   progress.statementIndex = undefined
   if (foreignKeysOff) checkForeignKeys(writer)
   const encoded = encodeOk(results, rules.recordedResultBytesMax)
@@ -145,6 +144,7 @@ function pagesInUse(writer: Connection): number {
 
 function runEach(
   writer: Connection,
+  runner: StatementRunner,
   statements: Statements,
   rules: WriteRules,
   progress: Progress,
@@ -154,10 +154,11 @@ function runEach(
   const startedMs = rules.nowMs()
   for (let index = 0; index < statements.length; index++) {
     progress.statementIndex = index
-    results.push(executeStatement(writer, statements[index]!, budget))
+    results.push(runner.run(statements[index]!, budget))
     if (writer.autocommit) throw endedTransaction()
     if (rules.nowMs() - startedMs > rules.batchTimeLimitMs) throw tooLong(rules.batchTimeLimitMs)
   }
+  runner.endBatch()
   return results
 }
 

@@ -2,7 +2,7 @@ import type { Connection, Statement } from '@quorumlite/sqlite'
 import type { Failure, Statement as StatementText } from '@quorumlite/wire'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
-import { changesRows, prepareOne, runPrepared } from '../execution/statement-execution.ts'
+import { changesRows, prepareOrNot, runPrepared } from '../execution/statement-execution.ts'
 
 /** Requests in one transaction. The first one waits for the last one. */
 export const SHARED_REQUESTS_MAX = 512
@@ -75,7 +75,7 @@ interface SharedStatement {
   readonly text: StatementText
 }
 
-/** Undefined if the request cannot share a transaction. */
+/** Undefined if the request cannot share a transaction. The error of a text that does not compile is reported when it runs alone. */
 function sharedStatement(
   writer: Connection,
   text: StatementText | undefined,
@@ -128,16 +128,6 @@ function schemaMayShare(writer: Connection): boolean {
     return schema!.mayShare
   } catch (error) {
     if (isOrdinarySqlError(error)) return false
-    throw error
-  }
-}
-
-/** The error of a text that does not compile is reported when it runs alone. */
-function prepareOrNot(writer: Connection, sql: string): Statement | undefined {
-  try {
-    return prepareOne(writer, sql)
-  } catch (error) {
-    if (isOrdinarySqlError(error)) return undefined
     throw error
   }
 }

@@ -8,7 +8,8 @@ import {
   transferable,
 } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure } from '../execution/errors.ts'
-import { prepareOne, executeStatement } from '../execution/statement-execution.ts'
+import { prepareOrNot } from '../execution/statement-execution.ts'
+import { StatementRunner } from '../execution/statement-runner.ts'
 import { TransactionDeadline, type OpenTransaction } from '../execution/open-transactions.ts'
 import type { GrowthLimits } from './growth-limits.ts'
 import type { WriteOutcome } from './batch-execution.ts'
@@ -28,12 +29,14 @@ export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
   readonly #writer: Connection
+  readonly #runner: StatementRunner
   readonly #deadline: TransactionDeadline
 
   constructor(host: TransactionHost, transaction: number, writer: Connection) {
     this.transaction = transaction
     this.#host = host
     this.#writer = writer
+    this.#runner = new StatementRunner(writer, 'interactive')
     writer.begin()
     const { scheduler, limits, transactions } = host.services
     this.#deadline = new TransactionDeadline(scheduler, limits, (error) =>
@@ -50,15 +53,17 @@ export class WriteTransaction implements OpenTransaction {
     growth.refresh()
     try {
       const budget = new ResultBudget(stepResultBytesMax)
-      const rows = executeStatement(this.#writer, statement, budget)
+      const rows = this.#runner.step(statement, budget)
       const result = encodeStepped(rows, stepResultBytesMax)
       if (this.#writer.autocommit) throw endedByStatement()
       services.report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
-      services.report({ kind: 'refused', requestId, failure })
       const isIncomplete = failure.code === 'RESULT_TOO_LARGE' && !this.#readsOnly(statement.sql)
-      if (isIncomplete || this.#writer.closed || this.#writer.autocommit) this.#endLost()
+      if (isIncomplete || this.#writer.closed || this.#writer.autocommit)
+        this.#endRolledBack(failure.message)
+      // After the end, so that the node knows its reason when the next request arrives.
+      services.report({ kind: 'refused', requestId, failure })
     }
   }
 
@@ -88,12 +93,12 @@ export class WriteTransaction implements OpenTransaction {
 
   /** If a writing statement returns too many rows, SQLite keeps its changes until a rollback. */
   #readsOnly(sql: string): boolean {
-    return prepareOne(this.#writer, sql)?.readonly ?? false
+    return prepareOrNot(this.#writer, sql)?.readonly ?? false
   }
 
-  #endLost(): void {
-    const message = 'a statement rolled the transaction back'
-    this.#host.services.transactions.end(this, failure('TRANSACTION_LOST', message))
+  #endRolledBack(cause: string): void {
+    const message = `a statement that failed has rolled the transaction back: ${cause}`
+    this.#host.services.transactions.end(this, failure('TRANSACTION_ROLLED_BACK', message))
   }
 
   #unregister(): void {

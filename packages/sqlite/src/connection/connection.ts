@@ -5,16 +5,18 @@ import {
   PROFILE_INTERNAL,
   PROFILE_READER,
   PROFILE_WRITER,
+  QL_PREPARE_HOST_CONTROL,
   SQLITE_OK,
   SQLITE_PREPARE_PERSISTENT,
 } from '../module/abi.ts'
 import { assert } from '../assert.ts'
 import { limitConnection } from './connection-limits.ts'
-import { type ClosedReason, type SqliteError, ClosedError } from '../errors.ts'
+import { type ClosedReason, ClosedError, SqliteError } from '../errors.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { SqlText } from './sql-text.ts'
 import { notOneStatement, sqliteError } from './sqlite-error.ts'
 import { StatementCache } from './statement-cache.ts'
+import { type Setting, SETTINGS, STATEMENT_KINDS } from './statement-kind.ts'
 import { type Statement, type StatementConnection, WasmStatement } from './statement.ts'
 import type { IntegerMode } from './values.ts'
 
@@ -72,14 +74,17 @@ export interface Connection extends Disposable {
   prepare(sql: string, fromOffset?: number): Prepared
   /**
    * Returns a cached statement for this text, reset and without bindings. Do not dispose it, and do not use it after the next
-   * call with the same text. Throws SqliteError, also if the text does not contain exactly one statement.
+   * call with the same text. Throws SqliteError: SQLITE_MISUSE if the text does not contain exactly one statement.
    */
   cached(sql: string): Statement
   /**
    * Prepares the statements of a script one at a time, so that each one sees the schema changes of the previous ones. A
    * statement is closed when the next one is requested.
+   *
+   * With `hostControl`, transaction control and PRAGMAs that change a setting are not refused. They do nothing when they run: the
+   * caller finds them by their `kind`, and calls `controlTransaction` or `set`.
    */
-  statements(sql: string): IterableIterator<Statement>
+  statements(sql: string, options?: { readonly hostControl?: boolean }): IterableIterator<Statement>
   /** Runs all statements of `sql`, and discards rows. */
   exec(sql: string): void
   lastInsertRowid(): number | bigint
@@ -89,13 +94,15 @@ export interface Connection extends Disposable {
   commit(): void
   /** Does nothing outside a transaction, or if the connection is closed. */
   rollback(): void
-  /** Applies until `resetRequestState`, which turns them on. Has no effect inside a transaction, as in SQLite. */
-  setForeignKeys(on: boolean): void
+  /** Runs one statement of transaction control, such as SAVEPOINT, also if the profile refuses it. */
+  controlTransaction(sql: string): void
+  /** Applies until `resetRequestState`. Unlike in SQLite, `foreign_keys` can also be changed inside a transaction. */
+  set(setting: Setting, on: boolean): void
   /** Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false; `unrestricted`: true. */
   setAllowTransactions(allowed: boolean): void
   /**
-   * Restores the initial state for the next request: rolls back an open transaction, closes running statements, turns foreign
-   * keys on, refuses transaction control in SQL text, sets last_insert_rowid() and changes() to 0.
+   * Restores the initial state for the next request: rolls back an open transaction, closes running statements, restores the
+   * settings, refuses transaction control in SQL text, sets last_insert_rowid() and changes() to 0.
    */
   resetRequestState(): void
   /**
@@ -103,6 +110,8 @@ export interface Connection extends Disposable {
    * and changes() to 0. Throws SqliteError if the previous request violates a deferred constraint.
    */
   nextRequest(): void
+  /** Separates the statements of a request: `lastInsertRowid()` is 0 until a row is inserted. The SQL function keeps its value. */
+  nextStatement(): void
 }
 
 const PROFILES: Readonly<Record<ConnectionProfile, number>> = {
@@ -210,12 +219,15 @@ export class WasmConnection implements Connection, StatementConnection {
     }
   }
 
-  *statements(sql: string): IterableIterator<Statement> {
+  *statements(
+    sql: string,
+    { hostControl = false }: { readonly hostControl?: boolean } = {},
+  ): IterableIterator<Statement> {
     this.usePointer()
     const text = new SqlText(this.runtime.heap, sql, 0)
     try {
       for (;;) {
-        using statement = this.#prepareNext(text, 0)
+        using statement = this.#prepareNext(text, hostControl ? QL_PREPARE_HOST_CONTROL : 0)
         if (statement === undefined) return
         yield statement
       }
@@ -228,7 +240,9 @@ export class WasmConnection implements Connection, StatementConnection {
     this.usePointer()
     const cache = this.#allowTransactions ? this.#transactionCache : this.#cache
     const known = cache.take(sql)
-    if (known !== undefined) {
+    if (known?.kind === 'describes-schema') {
+      known[Symbol.dispose]()
+    } else if (known !== undefined) {
       known.clear()
       return known
     }
@@ -242,24 +256,36 @@ export class WasmConnection implements Connection, StatementConnection {
   }
 
   begin(mode: 'deferred' | 'immediate' = 'immediate'): void {
-    this.#controlTransaction(mode === 'immediate' ? 'BEGIN IMMEDIATE' : 'BEGIN DEFERRED')
+    this.controlTransaction(mode === 'immediate' ? 'BEGIN IMMEDIATE' : 'BEGIN DEFERRED')
   }
 
   commit(): void {
-    this.#controlTransaction('COMMIT')
+    this.controlTransaction('COMMIT')
   }
 
   rollback(): void {
     try {
-      if (!this.autocommit) this.#controlTransaction('ROLLBACK')
+      if (!this.autocommit) this.controlTransaction('ROLLBACK')
     } catch (error) {
       // Closing a connection rolls its transaction back.
       if (!this.closed) throw error
     }
   }
 
-  setForeignKeys(on: boolean): void {
-    this.cached(on ? 'PRAGMA foreign_keys = ON' : 'PRAGMA foreign_keys = OFF').run()
+  controlTransaction(sql: string): void {
+    const allowed = this.#allowTransactions
+    this.setAllowTransactions(true)
+    try {
+      this.cached(sql).run()
+    } finally {
+      if (!this.closed) this.setAllowTransactions(allowed)
+    }
+  }
+
+  set(setting: Setting, on: boolean): void {
+    const pointer = this.usePointer()
+    const code = this.runtime.exports.ql_conn_set(pointer, SETTINGS.indexOf(setting), Number(on))
+    if (code !== SQLITE_OK) throw this.error(code)
   }
 
   setAllowTransactions(allowed: boolean): void {
@@ -282,6 +308,11 @@ export class WasmConnection implements Connection, StatementConnection {
     const code = this.runtime.exports.ql_conn_next_request(this.usePointer())
     this.invalidateState()
     if (code !== SQLITE_OK) throw this.error(code)
+  }
+
+  nextStatement(): void {
+    this.runtime.exports.ql_conn_next_statement(this.usePointer())
+    this.#rowidLow = this.#rowidHigh = 0
   }
 
   [Symbol.dispose](): void {
@@ -349,7 +380,12 @@ export class WasmConnection implements Connection, StatementConnection {
       const pointer = heap.u32(heap.out)
       const sql = text.read(heap.u32(heap.out + 4))
       if (pointer === 0) continue
-      const statement = new WasmStatement(this, pointer, sql)
+      const statement = new WasmStatement(
+        this,
+        pointer,
+        sql,
+        STATEMENT_KINDS[heap.u32(heap.out + 8)]!,
+      )
       this.#statements.add(statement)
       return statement
     }
@@ -363,8 +399,7 @@ export class WasmConnection implements Connection, StatementConnection {
       statement = this.#prepareNext(text, SQLITE_PREPARE_PERSISTENT)
       if (statement === undefined) throw notOneStatement('none', 0)
       const { offset } = text
-      using more = this.#prepareNext(text, 0)
-      if (more !== undefined) throw notOneStatement('several', offset)
+      if (this.#hasStatement(text)) throw notOneStatement('several', offset)
       return statement
     } catch (error) {
       statement?.[Symbol.dispose]()
@@ -374,13 +409,14 @@ export class WasmConnection implements Connection, StatementConnection {
     }
   }
 
-  #controlTransaction(sql: string): void {
-    const allowed = this.#allowTransactions
-    this.setAllowTransactions(true)
+  #hasStatement(text: SqlText): boolean {
     try {
-      this.cached(sql).run()
-    } finally {
-      if (!this.closed) this.setAllowTransactions(allowed)
+      using statement = this.#prepareNext(text, 0)
+      return statement !== undefined
+    } catch (error) {
+      // It may need a table that the statement before it creates.
+      if (error instanceof SqliteError && !this.closed && !error.interruptedBy) return true
+      throw error
     }
   }
 

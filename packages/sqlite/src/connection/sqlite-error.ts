@@ -3,6 +3,7 @@ import {
   type Pointer,
   SQLITE_AUTH,
   SQLITE_ERROR_SNAPSHOT,
+  SQLITE_FULL,
   SQLITE_INTERRUPT,
   SQLITE_MISUSE,
   SQLITE_NOMEM,
@@ -32,6 +33,7 @@ export function sqliteError(
     code,
     offset: byteOffset < 0 ? undefined : preparing?.offsetAt(byteOffset),
     deniedReason,
+    isSizeLimit: code === SQLITE_FULL && exports.ql_conn_take_limit_reached(connection) !== 0,
   })
 }
 

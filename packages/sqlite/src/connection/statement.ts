@@ -24,6 +24,7 @@ import {
 } from './encode-parameters.ts'
 import { type ClosedReason, ClosedError, ParameterError, SqliteError } from '../errors.ts'
 import type { Runtime } from '../module/runtime.ts'
+import type { StatementKind } from './statement-kind.ts'
 import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './values.ts'
 
 export interface CellBatch {
@@ -48,6 +49,7 @@ export interface StepOptions {
 export interface Statement extends Disposable {
   /** The SQL text without other statements. */
   readonly sql: string
+  readonly kind: StatementKind
   /** Column names; empty if the statement returns no rows. After a schema change, updated by the next step. */
   readonly columns: readonly string[]
   readonly parameterCount: number
@@ -108,6 +110,7 @@ const NO_PARAMETERS: EncodedParameters = { address: 0, bytes: 0 }
 
 export class WasmStatement implements Statement {
   readonly sql: string
+  readonly kind: StatementKind
   readonly #connection: StatementConnection
   readonly #runtime: Runtime
   #pointer: Pointer
@@ -123,11 +126,12 @@ export class WasmStatement implements Statement {
   #parameterNames: readonly (string | undefined)[] | undefined
   readonly #columnName = (column: number): string => this.columns[column] ?? String(column + 1)
 
-  constructor(connection: StatementConnection, pointer: Pointer, sql: string) {
+  constructor(connection: StatementConnection, pointer: Pointer, sql: string, kind: StatementKind) {
     this.#connection = connection
     this.#runtime = connection.runtime
     this.#pointer = pointer
     this.sql = sql
+    this.kind = kind
   }
 
   get closed(): boolean {

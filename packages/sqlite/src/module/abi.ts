@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 8
+export const ABI_VERSION = 9
 export const PAGE_BYTES = 4096
 
 export const SQLITE_OK = 0
@@ -20,6 +20,8 @@ export const SQLITE_DONE = 101
 export const SQLITE_ABORT_ROLLBACK = 516
 export const SQLITE_ERROR_SNAPSHOT = 769
 export const SQLITE_PREPARE_PERSISTENT = 1
+export const QL_PREPARE_HOST_CONTROL = 0x10000
+export const SQLITE_FULL = 13
 /** The type of a value. */
 export const SQLITE_NULL = 5
 
@@ -146,6 +148,9 @@ export interface Exports {
   ql_conn_allow_transactions(connection: Pointer, allow: number): void
   ql_denied_reason(connection: Pointer): Pointer
   ql_conn_poll_every(connection: Pointer, operations: number): void
+  ql_conn_set(connection: Pointer, setting: number, on: number): number
+  ql_conn_next_statement(connection: Pointer): void
+  ql_conn_take_limit_reached(connection: Pointer): number
   ql_conn_reset(connection: Pointer): number
   ql_conn_next_request(connection: Pointer): number
   ql_conn_state(connection: Pointer, out: Pointer): void

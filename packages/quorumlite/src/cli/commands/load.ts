@@ -100,7 +100,7 @@ export async function runScript(script: string): Promise<Uint8Array> {
     profile: 'unrestricted',
   })
   store.setMaxTransactionBytes(2 ** 31)
-  connection.setForeignKeys(false)
+  connection.set('foreign_keys', false)
   try {
     for (const statement of connection.statements(script)) {
       statement.run()

@@ -1,0 +1,78 @@
+// What to do instead of a statement that is refused. docs/pragmas.md has the same advice.
+import { SETTINGS } from '@quorumlite/sqlite'
+
+export const TRANSACTION_HINT =
+  'Send the statements together with batch(), or use transaction(): one request makes at most one commit.'
+export const READ_ONLY_HINT = 'Queries only read: use execute() for statements that write.'
+export const SETTING_HINT =
+  'Send the PRAGMA together with the statements that need it: in one execute(), batch() or transaction().'
+
+/** `reason`: from the authorizer (wasm/src/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
+export function refusalHint(reason: string): string | undefined {
+  const [verb = '', name = ''] = reason.toLowerCase().split(' ')
+  if (['begin', 'commit', 'rollback', 'savepoint'].includes(verb)) return TRANSACTION_HINT
+  if (verb !== 'pragma') return undefined
+  const hint = PRAGMA_HINTS.find(([names]) => names.includes(name))?.[1]
+  return hint ?? 'Check its spelling. docs/pragmas.md lists the pragmas that can be used.'
+}
+
+const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])[] = [
+  [SETTINGS, SETTING_HINT],
+  [['optimize'], READ_ONLY_HINT],
+  [
+    ['synchronous', 'fullfsync', 'checkpoint_fullfsync'],
+    'Leave it out: a majority of the nodes syncs every commit.',
+  ],
+  [
+    ['journal_mode', 'journal_size_limit', 'wal_autocheckpoint', 'wal_checkpoint'],
+    'Leave it out: the Raft log is the journal, and nodes write checkpoints by themselves.',
+  ],
+  [
+    ['busy_timeout', 'locking_mode', 'read_uncommitted'],
+    'Leave it out: reads use snapshots, and writes wait in a queue for up to `timeoutMs`.',
+  ],
+  [
+    [
+      'cache_size',
+      'cache_spill',
+      'hard_heap_limit',
+      'mmap_size',
+      'shrink_memory',
+      'soft_heap_limit',
+      'temp_store',
+      'temp_store_directory',
+      'threads',
+    ],
+    'Leave it out: databases are in memory, and the node manages memory and threads.',
+  ],
+  [
+    ['encoding', 'page_size'],
+    'Leave it out: all databases have UTF-8 text and pages of 4096 bytes.',
+  ],
+  [
+    ['auto_vacuum'],
+    'Free pages are used again, and VACUUM removes them. A loaded file keeps its mode.',
+  ],
+  [['max_page_count'], 'Limit the size of a database with `setSizeLimit()`.'],
+  [['schema_version'], 'SQLite maintains it. Store a version of your own in `user_version`.'],
+  [['query_only'], 'Use `query()`, or a transaction with `readOnly`.'],
+  [['case_sensitive_like'], 'Use GLOB, which is case-sensitive.'],
+  [['ignore_check_constraints'], 'Correct the rows, or rebuild the table without the constraint.'],
+  [
+    ['secure_delete'],
+    'Deleted content stays in the log and in checkpoints for some time. Encrypt the values or the disks.',
+  ],
+  [['analysis_limit'], 'Use `PRAGMA optimize`, which limits its analysis.'],
+  [
+    ['automatic_index', 'reverse_unordered_selects'],
+    'Control the plan in the statement, with INDEXED BY, NOT INDEXED or ORDER BY.',
+  ],
+  [
+    ['count_changes', 'empty_result_callbacks', 'full_column_names', 'short_column_names'],
+    'SQLite has deprecated it. Use AS, and `changes` and `columns` of the result.',
+  ],
+  [
+    ['cell_size_check', 'trusted_schema'],
+    'Leave it out: loaded files are checked, and a schema can call only built-in functions.',
+  ],
+]

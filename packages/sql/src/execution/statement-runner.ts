@@ -1,0 +1,153 @@
+import type { Connection, Setting, SettingChange, Statement } from '@quorumlite/sqlite'
+import {
+  QuorumliteError,
+  type Statement as StatementText,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { SETTING_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
+import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
+import { firstWord } from './sql-text.ts'
+import { prepareOrdinary, runPrepared } from './statement-execution.ts'
+
+/** The savepoint that stands for BEGIN in the SQL of a client. */
+const BLOCK = 'quorumlite_block'
+
+/**
+ * Runs the SQL texts of one transaction, which the caller begins and ends. Gives settings and transaction control their meaning
+ * within it (docs/pragmas.md):
+ * - A setting holds from its PRAGMA to the end of the transaction.
+ * - BEGIN opens a block, which COMMIT or ROLLBACK closes in the same request. It is a savepoint, so it commits nothing.
+ * - SAVEPOINT, RELEASE and ROLLBACK TO are allowed in a block and in an interactive transaction.
+ *
+ * All methods throw errors that `toStatementFailure` converts.
+ */
+export class StatementRunner {
+  readonly #connection: Connection
+  readonly #isInteractive: boolean
+  #isInBlock = false
+  #hasRun = false
+  #foreignKeys: 'on' | 'off' | 'on again' = 'on'
+  /** Settings that left their default after the last other statement. */
+  #unusedSettings: readonly Setting[] = NO_SETTINGS
+
+  constructor(connection: Connection, transaction: 'batch' | 'interactive') {
+    this.#connection = connection
+    this.#isInteractive = transaction === 'interactive'
+  }
+
+  /** Runs one text of a batch. A script returns the rows of its last ordinary statement, and the changes of all. */
+  run(text: StatementText, budget: ResultBudget): StatementResult {
+    const statement = prepareOrdinary(this.#connection, text)
+    if (!statement) return this.#runScript(text, budget)
+    return this.#runOrdinary(statement, text, budget)
+  }
+
+  /** Refuses a batch that expects later requests to continue it. */
+  endBatch(): void {
+    this.#checkBlockClosed()
+    const setting = this.#unusedSettings[0]
+    if (setting === undefined) return
+    const message = `PRAGMA ${setting} would have no effect: it ends with its request, and no statement follows it`
+    throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: SETTING_HINT })
+  }
+
+  /** Runs one request of an interactive transaction. If it fails within a block, the block is rolled back. */
+  step(text: StatementText, budget: ResultBudget): StatementResult {
+    try {
+      const result = this.run(text, budget)
+      this.#checkBlockClosed()
+      return result
+    } finally {
+      if (this.#isInBlock && !this.#connection.closed && !this.#connection.autocommit)
+        this.#closeBlock('rollback')
+    }
+  }
+
+  /** Changes a setting until the end of the transaction. */
+  set({ setting, on }: SettingChange): void {
+    this.#connection.set(setting, on)
+    if (setting !== 'foreign_keys') return
+    if (!on) this.#foreignKeys = 'off'
+    else if (this.#foreignKeys === 'off') this.#foreignKeys = 'on again'
+  }
+
+  #runScript(text: StatementText, budget: ResultBudget): StatementResult {
+    if (text.parameters.cells.length > 0) {
+      throw new QuorumliteError(
+        'INVALID_ARGUMENT',
+        'a text with parameters must hold exactly one statement',
+        { hint: 'Send each statement with its own parameters; batch() keeps them together.' },
+      )
+    }
+    let last = EMPTY_RESULT
+    let changes = 0
+    for (const statement of this.#connection.statements(text.sql, { hostControl: true })) {
+      const { kind } = statement
+      if (kind === 'ordinary' || kind === 'describes-schema') {
+        last = this.#runOrdinary(statement, text, budget)
+        changes += last.changes
+      } else if (kind === 'begin') this.#openBlock()
+      else if (kind === 'commit' || kind === 'rollback') this.#closeBlock(kind)
+      else if (kind === 'savepoint') this.#runSavepoint(statement.sql)
+      else this.#runPragma(kind)
+    }
+    return { ...last, changes }
+  }
+
+  #runOrdinary(statement: Statement, text: StatementText, budget: ResultBudget): StatementResult {
+    const connection = this.#connection
+    if (this.#hasRun) connection.nextStatement()
+    this.#hasRun = true
+    this.#unusedSettings = NO_SETTINGS
+    if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') {
+      return runPrepared(connection, statement, text, budget)
+    }
+    // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which SQLite ignores in a transaction.
+    // Dropping the other tables must not delete the rows of their children.
+    connection.set('foreign_keys', false)
+    try {
+      return runPrepared(connection, statement, text, budget)
+    } finally {
+      if (!connection.closed) connection.set('foreign_keys', true)
+    }
+  }
+
+  #runPragma(change: SettingChange): void {
+    this.set(change)
+    const { setting, on } = change
+    const others = this.#unusedSettings.filter((other) => other !== setting)
+    const isDefault = on === (setting === 'foreign_keys')
+    this.#unusedSettings = isDefault ? others : [...others, setting]
+  }
+
+  #runSavepoint(sql: string): void {
+    if (!this.#isInteractive && !this.#isInBlock) {
+      throw misplaced('a SAVEPOINT needs an open transaction')
+    }
+    this.#connection.controlTransaction(sql)
+  }
+
+  #openBlock(): void {
+    if (this.#isInBlock) throw misplaced('BEGIN follows another BEGIN')
+    this.#connection.controlTransaction(`SAVEPOINT ${BLOCK}`)
+    this.#isInBlock = true
+    this.#unusedSettings = NO_SETTINGS
+  }
+
+  #closeBlock(how: 'commit' | 'rollback'): void {
+    if (!this.#isInBlock) throw misplaced(`${how.toUpperCase()} has no BEGIN in its request`)
+    this.#isInBlock = false
+    if (how === 'rollback') this.#connection.controlTransaction(`ROLLBACK TO ${BLOCK}`)
+    this.#connection.controlTransaction(`RELEASE ${BLOCK}`)
+  }
+
+  #checkBlockClosed(): void {
+    if (this.#isInBlock) throw misplaced('BEGIN has no COMMIT in its request')
+  }
+}
+
+const NO_SETTINGS: readonly Setting[] = []
+
+function misplaced(message: string): QuorumliteError {
+  return new QuorumliteError('STATEMENT_REFUSED', message, { hint: TRANSACTION_HINT })
+}
