@@ -88,6 +88,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     timeoutMs,
     integers: options.integers ?? 'number',
     rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,
+    paramsInErrors: options.paramsInErrors ?? false,
     topology,
     pool,
     router,

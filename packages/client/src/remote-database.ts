@@ -12,6 +12,7 @@ import {
   type Statement,
   UPLOADED_BATCH_BYTES_MAX,
 } from '@quorumlite/wire'
+import { callError } from './api/call-error.ts'
 import { checkOptions, checkPosition } from './api/check-options.ts'
 import type { Database } from './api/database.ts'
 import type {
@@ -56,6 +57,7 @@ export interface ClientContext {
   readonly timeoutMs: number
   readonly integers: IntegerMode
   readonly rowsBytesMax: number
+  readonly paramsInErrors: boolean
 }
 
 export class RemoteDatabase implements Database {
@@ -74,21 +76,31 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: ExecuteOptions = {},
   ): Promise<ExecuteResult<T>> {
-    const [result] = await this.#executeBatch([encodeStatement(statement, params)], options)
-    return result as ExecuteResult<T>
+    try {
+      const [result] = await this.#executeBatch([encodeStatement(statement, params)], options)
+      return result as ExecuteResult<T>
+    } catch (error) {
+      throw callError(error, this.context, statement, params)
+    }
   }
 
-  async batch(
+  async batch<T = Row>(
     statements: readonly StatementInput[],
     options: ExecuteOptions = {},
-  ): Promise<ExecuteResult[]> {
+  ): Promise<ExecuteResult<T>[]> {
     if (statements.length === 0) return []
     if (statements.length > BATCH_STATEMENTS_MAX) {
       const message = `a batch of ${statements.length} statements exceeds ${BATCH_STATEMENTS_MAX}`
       throw new QuorumliteError('INVALID_ARGUMENT', message)
     }
-    const encoded = statements.map((statement) => encodeStatement(statement))
-    return this.#executeBatch(encoded, options)
+    const encoded: Statement[] = []
+    try {
+      for (const statement of statements) encoded.push(encodeStatement(statement))
+      return (await this.#executeBatch(encoded, options)) as ExecuteResult<T>[]
+    } catch (error) {
+      const index = error instanceof QuorumliteError ? error.details.statementIndex : undefined
+      throw callError(error, this.context, statements[index ?? encoded.length])
+    }
   }
 
   async executeMany(
@@ -97,7 +109,11 @@ export class RemoteDatabase implements Database {
     options: ExecuteManyOptions = {},
   ): Promise<ExecuteManyResult> {
     checkOptions(options)
-    return executeMany(sql, rows, options, (chunks) => this.#executeBatch(chunks, options))
+    try {
+      return await executeMany(sql, rows, options, (chunks) => this.#executeBatch(chunks, options))
+    } catch (error) {
+      throw callError(error, this.context, sql)
+    }
   }
 
   async query<T = Row>(
@@ -105,11 +121,11 @@ export class RemoteDatabase implements Database {
     params?: SqlParameters,
     options: QueryOptions = {},
   ): Promise<Rows<T>> {
-    const encoded = encodeQuery(statement, params)
     const format = this.toQueryFormat(options)
     const deadline = this.createDeadline(options)
     // `using` would do the same. The code that it is compiled to takes a microsecond.
     try {
+      const encoded = encodeQuery(statement, params)
       return (await this.context.reads.query(
         this.name,
         encoded,
@@ -117,6 +133,8 @@ export class RemoteDatabase implements Database {
         format,
         deadline,
       )) as Rows<T>
+    } catch (error) {
+      throw callError(error, this.context, statement, params)
     } finally {
       deadline[Symbol.dispose]()
     }
@@ -130,8 +148,11 @@ export class RemoteDatabase implements Database {
     const { reads } = this.context
     const encoded = encodeQuery(statement, params)
     const chunks = reads.stream(this.name, encoded, options, this.#streamTimeouts(options))
-    return new RemoteRowStream<T>(chunks, this.#format(options), (position) =>
-      reads.observe(position),
+    return new RemoteRowStream<T>(
+      chunks,
+      this.#format(options),
+      (position) => reads.observe(position),
+      (error) => callError(error, this.context, statement, params),
     )
   }
 
@@ -187,6 +208,7 @@ export class RemoteDatabase implements Database {
     statements: readonly Statement[],
     options: ExecuteOptions,
   ): Promise<ExecuteResult[]> {
+    this.context.transactions.checkOutsideTransaction(this.name)
     const { foreignKeysOff = false, migration = false } = options
     const write = encodeWrite({ database: this.name, statements, foreignKeysOff, migration })
     const deadline = this.createDeadline(options)
@@ -233,6 +255,7 @@ export class RemoteDatabase implements Database {
       timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
+      paramsInErrors: this.context.paramsInErrors,
     }
   }
 

@@ -172,14 +172,10 @@ describe('a transaction', () => {
       waiting.push(() => stream.serve(request))
       return true
     }
-    let writes: Promise<unknown>[] = []
-    await cluster.settle(
-      client.transaction(async (tx) => {
-        writes = Array.from({ length: 300 }, () => client.execute('insert'))
-        await new Promise<void>((resolve) => cluster.clock.setTimer(100, resolve))
-        await tx.execute('one')
-      }),
-    )
+    const tx = await cluster.settle(client.begin())
+    const writes = Array.from({ length: 300 }, () => client.execute('insert'))
+    await cluster.settle(new Promise<void>((resolve) => cluster.clock.setTimer(100, resolve)))
+    await cluster.settle(tx.execute('one').then(() => tx.commit()))
     await cluster.settle(Promise.all(writes))
     expect(executed()).toHaveLength(301)
   })

@@ -165,8 +165,8 @@ describe('a write', () => {
 
   it.each([undefined, null, 5, {}])('rejects %s as a statement', async (input) => {
     const client = await cluster.connect()
-    for (const call of ['execute', 'query'] as const) {
-      const failure = await cluster.failure(client[call](input as never))
+    for (const call of [() => client.execute(input as never), () => client.query(input as never)]) {
+      const failure = await cluster.failure(call())
       expect(failure).toMatchObject({ code: 'INVALID_ARGUMENT' })
     }
   })

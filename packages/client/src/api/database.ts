@@ -18,7 +18,7 @@ import type { OpenTransaction, Transaction } from './transaction.ts'
  * One database of the cluster.
  *
  * A write is executed exactly once or not at all, also when connections or leaders are lost. It fails with
- * - the error of its statement (SQL_ERROR, STATEMENT_REFUSED and others): nothing was changed;
+ * - the error of its statement (SQL_ERROR, CONSTRAINT_UNIQUE, STATEMENT_REFUSED and others): nothing was changed;
  * - NOT_EXECUTED: it was not executed within its time limit, and never will be;
  * - ABORTED or CLOSED: `outcome` of the `WriteError` is `executed`, `not-executed` or `unknown`;
  * - OUTCOME_UNKNOWN: it may have been executed, and no leader could be asked. `ask()` of the error asks again.
@@ -29,11 +29,16 @@ export interface Database {
   readonly name: string
 
   /**
-   * Executes one statement, as a transaction.
+   * Executes one statement, or a script without parameters, as a transaction.
    *
    * @example
    * const { changes } = await db.execute('update account set balance = balance - ? where id = ?', [100, 1])
    */
+  execute(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: ExecuteOptions & { readonly values: true },
+  ): Promise<ExecuteResult<SqlValue[]>>
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
@@ -50,6 +55,10 @@ export interface Database {
    *   sql`update account set balance = balance + ${100} where id = ${2}`,
    * ])
    */
+  batch(
+    statements: readonly StatementInput[],
+    options: ExecuteOptions & { readonly values: true },
+  ): Promise<ExecuteResult<SqlValue[]>[]>
   batch(statements: readonly StatementInput[], options?: ExecuteOptions): Promise<ExecuteResult[]>
 
   /**
@@ -114,6 +123,8 @@ export interface Database {
   /**
    * Runs `work` between BEGIN IMMEDIATE and COMMIT, and blocks other writers of the database during that time. If `work` throws,
    * the transaction is rolled back. With `readOnly` it reads from one snapshot and blocks no writer.
+   *
+   * Within `work`, use `tx`. A write through the database itself fails with INVALID_ARGUMENT, and a read does not see the changes.
    *
    * @throws QuorumliteError TRANSACTION_LOST: the leader was lost, and nothing was committed; TRANSACTION_TIMEOUT;
    *   OUTCOME_UNKNOWN, as for any write, if the outcome of COMMIT could not be found out

@@ -34,6 +34,8 @@ export interface ConnectOptions {
   readonly integers?: IntegerMode
   /** The maximum size of the rows of a query, in bytes. Default: 128 MiB. */
   readonly rowsBytesMax?: number
+  /** Whether errors have the `params` of their statement beside its `sql`. Default: false, because errors are often logged. */
+  readonly paramsInErrors?: boolean
   /** Cancels connecting. */
   readonly signal?: AbortSignal
   /** A shared transport, which the client does not close. Default: its own, with a temporary key. */

@@ -9,12 +9,17 @@ import type { StatementInput } from './statement.ts'
  * A failed statement leaves the transaction open, as in SQLite: catch the error to continue, or let it pass to roll back. If the
  * promise of a failed statement was not awaited, the transaction fails with that error instead of being committed.
  *
- * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_TIMEOUT or CLOSED.
+ * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_ROLLED_BACK, TRANSACTION_TIMEOUT or CLOSED.
  */
 export interface Transaction {
   /** The log position that this transaction reads from. */
   readonly position: LogPosition
 
+  execute(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: RowOptions & { readonly values: true },
+  ): Promise<ExecuteResult<SqlValue[]>>
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
@@ -31,6 +36,16 @@ export interface Transaction {
     params?: SqlParameters,
     options?: RowOptions,
   ): Promise<Rows<T>>
+
+  /**
+   * Runs `work` in a nested transaction (a savepoint). If `work` throws, only its changes are undone, and the error is passed on.
+   * Otherwise they are committed with this transaction. Other calls of this transaction wait meanwhile; from within `work` they fail
+   * with INVALID_ARGUMENT. SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with `execute`.
+   *
+   * @example
+   * await tx.transaction((tx) => redeem(tx, coupon)).catch(() => tx.execute('insert into note values (?)', ['no coupon']))
+   */
+  transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T>
 
   /** Ends the transaction without changes. `transaction()` still resolves with the value that `work` returns. */
   rollback(): Promise<void>

@@ -56,7 +56,8 @@ export function rolledBack({ code, message, cause }: QuorumliteError): WriteErro
  * }
  */
 export class OutcomeUnknownError extends WriteError {
-  readonly #ask: (options?: OperationOptions) => Promise<WriteOutcome>
+  /** Asks for the outcome again. @throws QuorumliteError TIMEOUT; SESSION_EXPIRED if the cluster has deleted it */
+  readonly ask: (options?: OperationOptions) => Promise<WriteOutcome>
 
   constructor(
     code: 'OUTCOME_UNKNOWN' | 'ABORTED' | 'CLOSED',
@@ -66,11 +67,6 @@ export class OutcomeUnknownError extends WriteError {
     options: QuorumliteErrorOptions = {},
   ) {
     super(code, 'unknown', message, { ...options, details: { ...options.details, ...handle } })
-    this.#ask = ask
-  }
-
-  /** Asks for the outcome again. @throws QuorumliteError TIMEOUT; SESSION_EXPIRED if the cluster has deleted it */
-  ask(options?: OperationOptions): Promise<WriteOutcome> {
-    return this.#ask(options)
+    this.ask = ask
   }
 }

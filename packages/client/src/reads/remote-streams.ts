@@ -79,10 +79,17 @@ export class RemoteRowStream<T>
   implements RowStream<T>
 {
   readonly #format: RowFormat
+  readonly #withStatement: (error: unknown) => unknown
 
-  constructor(chunks: ChunkStream<RowsChunk>, format: RowFormat, observe: ObservePosition) {
+  constructor(
+    chunks: ChunkStream<RowsChunk>,
+    format: RowFormat,
+    observe: ObservePosition,
+    withStatement: (error: unknown) => unknown,
+  ) {
     super(chunks, observe, 'rows')
     this.#format = format
+    this.#withStatement = withStatement
   }
 
   [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
@@ -97,6 +104,10 @@ export class RemoteRowStream<T>
 
   protected toHead({ columns, nodeId }: RowsChunk, position: LogPosition): StreamHead {
     return { columns, nodeId, position }
+  }
+
+  protected override toStreamError(error: unknown): unknown {
+    return this.#withStatement(super.toStreamError(error))
   }
 
   async *#rows(): AsyncGenerator<T, undefined> {

@@ -1,113 +1,57 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
   decodeStatementResult as decodeFromWire,
-  encodeStatement as encodeForWire,
-  type Begun,
   type ErrorCode,
-  type LogPosition,
   QuorumliteError,
-  type SqlParameters,
   type StatementResult,
   type StepRequest,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
-import type { RowOptions } from '../api/options.ts'
-import type { ExecuteResult, Row, Rows } from '../api/result.ts'
-import type { StatementInput } from '../api/statement.ts'
-import type { Transaction } from '../api/transaction.ts'
+import { callError } from '../api/call-error.ts'
 import { WriteError } from '../api/write-error.ts'
 import type { MajorityWatch } from '../connections/majority-watch.ts'
 import { ConnectionLostError, type NodeConnection } from '../connections/node-connection.ts'
-import {
-  decodeStatementResult,
-  formatRows,
-  type RowFormat,
-  toRows,
-} from '../encoding/decode-result.ts'
-import { encodeStatement } from '../encoding/encode-statement.ts'
 import { tooLarge } from '../encoding/row-assembler.ts'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requests.ts'
 import { toRereadable, withUpload } from '../writes/upload.ts'
-import { ObservedPromise } from './observed-promise.ts'
+import { closed } from './statement-queue.ts'
+import { type LevelContext, TransactionLevel } from './transaction-level.ts'
 
-export interface TransactionContext {
+export interface TransactionContext extends LevelContext {
   readonly connection: NodeConnection
-  readonly begun: Begun
-  readonly position: LogPosition
   readonly readOnly: boolean
-  readonly format: RowFormat
   /** For each statement, and for COMMIT. */
   readonly timeoutMs: number
   readonly rowsBytesMax: number
   readonly clock: Clock
-  /** The deadline of the whole transaction. */
-  readonly scope: Deadline
   readonly commits: ExactlyOnceRequests
   readonly majority: MajorityWatch
-}
-
-interface FailedStatement {
-  readonly error: unknown
-  /** Whether the caller has not awaited the statement. */
-  readonly isIgnored: () => boolean
 }
 
 /**
  * An open transaction on one connection. It is lost with that connection. Only COMMIT has a sequence number, by which its outcome
  * can be looked up on another node.
  */
-export class InteractiveTransaction implements Transaction {
+export class InteractiveTransaction extends TransactionLevel {
   readonly #context: TransactionContext
-  /** Resolves when all statements so far have completed. */
-  #lastStatement: Promise<unknown> = Promise.resolve()
-  #ended: QuorumliteError | undefined
   #isRolledBack = false
-  /** No more statements are accepted. */
-  #isClosed = false
-  readonly #failures: FailedStatement[] = []
 
   constructor(context: TransactionContext) {
+    super(context)
     this.#context = context
-  }
-
-  get position(): LogPosition {
-    return this.#context.position
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
   get ended(): QuorumliteError | undefined {
-    return this.#ended
-  }
-
-  execute<T = Row>(
-    statement: StatementInput,
-    params?: SqlParameters,
-    options?: RowOptions,
-  ): Promise<ExecuteResult<T>> {
-    return this.#enqueueStatement(statement, params, (result) => {
-      const format = this.#format(options)
-      return decodeStatementResult(result, this.position, format) as ExecuteResult<T>
-    })
-  }
-
-  query<T = Row>(
-    statement: StatementInput,
-    params?: SqlParameters,
-    options?: RowOptions,
-  ): Promise<Rows<T>> {
-    return this.#enqueueStatement(statement, params, (result) => {
-      const { columns } = result
-      const rows = formatRows(result, columns, this.#format(options)) as T[]
-      return toRows(rows, { columns, position: this.position, nodeId: this.#context.begun.nodeId })
-    })
+    return this.queue.ended
   }
 
   rollback(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.enqueue(async () => {
       const { connection, begun } = this.#context
-      this.#ended = closed('it was rolled back')
+      this.queue.end(closed('it was rolled back'))
       this.#isRolledBack = true
       using deadline = this.#deadline()
       const body = { kind: 'rollback' as const, value: { transaction: begun.transaction } }
@@ -120,36 +64,28 @@ export class InteractiveTransaction implements Transaction {
     })
   }
 
-  /** Starts a rollback and does not wait for it. Later calls fail with `reason`. */
-  abandon(reason: QuorumliteError): void {
-    this.#isClosed = true
-    this.#end(reason)
-  }
-
   /**
    * Commits after all statements have completed. Fails if one of them failed and was not awaited.
    *
    * @throws TRANSACTION_LOST if nothing was committed for reasons of the cluster
    */
   async commit(): Promise<void> {
-    this.#isClosed = true
-    await this.#lastStatement
+    const ignored = await this.queue.close()
     if (this.#isRolledBack) return
-    const ignored = this.#failures.find(({ isIgnored }) => isIgnored())
     if (ignored) {
-      this.#end(closed('one of its statements failed'))
+      this.abandon(closed('one of its statements failed'))
       throw ignored.error
     }
-    if (this.#context.readOnly) return this.#end(closed('it was committed'))
-    if (this.#ended) throw this.#ended
+    if (this.#context.readOnly) return this.abandon(closed('it was committed'))
+    if (this.ended) throw this.ended
     using deadline = this.#deadline()
     deadline.endWith(this.#context.majority.calls)
     try {
       await this.#sendCommit(deadline)
-      this.#ended = closed('it was committed')
+      this.queue.end(closed('it was committed'))
     } catch (error) {
-      this.#end(toQuorumliteError(error))
-      throw error
+      this.abandon(toQuorumliteError(error))
+      throw callError(error, this.#context, 'COMMIT')
     }
   }
 
@@ -172,16 +108,11 @@ export class InteractiveTransaction implements Transaction {
   }
 
   /** On its connection the rollback arrives before any later request. */
-  #end(reason: QuorumliteError): void {
-    if (this.#ended) return
-    this.#ended = reason
+  abandon(reason: QuorumliteError): void {
+    if (this.ended) return
+    this.queue.end(reason)
     const { connection, begun } = this.#context
     connection.send({ kind: 'rollback', value: { transaction: begun.transaction } })
-  }
-
-  #format(options: RowOptions = {}): RowFormat {
-    const { values, integers } = this.#context.format
-    return { values: options.values ?? values, integers: options.integers ?? integers }
   }
 
   #deadline(): Deadline {
@@ -189,37 +120,8 @@ export class InteractiveTransaction implements Transaction {
     return new Deadline({ clock, timeoutMs, parent: scope })
   }
 
-  #enqueueStatement<T>(
-    input: StatementInput,
-    params: SqlParameters | undefined,
-    decode: (result: StatementResult) => T,
-  ): Promise<T> {
-    let statement: Uint8Array
-    try {
-      // Encoded now, because the caller may change the parameters while the statement waits.
-      statement = encodeForWire(encodeStatement(input, params))
-    } catch (error) {
-      return this.#enqueue(() => Promise.reject(error as Error))
-    }
-    return this.#enqueue(async () => decode(await this.#execute(statement)))
-  }
-
-  /** Runs statements one after another, in the order of the calls. */
-  #enqueue<T>(run: () => Promise<T>): Promise<T> {
-    if (this.#isClosed) return rejected(this.#ended ?? closed('its function has returned'))
-    const result = this.#lastStatement.then(() => {
-      if (this.#ended) throw this.#ended
-      return run()
-    })
-    const observed = new ObservedPromise<T>((resolve, reject) => void result.then(resolve, reject))
-    this.#lastStatement = result.catch((error: unknown) => {
-      const isLate = this.#isClosed
-      this.#failures.push({ error, isIgnored: () => isLate || !observed.isObserved })
-    })
-    return observed
-  }
-
-  async #execute(statement: Uint8Array): Promise<StatementResult> {
+  async send(statement: Uint8Array): Promise<StatementResult> {
+    if (this.ended) throw this.ended
     const { connection, begun, rowsBytesMax } = this.#context
     using deadline = this.#deadline()
     const { transaction } = begun
@@ -253,16 +155,24 @@ export class InteractiveTransaction implements Transaction {
   /** Ends the transaction if it cannot continue after this error. Returns the error for the caller. */
   #onFailure(error: QuorumliteError, deadline: Deadline): QuorumliteError {
     if (deadline.reason) {
-      this.#end(lost(error))
-    } else if (error.code === 'TRANSACTION_LOST' || error.code === 'TRANSACTION_TIMEOUT') {
-      this.#ended = error
+      this.abandon(lost(error))
+    } else if (END_CODES.has(error.code)) {
+      this.queue.end(error)
     } else if (error instanceof ConnectionLostError || LOSS_CODES.has(error.code)) {
-      this.#ended = lost(error)
-      return this.#ended
+      const reason = lost(error)
+      this.queue.end(reason)
+      return reason
     }
     return error
   }
 }
+
+/** The node has ended this transaction. */
+const END_CODES: ReadonlySet<ErrorCode> = new Set([
+  'TRANSACTION_LOST',
+  'TRANSACTION_ROLLED_BACK',
+  'TRANSACTION_TIMEOUT',
+])
 
 /** With these errors a node ends all of its transactions. */
 const LOSS_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -274,23 +184,10 @@ const LOSS_CODES: ReadonlySet<ErrorCode> = new Set([
   'UNAVAILABLE',
 ])
 
-function closed(reason: string): QuorumliteError {
-  return new QuorumliteError('CLOSED', `the transaction has ended: ${reason}`, {
-    hint: 'Start another transaction. One can be used only within its function.',
-  })
-}
-
 function lost(cause: unknown): WriteError {
   const why = cause instanceof Error ? `: ${cause.message}` : ''
   const message = `the transaction was lost and nothing was committed${why}`
   return new WriteError('TRANSACTION_LOST', 'not-executed', message, { cause })
-}
-
-/** An unhandled one does not end the process. */
-function rejected(error: Error): Promise<never> {
-  const promise = Promise.reject<never>(error)
-  promise.catch(() => undefined)
-  return promise
 }
 
 function toQuorumliteError(error: unknown): QuorumliteError {

@@ -1,6 +1,6 @@
 /**
  * A promise that records whether its result is used. `await` and `Promise.all` call `then`, because this is a subclass of
- * Promise. An unused rejection does not end the process.
+ * Promise.
  */
 export class ObservedPromise<T> extends Promise<T> {
   isObserved = false
@@ -9,8 +9,8 @@ export class ObservedPromise<T> extends Promise<T> {
     return Promise
   }
 
-  constructor(executor: ConstructorParameters<typeof Promise<T>>[0]) {
-    super(executor)
+  /** Keeps an unused rejection from ending the process. */
+  markHandled(): void {
     super.then(undefined, () => undefined)
   }
 

@@ -1,5 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import { type Begun, type ClientRequestBody, QuorumliteError } from '@quorumlite/wire'
+import { callError } from '../api/call-error.ts'
 import type { BeginOptions, TransactionOptions } from '../api/options.ts'
 import type { OpenTransaction, Transaction } from '../api/transaction.ts'
 import { rolledBack } from '../api/write-error.ts'
@@ -13,6 +14,7 @@ import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
 import { ExplicitTransaction } from './explicit-transaction.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+import { RunningFunction } from './running-function.ts'
 
 export interface TransactionRunnerOptions {
   readonly router: Router
@@ -29,6 +31,7 @@ export interface TransactionDefaults {
   readonly timeoutMs: number
   readonly format: RowFormat
   readonly rowsBytesMax: number
+  readonly paramsInErrors: boolean
 }
 
 /** Opens interactive transactions, and runs those that are functions. */
@@ -72,6 +75,23 @@ export class TransactionRunner {
     }
   }
 
+  /** @throws QuorumliteError INVALID_ARGUMENT if the caller is the function of a transaction that holds the writer of `database` */
+  checkOutsideTransaction(database: string): void {
+    if (!RunningFunction.holds(this, database)) return
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `use \`tx\` inside transaction(): this write to database '${database}' would wait for the transaction that it is called from`,
+      {
+        hint: 'Call tx.execute() or tx.transaction(). Start a write that is not part of the transaction after transaction() has resolved.',
+      },
+    )
+  }
+
+  async #callAsWriter<T>(database: string, work: () => Promise<T>, scope: Deadline): Promise<T> {
+    using running = new RunningFunction(this, database)
+    return await scope.race(running.call(work))
+  }
+
   async #runOnce<T>(
     database: string,
     work: (tx: Transaction) => Promise<T>,
@@ -81,7 +101,9 @@ export class TransactionRunner {
   ): Promise<T> {
     const tx = new InteractiveTransaction(await this.#begin(database, options, defaults, scope))
     try {
-      const result = await scope.race(callWork(work, tx))
+      const result = await (options.readOnly
+        ? scope.race(callWork(work, tx))
+        : this.#callAsWriter(database, () => callWork(work, tx), scope))
       await tx.commit()
       return result
     } catch (error) {
@@ -99,12 +121,17 @@ export class TransactionRunner {
   ): Promise<TransactionContext> {
     const { reads, commitSessions, commits, majority, clock } = this.#options
     const { readOnly = false } = options
+    if (!readOnly) this.checkOutsideTransaction(database)
     using deadline = new Deadline({ clock, timeoutMs: defaults.timeoutMs, parent: scope })
     if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
     // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks other writers.
     if (!readOnly) await commitSessions.prepare(deadline)
     const value = { database, readOnly, ...reads.requirement(options) }
-    const { connection, begun } = await this.#sendBegin(value, options, deadline)
+    const { connection, begun } = await this.#sendBegin(value, options, deadline).catch(
+      (error: unknown) => {
+        throw callError(error, defaults, 'BEGIN')
+      },
+    )
     const position = reads.observe(begun.position)
     return { ...defaults, connection, begun, position, readOnly, clock, scope, commits, majority }
   }

@@ -125,6 +125,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
         })
       }
       session.database = name
+      session.settings.clear()
     },
   },
   '.quit': {

@@ -1,6 +1,7 @@
 import type { OpenTransaction, SplitStatement } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { createRowWriter, type RowWriter } from './rendering/output-modes.ts'
+import { parseSetting, type SettingPragma } from './session-settings.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -32,6 +33,8 @@ export async function runStatement(statement: SplitStatement, options: RunOption
 
 /** The first words of statements that usually only read. */
 export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
+/** No setting affects these. They are sent alone: VACUUM cannot be part of a batch, and the others have more time then. */
+const MAINTENANCE_VERBS: ReadonlySet<string> = new Set(['vacuum', 'analyze', 'reindex', 'create'])
 const ROLLBACK_TO = /^rollback\s+(transaction\s+)?to\b/i
 const READ_ONLY = /^begin\s+read\s+only$/i
 
@@ -39,17 +42,46 @@ function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
   const { text, verb } = statement
   switch (verb) {
     case 'begin':
-      return begin(READ_ONLY.test(text), options)
+      return begin(READ_ONLY.test(withoutComments(text)), options)
     case 'commit':
     case 'end':
       return commit(options)
     case 'rollback':
-      if (!ROLLBACK_TO.test(text)) return rollback(options)
+      if (!ROLLBACK_TO.test(withoutComments(text))) return rollback(options)
   }
   const { transaction } = options.session
+  const setting = verb === 'pragma' ? parseSetting(withoutComments(text)) : undefined
+  if (setting) return runSetting(setting, options)
   if (transaction) return runInTransaction(statement, transaction, options)
   if (verb === 'pragma') return runPragma(text, options)
-  return READING_VERBS.has(verb) ? read(text, options) : write(text, options)
+  if (READING_VERBS.has(verb)) return read(text, options)
+  return write(text, options, MAINTENANCE_VERBS.has(verb) ? [] : options.session.settings.pragmas)
+}
+
+/** For statements without strings. */
+function withoutComments(text: string): string {
+  return text.replaceAll(/--.*|\/\*[^]*?\*\//g, ' ').trim()
+}
+
+async function runSetting(setting: SettingPragma, options: RunOptions): Promise<Summary> {
+  const { session, signal } = options
+  const { transaction, settings } = session
+  const { name, text, isChange } = setting
+  if (transaction) {
+    const summary = await runInTransaction({ text, verb: 'pragma' }, transaction, options)
+    // In SQLite, foreign keys are the same after a transaction as before.
+    if (isChange && name !== 'foreign_keys') settings.add(setting)
+    return summary
+  }
+  // The node checks a change, or reads the setting. It needs no data for that.
+  const db = await session.db(signal)
+  const rows = await db.transaction(
+    (tx) => tx.query([...settings.pragmas, text].join(';'), [], { values: true }),
+    { readOnly: true, consistency: 'stale', signal },
+  )
+  if (isChange) settings.add(setting)
+  await show(rows.columns, rows, options)
+  return { effect: isChange ? `${name} set` : counted(rows.length, 'row'), source: 'in this shell' }
 }
 
 async function begin(readOnly: boolean, { session, signal }: RunOptions): Promise<Summary> {
@@ -105,10 +137,15 @@ async function read(text: string, options: RunOptions): Promise<Summary> {
   }
 }
 
-async function write(text: string, options: RunOptions): Promise<Summary> {
+async function write(
+  text: string,
+  options: RunOptions,
+  pragmas: readonly string[] = [],
+): Promise<Summary> {
   const { session, signal } = options
   const db = await session.db(signal)
-  const result = await db.execute<SqlValue[]>(text, [], { values: true, signal })
+  session.settings.endTransaction()
+  const result = (await db.batch([...pragmas, text], { values: true, signal })).at(-1)!
   await show(result.columns, result.rows, options)
   const { leaderId } = session
   const node = leaderId === undefined ? '' : `node ${leaderId} `

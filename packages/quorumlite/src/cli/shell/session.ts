@@ -1,6 +1,7 @@
 import type { Client, ConsistencyLevel, Database, OpenTransaction } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { OutputMode } from './rendering/output-modes.ts'
+import { SessionSettings } from './session-settings.ts'
 
 export interface SessionOptions {
   readonly connect: (signal: AbortSignal) => Promise<Client>
@@ -26,6 +27,7 @@ export class Session {
   consistency: ConsistencyLevel
   mode: OutputMode
   timer: boolean
+  readonly settings: SessionSettings = new SessionSettings()
   readonly #connect: (signal: AbortSignal) => Promise<Client>
   #client: Client | undefined
   #transaction: TransactionState = { kind: 'none' }
@@ -83,8 +85,10 @@ export class Session {
       const { consistency } = this
       const options = { readOnly, signal: abort.signal, ...(readOnly && { consistency }) }
       const transaction = await (await this.db(signal)).begin(options)
+      for (const pragma of this.settings.pragmas) await transaction.execute(pragma)
       this.#transaction = { kind: 'open', transaction, abort }
     } catch (error) {
+      abort.abort(error)
       // The next statements of a pasted text were meant to be part of the transaction.
       if (error instanceof QuorumliteError) this.#transaction = { kind: 'lost', error }
       throw error
@@ -131,6 +135,7 @@ export class Session {
       throw new QuorumliteError('INVALID_ARGUMENT', `there is no transaction to ${statement}`)
     }
     this.#transaction = { kind: 'none' }
+    this.settings.endTransaction()
     return state
   }
 }

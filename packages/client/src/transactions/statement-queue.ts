@@ -1,0 +1,74 @@
+import { QuorumliteError } from '@quorumlite/wire'
+import { ObservedPromise } from './observed-promise.ts'
+
+export interface FailedStatement {
+  readonly error: unknown
+  /** Whether the caller has not awaited the statement. */
+  readonly isIgnored: () => boolean
+}
+
+/** Runs the statements of a transaction one after another, in the order of the calls. */
+export class StatementQueue {
+  /** Resolves when all statements so far have completed. */
+  #last: Promise<void> = Promise.resolve()
+  #ended: QuorumliteError | undefined
+  #isClosed = false
+  readonly #failures: FailedStatement[] = []
+
+  /** Why no more statements run; undefined while the transaction is open. */
+  get ended(): QuorumliteError | undefined {
+    return this.#ended
+  }
+
+  /** Statements that have not started fail with `reason`. */
+  end(reason: QuorumliteError): void {
+    this.#ended = reason
+  }
+
+  add<T>(run: () => Promise<T>): Promise<T> {
+    if (this.#ended) return rejected(this.#ended)
+    if (this.#isClosed) return rejected(closed('its function has returned'))
+    const previous = this.#last
+    let complete: () => void
+    this.#last = new Promise((resolve) => (complete = resolve))
+    const runInOrder = async (): Promise<T> => {
+      await previous
+      try {
+        if (this.#ended) throw this.#ended
+        return await run()
+      } catch (error) {
+        const isLate = this.#isClosed
+        this.#failures.push({ error, isIgnored: () => isLate || !observed.isObserved })
+        // Not earlier: an async stack trace ends at a promise that has two handlers.
+        observed.markHandled()
+        throw error
+      } finally {
+        complete()
+      }
+    }
+    const observed = new ObservedPromise<T>(
+      (resolve, reject) => void runInOrder().then(resolve, reject),
+    )
+    return observed
+  }
+
+  /** Accepts no more statements, and waits for the others. Returns the first one that failed and was not awaited. */
+  async close(): Promise<FailedStatement | undefined> {
+    this.#isClosed = true
+    await this.#last
+    return this.#failures.find(({ isIgnored }) => isIgnored())
+  }
+}
+
+export function closed(reason: string): QuorumliteError {
+  return new QuorumliteError('CLOSED', `the transaction has ended: ${reason}`, {
+    hint: 'Start another transaction. One can be used only within its function.',
+  })
+}
+
+/** An unhandled one does not end the process. */
+function rejected(error: Error): Promise<never> {
+  const promise = Promise.reject<never>(error)
+  promise.catch(() => undefined)
+  return promise
+}

@@ -1,0 +1,188 @@
+import {
+  encodeStatement as encodeForWire,
+  type Begun,
+  type LogPosition,
+  QuorumliteError,
+  type SqlParameters,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { callError } from '../api/call-error.ts'
+import type { RowOptions } from '../api/options.ts'
+import type { ExecuteResult, Row, Rows } from '../api/result.ts'
+import type { StatementInput } from '../api/statement.ts'
+import type { Transaction } from '../api/transaction.ts'
+import {
+  decodeStatementResult,
+  formatRows,
+  type RowFormat,
+  toRows,
+} from '../encoding/decode-result.ts'
+import { encodeStatement } from '../encoding/encode-statement.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { RunningFunction } from './running-function.ts'
+import { closed, StatementQueue } from './statement-queue.ts'
+
+export interface LevelContext {
+  readonly begun: Begun
+  readonly position: LogPosition
+  readonly format: RowFormat
+  readonly paramsInErrors: boolean
+  /** The deadline of the whole transaction. */
+  readonly scope: Deadline
+}
+
+/** A transaction, or one that is nested in it. A nested one takes one place in the queue of the level around it. */
+export abstract class TransactionLevel implements Transaction {
+  protected readonly queue: StatementQueue = new StatementQueue()
+  readonly #context: LevelContext
+
+  constructor(context: LevelContext) {
+    this.#context = context
+  }
+
+  get position(): LogPosition {
+    return this.#context.position
+  }
+
+  abstract rollback(): Promise<void>
+  /** Executes an encoded statement now, without the queue. */
+  abstract send(statement: Uint8Array): Promise<StatementResult>
+  /** Starts a rollback of all levels and does not wait for it. Later calls fail with `reason`. */
+  abstract abandon(reason: QuorumliteError): void
+
+  execute<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: RowOptions,
+  ): Promise<ExecuteResult<T>> {
+    return this.#enqueueStatement(statement, params, (result) => {
+      const format = this.#format(options)
+      return decodeStatementResult(result, this.position, format) as ExecuteResult<T>
+    })
+  }
+
+  query<T = Row>(
+    statement: StatementInput,
+    params?: SqlParameters,
+    options?: RowOptions,
+  ): Promise<Rows<T>> {
+    return this.#enqueueStatement(statement, params, (result) => {
+      const { columns } = result
+      const rows = formatRows(result, columns, this.#format(options)) as T[]
+      return toRows(rows, { columns, position: this.position, nodeId: this.#context.begun.nodeId })
+    })
+  }
+
+  transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+    return this.enqueue(async () => {
+      using running = new RunningFunction(this)
+      const nested = new NestedTransaction(this.#context, this)
+      return await nested.run(() =>
+        this.#context.scope.race(running.call(async () => work(nested))),
+      )
+    })
+  }
+
+  protected enqueue<T>(run: () => Promise<T>): Promise<T> {
+    return RunningFunction.holds(this) ? Promise.reject(outerUsed()) : this.queue.add(run)
+  }
+
+  #enqueueStatement<T>(
+    input: StatementInput,
+    params: SqlParameters | undefined,
+    decode: (result: StatementResult) => T,
+  ): Promise<T> {
+    let statement: Uint8Array
+    try {
+      // Encoded now, because the caller may change the parameters while the statement waits.
+      statement = encodeForWire(encodeStatement(input, params))
+    } catch (error) {
+      const failure = callError(error, this.#context, input, params)
+      return this.enqueue(() => Promise.reject(failure as Error))
+    }
+    return this.enqueue(async () => {
+      try {
+        return decode(await this.send(statement))
+      } catch (error) {
+        throw callError(error, this.#context, input, params)
+      }
+    })
+  }
+
+  #format(options: RowOptions = {}): RowFormat {
+    const { values, integers } = this.#context.format
+    return { values: options.values ?? values, integers: options.integers ?? integers }
+  }
+}
+
+/** All levels can use one name, because SQLite takes the innermost savepoint that has it. */
+const SAVEPOINT = 'quorumlite_nested'
+
+class NestedTransaction extends TransactionLevel {
+  readonly #outer: TransactionLevel
+  #isRolledBack = false
+
+  constructor(context: LevelContext, outer: TransactionLevel) {
+    super(context)
+    this.#outer = outer
+  }
+
+  /** Runs `work` between SAVEPOINT and RELEASE. Rolls back to the savepoint if it fails. */
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    await this.#control(`SAVEPOINT ${SAVEPOINT}`)
+    try {
+      const result = await work()
+      const ignored = await this.queue.close()
+      if (this.#isRolledBack) return result
+      if (ignored) throw ignored.error
+      await this.#control(`RELEASE ${SAVEPOINT}`)
+      return result
+    } catch (error) {
+      this.queue.end(closed('its function failed'))
+      await this.queue.close()
+      // If the rollback fails, all levels have ended, and their next call reports why.
+      if (!this.#isRolledBack) await this.#undo().catch(() => undefined)
+      throw error
+    }
+  }
+
+  rollback(): Promise<void> {
+    return this.enqueue(() => {
+      this.queue.end(closed('it was rolled back'))
+      return this.#undo()
+    })
+  }
+
+  send(statement: Uint8Array): Promise<StatementResult> {
+    return this.#outer.send(statement)
+  }
+
+  abandon(reason: QuorumliteError): void {
+    this.#outer.abandon(reason)
+  }
+
+  async #undo(): Promise<void> {
+    this.#isRolledBack = true
+    try {
+      await this.#control(`ROLLBACK TO ${SAVEPOINT}; RELEASE ${SAVEPOINT}`)
+    } catch (error) {
+      // The outer level must not commit the changes of this one.
+      this.abandon(
+        closed(`a nested transaction could not be rolled back: ${(error as Error).message}`),
+      )
+      throw error
+    }
+  }
+
+  #control(sql: string): Promise<StatementResult> {
+    return this.send(encodeForWire(encodeStatement(sql)))
+  }
+}
+
+function outerUsed(): QuorumliteError {
+  return new QuorumliteError(
+    'INVALID_ARGUMENT',
+    'the outer `tx` was used inside a nested transaction, and would wait for its end',
+    { hint: 'Use the `tx` that the nested function receives.' },
+  )
+}
