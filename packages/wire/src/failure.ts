@@ -1,5 +1,4 @@
-import { constraintDetails } from './constraint-errors.ts'
-import { type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
+import { type ErrorCode, type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
 import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 
 /** An error as it is sent between processes and threads. */
@@ -64,4 +63,37 @@ export function failureToError(failure: Failure): QuorumliteError {
     known ? failure.message : `${failure.code}: ${failure.message}`,
     { hint: failure.hint, retryable: failure.retryable, details },
   )
+}
+
+/** By extended result code: https://sqlite.org/rescode.html */
+const CONSTRAINT_CODES: Readonly<Record<number, ErrorCode>> = {
+  275: 'CONSTRAINT_CHECK',
+  787: 'CONSTRAINT_FOREIGNKEY',
+  1299: 'CONSTRAINT_NOTNULL',
+  1555: 'CONSTRAINT_PRIMARYKEY',
+  1811: 'CONSTRAINT_TRIGGER',
+  2067: 'CONSTRAINT_UNIQUE',
+  // SQLITE_CONSTRAINT_ROWID
+  2579: 'CONSTRAINT_PRIMARYKEY',
+  3091: 'CONSTRAINT_DATATYPE',
+}
+
+/** The code of a violated constraint, from SQLite's result code and message. */
+export function constraintCode(sqliteCode: number, message: string): ErrorCode {
+  // SQLite implements RESTRICT as a trigger, and reports it as one.
+  if (message === 'FOREIGN KEY constraint failed') return 'CONSTRAINT_FOREIGNKEY'
+  return CONSTRAINT_CODES[sqliteCode] ?? 'CONSTRAINT'
+}
+
+const NAMED = /^CHECK constraint failed: (.*)$|^UNIQUE constraint failed: index '(.*)'$/s
+const COLUMNS =
+  /^(?:(?:UNIQUE|NOT NULL) constraint failed:|cannot store \w+ value in \w+ column) ([^.]*)\.(.*)$/s
+
+/** SQLite does not quote names in its messages, so the name of a table is read up to its first dot. */
+function constraintDetails(code: string, message: string): ErrorDetails {
+  if (!code.startsWith('CONSTRAINT') || code === 'CONSTRAINT_TRIGGER') return {}
+  const named = NAMED.exec(message)
+  if (named) return { constraint: named[1] ?? named[2]! }
+  const [, table, columns = ''] = COLUMNS.exec(message) ?? []
+  return table === undefined ? {} : { table, columns: columns.split(`, ${table}.`) }
 }

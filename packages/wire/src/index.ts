@@ -58,7 +58,7 @@ export {
 
 export { checksumAt, checksumFromHex, checksumToHex } from './checksum.ts'
 export * from './errors.ts'
-export { errorToFailure, failureToError, type Failure } from './failure.ts'
+export { constraintCode, errorToFailure, failureToError, type Failure } from './failure.ts'
 export { encodeFrame, encodeFrames, frameParts, FrameReader, ownFrame } from './frame.ts'
 export * from './limits.ts'
 export { checkDatabaseName, isValidDatabaseName } from './names.ts'
@@ -66,4 +66,3 @@ export { SequentialIdMap } from './sequential-id-map.ts'
 export { databaseFull, memoryLow, sizeOf } from './size-errors.ts'
 export * from './value.ts'
 export * from './version.ts'
-export { constraintCode } from './constraint-errors.ts'
