@@ -1,7 +1,14 @@
 // Validation of messages from the network. The caller authenticates peers.
 
-import { type ConfState, type Entry, EntryType } from './log/entry.ts'
+import { type ConfState, type Entry, EntryType, type Term } from './log/entry.ts'
 import { type Message, MessageType } from './message.ts'
+import type { Raft } from './raft.ts'
+
+/** No term, index or context reaches this. It leaves room to count on without leaving the safe integers. */
+const COUNTER_MAX = 2 ** 52
+
+/** No correct node is this far ahead of another one. As terms, it is an election every second for 34 years. */
+const LEAD_MAX = 2 ** 30
 
 /** Whether a correct node could have sent this message. Does not depend on the state of this node. */
 export function isWellFormed(message: Message): boolean {
@@ -12,12 +19,12 @@ export function isWellFormed(message: Message): boolean {
   const isShaped =
     isNumber(from, 1) &&
     isNumber(to, 1) &&
-    isNumber(term, 0) &&
-    isNumber(logTerm, 0) &&
-    isNumber(index, 0) &&
-    isNumber(commit, 0) &&
-    isNumber(rejectHint, 0) &&
-    isNumber(context, 0) &&
+    isCounter(term) &&
+    isCounter(logTerm) &&
+    isCounter(index) &&
+    isCounter(commit) &&
+    isCounter(rejectHint) &&
+    isCounter(context) &&
     typeof message.reject === 'boolean' &&
     Array.isArray(message.entries)
   if (!isShaped || !isNumber(type, MessageType.preVote) || type > MessageType.transferLeader) {
@@ -34,6 +41,37 @@ export function isWellFormed(message: Message): boolean {
     return isAppend(message)
   }
   return type !== MessageType.snapshot || isSnapshot(message)
+}
+
+/**
+ * Whether the numbers of a well-formed message are within reach of the state of this node. Terms and heartbeat rounds never
+ * decrease, so that a single wrong one would have a lasting effect.
+ */
+export function isInRange(raft: Raft, message: Message): boolean {
+  if (!isTermInRange(raft, message.term)) {
+    return false
+  }
+  switch (message.type) {
+    case MessageType.append:
+    case MessageType.appendResponse:
+      return message.commit <= Math.max(message.index, raft.log.lastIndex()) + LEAD_MAX
+    case MessageType.heartbeat:
+      return message.commit <= raft.log.lastIndex() + LEAD_MAX && isRoundInRange(raft, message)
+    default:
+      return true
+  }
+}
+
+/** A node without a configuration is new, and has no term to compare with. */
+export function isTermInRange(raft: Raft, term: Term): boolean {
+  return term <= (raft.tracker.conf.voters.length === 0 ? COUNTER_MAX : raft.term + LEAD_MAX)
+}
+
+/** Reads start rounds at a high rate. So any round is possible, unless this node has just received one of the same term. */
+function isRoundInRange(raft: Raft, { term, context }: Message): boolean {
+  const isRecent = raft.ticks - raft.heartbeatTick < raft.config.electionTicks
+  const isComparable = term === raft.term && raft.heartbeatRound > 0 && isRecent
+  return !isComparable || context <= raft.heartbeatRound + LEAD_MAX
 }
 
 /** Requests to a leader have no term, so that they cannot depose it. */
@@ -72,7 +110,7 @@ function isAppend(message: Message): boolean {
     }
     term = entry.term
   }
-  return term <= message.term && Number.isSafeInteger(index)
+  return term <= message.term
 }
 
 function isEntry(entry: Entry): boolean {
@@ -92,6 +130,7 @@ function isSnapshot(message: Message): boolean {
     typeof metadata === 'object' &&
     metadata !== null &&
     isNumber(metadata.index, 1) &&
+    isCounter(metadata.index) &&
     isNumber(metadata.term, 1) &&
     metadata.term <= message.term &&
     isConfState(metadata.confState)
@@ -114,6 +153,10 @@ function isIds(ids: readonly number[]): boolean {
   return (
     Array.isArray(ids) && !ids.includes(undefined as never) && ids.every((id) => isNumber(id, 1))
   )
+}
+
+function isCounter(value: number): boolean {
+  return isNumber(value, 0) && value <= COUNTER_MAX
 }
 
 function isNumber(value: number, least: number): boolean {

@@ -68,8 +68,9 @@ export class Raft {
   /** The leader has entries or a commit index to send with the next Ready. */
   appendsDue = false
 
-  /** The last heartbeat round that this follower received in this term. */
+  /** The last heartbeat round that this follower received in this term, and the tick at which it did. */
   heartbeatRound = 0
+  heartbeatTick = 0
 
   messages: Message[] = []
   messagesAfterAppend: Message[] = []

@@ -27,6 +27,7 @@ import {
   transferTo,
 } from './roles/leader.ts'
 import { type Message, MessageType } from './message.ts'
+import { isTermInRange } from './message-validation.ts'
 import type { CampaignOutcome, ReadIndexOutcome, StepOutcome, TransferOutcome } from './outcomes.ts'
 import type { Ready, Role, SoftState } from './ready.ts'
 import { applyConfChange } from './roles/reconfigure.ts'
@@ -259,6 +260,11 @@ export class RawNode {
     raft.leader = NO_NODE
     raft.dropReads()
     return true
+  }
+
+  /** Whether a correct peer can be in this term. `step` refuses messages of other terms as malformed. */
+  isTermInRange(term: Term): boolean {
+    return isTermInRange(this.#raft, term)
   }
 
   /** Reports that a message to this peer was or may have been lost. Stops pipelining until the peer responds. */

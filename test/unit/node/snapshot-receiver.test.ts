@@ -94,7 +94,12 @@ async function stageSomePages(): Promise<void> {
   const sender = new Sender()
   expect((await sender.receivedRequest()).newestIndex).toBe(APPLIED)
   const metadata = { index: 9, term: 1, confState: conf }
-  sender.send({ kind: 'begin', value: { metadata, state: STATE, pagesTotal: 2 } })
+  const tables = Object.assign(StateMachine.decode(STATE), {
+    appliedIndex: 9,
+    appliedTerm: 1,
+    confState: conf,
+  })
+  sender.send({ kind: 'begin', value: { metadata, state: tables.encode(), pagesTotal: 2 } })
   const data = new Uint8Array(4096)
   const pages = [{ pgno: 1, data, hash: new Uint8Array(8), changedIndex: 9 }]
   const encoder = new PageChunkEncoder(inlineCompression, [])

@@ -162,6 +162,38 @@ describe('a message', () => {
   })
 })
 
+describe('a number far above those of this node', () => {
+  const FAR = 2 ** 31
+  const heartbeat = (fields: Partial<Message>): Message =>
+    message(MessageType.heartbeat, 2, 1, fields)
+
+  test.each([
+    ['a term', message(MessageType.vote, 77, FAR, { index: 1, logTerm: 1, context: 1 })],
+    ['the commit index of a heartbeat', heartbeat({ commit: FAR })],
+    ['the commit index of an append', { ...append(2, 1, [1, 1], []), commit: FAR }],
+    ['a heartbeat round', heartbeat({ context: FAR })],
+    [
+      'the index of a snapshot',
+      message(MessageType.snapshot, 2, 1, { snapshot: snapshotAt(HUGE, 1, [1, 2]) }),
+    ],
+  ])('is refused as %s', (_, received) => {
+    const node = new Single({ log: [1], term: 1 })
+    node.step(heartbeat({ context: 1 }))
+    const before = node.raw.status()
+    expect(node.raw.step(received)).toBe('malformed')
+    expect(node.raw.status()).toEqual(before)
+  })
+
+  test('is accepted as a heartbeat round and as a snapshot after an absence', () => {
+    const node = new Single({ log: [1], term: 1 })
+    node.step(heartbeat({ context: 1 }))
+    while (node.raw.leader !== 0) node.raw.tick()
+    expect(node.raw.step(heartbeat({ context: FAR }))).toBe('accepted')
+    const snapshot = snapshotAt(2 ** 40, 1, [1, 2])
+    expect(node.raw.step(message(MessageType.snapshot, 2, 1, { snapshot }))).toBe('accepted')
+  })
+})
+
 describe('any message', () => {
   const small = fc.integer({ min: -1, max: 6 })
   const number = fc.oneof(

@@ -122,6 +122,7 @@ function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
   }
   log.commitTo(message.commit)
   if (message.context > raft.heartbeatRound) {
+    raft.heartbeatTick = raft.ticks
     raft.heartbeatRound = message.context
     raft.electionElapsed = 0
   }

@@ -6,12 +6,18 @@ import { NO_NODE } from '../log/entry.ts'
 import { stepFollower, stepLeaderMessage, stepTimeoutNow } from './follower.ts'
 import { stepLeader } from './leader.ts'
 import { CAMPAIGN_TRANSFER, type Message, MessageType } from '../message.ts'
-import { isFromLeader, isRequestInNoTerm, isResponse, isWellFormed } from '../message-validation.ts'
+import {
+  isFromLeader,
+  isInRange,
+  isRequestInNoTerm,
+  isResponse,
+  isWellFormed,
+} from '../message-validation.ts'
 import type { StepOutcome } from '../outcomes.ts'
 import { handleVoteRequest } from './vote.ts'
 
 export function step(raft: Raft, message: Message): StepOutcome {
-  if (!isWellFormed(message)) {
+  if (!isWellFormed(message) || !isInRange(raft, message)) {
     return 'malformed'
   }
   if (message.to !== raft.id || message.from === raft.id) {

@@ -3,6 +3,7 @@ import type { Coverage, PageWrite, StoredPage } from '@quorumlite/storage'
 import {
   PAGE_BYTES,
   QuorumliteError,
+  SNAPSHOT_FRAME_PAGES_MAX,
   type SnapshotPages,
   type SnapshotRequest,
 } from '@quorumlite/wire'
@@ -73,6 +74,8 @@ export async function decodeChunk(
 ): Promise<PageWrite[]> {
   const { database, pageNumbers, changedIndexes, hashes, absent } = chunk
   const count = pageNumbers.length
+  // The count decides how much memory the decompression may take.
+  if (count > SNAPSHOT_FRAME_PAGES_MAX) throw malformed(`a chunk has ${count} pages`)
   if (changedIndexes.length !== count || hashes.length !== count * HASH_BYTES) {
     throw malformed(`${count} page numbers with ${hashes.length} bytes of hashes`)
   }

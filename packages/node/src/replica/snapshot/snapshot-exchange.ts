@@ -1,6 +1,6 @@
 import type { HardState, Message, Snapshot } from '@quorumlite/raft'
 import type { Channel } from '@quorumlite/transport'
-import type { SnapshotProgress } from '@quorumlite/wire'
+import { malformed, type SnapshotProgress } from '@quorumlite/wire'
 import type { Applier } from '../apply/applier.ts'
 import { SnapshotInstaller, type SnapshotInstallerOptions } from './snapshot-installer.ts'
 import type { SnapshotReceiver } from './snapshot-receiver.ts'
@@ -65,12 +65,16 @@ export class SnapshotExchange {
   }
 
   async #accept(channel: Channel): Promise<void> {
-    const { clock, receiver } = this.#options
+    const { group, raft, clock, receiver } = this.#options
     const stream = new SnapshotStream(channel, clock)
     const first = await stream.next()
-    if (first.kind === 'offer') return receiver.accept(stream, first.value)
-    if (first.kind !== 'request') throw unexpected(first, 'offer')
-    return this.#sender.serve(stream, first.value)
+    if (first.kind !== 'offer' && first.kind !== 'request') throw unexpected(first, 'offer')
+    if (first.value.group !== group) throw malformed(`there is no group ${first.value.group}`)
+    if (first.kind === 'request') return this.#sender.serve(stream, first.value)
+    // An offer replaces the present transfer, and keeps out those of lower terms.
+    if (!raft.isTermInRange(first.value.term))
+      throw malformed(`a snapshot of term ${first.value.term}`)
+    return receiver.accept(stream, first.value)
   }
 
   /**

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -5,6 +6,7 @@ import type { Clock, Timer } from '@quorumlite/runtime'
 import {
   QuorumliteError,
   decodeReplicatedState,
+  malformed,
   type CorruptPages,
   type SnapshotResponse,
   type SnapshotBegin,
@@ -51,6 +53,8 @@ const BEGIN_TIMEOUT_MS = 10 * 60_000
 /** Commits that the peer knows of reach this node with the next entries or heartbeats. */
 const APPLY_TIMEOUT_MS = 30_000
 const POLL_MS = 20
+/** The tables of a snapshot are collected in memory. The limits of sessions and databases keep them far below this. */
+const STATE_BYTES_MAX = 2 ** 29
 
 /** The sender's newest checkpoint is older than the state of this node or its staged pages. */
 class SnapshotRefused extends QuorumliteError {
@@ -330,11 +334,17 @@ async function receiveBegin(stream: SnapshotStream): Promise<SnapshotBegin> {
   if (first.kind !== 'begin') throw unexpected(first, 'begin')
   const chunks = [first.value.state]
   while (chunks.at(-1)?.length === STATE_CHUNK_BYTES) {
+    if (chunks.length * STATE_CHUNK_BYTES >= STATE_BYTES_MAX) {
+      throw malformed(`the tables of a snapshot exceed ${STATE_BYTES_MAX} bytes`)
+    }
     chunks.push((await stream.expect('begin')).state)
   }
   const state = chunks.length === 1 ? first.value.state : new Uint8Array(Buffer.concat(chunks))
   // Throws if this version cannot read the tables, before any page is transferred.
-  decodeReplicatedState(state)
+  const { appliedIndex: index, appliedTerm: term, confState } = decodeReplicatedState(state)
+  if (!isDeepStrictEqual(first.value.metadata, { index, term, confState })) {
+    throw malformed('the position or the members of a snapshot differ from those of its tables')
+  }
   return { ...first.value, state }
 }
 

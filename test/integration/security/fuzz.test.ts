@@ -1,0 +1,133 @@
+// Holders of the secret send malformed and out-of-range messages to a cluster on which another client writes.
+
+import { createSeededRandom, type Random } from '@quorumlite/runtime'
+import { initiateHandshake, SNAPSHOT_PROTOCOL } from '@quorumlite/transport'
+import { decodeClientResponse, encodeClientRequest, encodeRaftFrame } from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import type { Replica } from '../../../packages/node/src/replica/replica.ts'
+import { address, InlineCluster } from '../../support/inline-cluster.ts'
+import { RawClient } from '../../support/raw-client.ts'
+import { drawClientRequests, SCRATCH } from './fuzz/client-requests.ts'
+import { damage, pick } from './fuzz/mutations.ts'
+import { drawRaftMessage, drawSnapshotStream } from './fuzz/peer-messages.ts'
+
+const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 1)
+const MESSAGES = Number(process.env['QUORUMLITE_FUZZ_MESSAGES'] ?? 4_000)
+const ROUND_MESSAGES = 40
+const MACHINES = [0, 1, 2]
+const UNKNOWN_NODE = 77
+
+const replicaOf = (cluster: InlineCluster, i: number): Replica => cluster.node(i).server.replica
+
+test.each([
+  { what: 'Raft messages', share: 0.58, sendRound: sendRaftMessages },
+  { what: 'snapshot streams', share: 0.02, sendRound: sendSnapshotStreams },
+  { what: 'client requests', share: 0.4, sendRound: sendClientRequests },
+])(`invalid $what change nothing, seed ${SEED}`, async ({ share, sendRound }) => {
+  const cluster = await InlineCluster.start({ seed: SEED })
+  const client = await cluster.connect({ timeoutMs: 2_000 })
+  await cluster.run(client.createDatabase(SCRATCH))
+  await cluster.run(client.execute('create table t (a)'))
+  await cluster.clock.advance(500)
+  const replicas = MACHINES.map((i) => replicaOf(cluster, i))
+  const roles = (): unknown[] =>
+    replicas.map(({ raft, state }) => [raft.term, raft.leader, state.confState.voters])
+  const before = roles()
+
+  const random = createSeededRandom(`fuzz ${SEED}`)
+  const rounds = Math.ceil((MESSAGES * share) / ROUND_MESSAGES)
+  for (let round = 0; round < rounds; round++) {
+    const write = client.execute('insert into t values (?)', [round])
+    await sendRound(cluster, random, `fuzzer-${round}`)
+    await cluster.run(write)
+    expect(cluster.failures).toEqual([])
+    expect(roles()).toEqual(before)
+  }
+
+  // An idle cluster depends on heartbeats alone.
+  await cluster.clock.advance(3_000)
+  expect(roles()).toEqual(before)
+  for (const i of MACHINES) cluster.crash(i)
+  for (const i of MACHINES) await cluster.startNode(i)
+  await cluster.awaitLeader()
+  for (const { nodeId: readFrom } of replicas) {
+    const rows = await cluster.run(client.query('select count(*) n from t', [], { readFrom }))
+    expect([...rows]).toEqual([{ n: rounds }])
+  }
+  const [first, ...others] = MACHINES.map((i) => replicaOf(cluster, i).status().databases)
+  expect(others).toEqual([first, first])
+  expect(cluster.failures).toEqual([])
+  await cluster.close()
+})
+
+/** Passes frames to the receiver as its connections do, so that they can come from the real members, too. */
+async function sendRaftMessages(cluster: InlineCluster, random: Random): Promise<void> {
+  for (let n = 0; n < ROUND_MESSAGES; n++) {
+    const receiver = replicaOf(cluster, pick(random, MACHINES))
+    const from = pick(random, [...receiver.state.confState.voters, UNKNOWN_NODE])
+    const message = drawRaftMessage(random, from, receiver)
+    const frame = encodeRaftFrame({ group: 1, messages: [message] })
+    // A malformed frame closes the connection of its sender, and the cluster needs those of its members.
+    const isDamaged = random.next() < (from === UNKNOWN_NODE ? 0.5 : 0.002)
+    const { term, leader, lastIndex, commit } = receiver.raft
+    receiver.messages.onFrame(from, isDamaged ? damage(random, frame) : frame)
+    expect(receiver.raft.status(), JSON.stringify(message)).toMatchObject({
+      term,
+      leader,
+      lastIndex,
+      commit,
+    })
+    await cluster.clock.advance(0.2)
+  }
+}
+
+async function sendSnapshotStreams(
+  cluster: InlineCluster,
+  random: Random,
+  localPeer: string,
+): Promise<void> {
+  await using transport = cluster.network.createTransport(localPeer, { listen: false })
+  const leader = replicaOf(cluster, await cluster.awaitLeader())
+  const side = { clusterId: leader.state.clusterId, nodeId: leader.nodeId, storageId: '' }
+  const credential = { role: 'member', key: cluster.key }
+  const send = async (i: number): Promise<void> => {
+    const channel = await transport.open(address(cluster.machines[i]!.peerId), SNAPSHOT_PROTOCOL)
+    await initiateHandshake(channel, { localPeer, side, credential, clock: cluster.clock, random })
+    // With these pages on its disk, the snapshot passes the comparison of checksums.
+    await replicaOf(cluster, i).checkpoint()
+    channel.onFrame(() => undefined)
+    for (const frame of drawSnapshotStream(random, leader, replicaOf(cluster, i)))
+      channel.send(frame)
+    await channel.closed
+  }
+  for (let n = 0; n < ROUND_MESSAGES; n++) await cluster.run(send(pick(random, MACHINES)))
+}
+
+async function sendClientRequests(
+  cluster: InlineCluster,
+  random: Random,
+  name: string,
+): Promise<void> {
+  const leader = await cluster.awaitLeader()
+  const i = pick(random, [leader, leader, ...MACHINES])
+  const client = await RawClient.open(cluster, i, name)
+  const session = i === leader ? await client.openSession() : 0
+  const transaction = await client.begin(SCRATCH, i !== leader || random.next() < 0.6)
+  const { timelineId } = replicaOf(cluster, i).state
+  const internalErrors: string[] = []
+  client.channel.onFrame((frame) => {
+    const { body } = decodeClientResponse(frame)
+    if (body.kind === 'failure' && body.value.code === 'INTERNAL')
+      internalErrors.push(body.value.message)
+  })
+  const requests = drawClientRequests(random, ROUND_MESSAGES, { session, transaction, timelineId })
+  for (const request of requests) {
+    expect(client.closed).toBe(false)
+    const frame = encodeClientRequest(request)
+    // A malformed frame ends the stream.
+    client.channel.send(request === requests.at(-1) ? damage(random, frame) : frame)
+    await cluster.clock.advance(2)
+  }
+  cluster.network.kill(name)
+  expect(internalErrors).toEqual([])
+}
