@@ -1,4 +1,5 @@
 import type { Attack } from './attack.ts'
+import { PEER_ATTACKS } from './peer-attacks.ts'
 import { RESOURCE_ATTACKS } from './resource-attacks.ts'
 
-export const ATTACKS: readonly Attack[] = [RESOURCE_ATTACKS].flat()
+export const ATTACKS: readonly Attack[] = [PEER_ATTACKS, RESOURCE_ATTACKS].flat()

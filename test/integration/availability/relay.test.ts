@@ -1,17 +1,8 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
-import { createSeededRandom } from '@quorumlite/runtime'
-import {
-  createRelayedChannel,
-  initiateHandshake,
-  RELAY_PROTOCOL,
-  RELAYED_STREAMS_MAX,
-  requestRelay,
-  type Channel,
-  type Transport,
-} from '@quorumlite/transport'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { address, InlineCluster } from '../../support/inline-cluster.ts'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+import { RawRelayClient } from '../../support/raw-relay-client.ts'
 
 /** The peer id of the first client of a cluster. */
 const CLIENT = 'client-0'
@@ -122,44 +113,20 @@ test('a client returns to a direct connection when it can', async () => {
 })
 
 describe('a relay stream', () => {
-  const random = createSeededRandom('relay')
-  let transport: Transport
-
-  beforeEach(() => {
-    transport = cluster.network.createTransport('raw', { listen: false })
-  })
-
-  function handshake(channel: Channel, key = cluster.key): Promise<unknown> {
-    const side = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
-    const credential = { role: 'client', key }
-    const { clock } = cluster
-    return initiateHandshake(channel, { localPeer: 'raw', side, credential, clock, random })
-  }
-
-  async function openThrough(i: number, nodeId = idOf(leader)): Promise<Channel> {
-    const channel = await transport.open(address(peerOf(i)), RELAY_PROTOCOL)
-    await handshake(channel)
-    await requestRelay(channel, { nodeId, clientPeer: 'forged' }, cluster.clock)
-    return createRelayedChannel(channel, peerOf(leader))
-  }
-
   test('gives no rights: the leader checks the credential and the peer id of the client', async () => {
-    await cluster.run(openThrough(follower).then(handshake))
-    const wrongKey = openThrough(follower).then((channel) => handshake(channel, random.bytes(32)))
+    const client = new RawRelayClient(cluster)
+    await cluster.run(client.open(follower, leader))
+    const wrongKey = client.open(follower, leader, new Uint8Array(32))
     await expect(cluster.run(wrongKey)).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
-    await expect(cluster.run(openThrough(leader))).rejects.toMatchObject({ code: 'NOT_A_MEMBER' })
+    await expect(cluster.run(client.open(leader, leader))).rejects.toMatchObject({
+      code: 'NOT_A_MEMBER',
+    })
   })
 
-  test('is refused for an unknown node, and above the limit', async () => {
-    await expect(cluster.run(openThrough(follower, 99))).rejects.toMatchObject({
-      code: 'UNAVAILABLE',
-    })
-    const opening = Array.from({ length: RELAYED_STREAMS_MAX }, () => openThrough(follower))
-    const [first] = await cluster.run(Promise.all(opening))
-    await expect(cluster.run(openThrough(follower))).rejects.toMatchObject({
-      code: 'TOO_MANY_REQUESTS',
-    })
-    first!.abort(new Error('no longer needed'))
-    await cluster.run(openThrough(follower))
+  test('ends with its target', async () => {
+    const channel = await cluster.run(new RawRelayClient(cluster).open(follower, leader))
+    channel.onFrame(() => undefined)
+    cluster.crash(leader)
+    await cluster.run(channel.closed, 100)
   })
 })

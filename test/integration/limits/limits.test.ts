@@ -6,9 +6,11 @@ import { read } from '../../architecture/sources.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { CLIENT_LIMITS } from './client-limits.ts'
+import { CONNECTION_LIMITS } from './connection-limits.ts'
 import type { LimitCases } from './limit-case.ts'
 
 const CASES: LimitCases = {
+  ...CONNECTION_LIMITS,
   ...CLIENT_LIMITS,
 }
 

@@ -7,7 +7,7 @@ import {
   requestRelay,
   type Channel,
 } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 
@@ -50,7 +50,7 @@ export class ClientRelay {
     }
     if (this.#forwardedCount >= RELAYED_STREAMS_MAX) {
       const message = `node ${ownId} forwards ${RELAYED_STREAMS_MAX} client streams already`
-      throw new QuorumliteError('TOO_MANY_REQUESTS', message)
+      throw limitExceeded('TOO_MANY_REQUESTS', 'relayedStreamsMax', message)
     }
     this.#forwardedCount++
     void client.closed.then(() => this.#forwardedCount--)
