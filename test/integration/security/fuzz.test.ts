@@ -9,7 +9,7 @@ import { address, InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { drawClientRequests, SCRATCH } from './fuzz/client-requests.ts'
 import { damage, pick } from './fuzz/mutations.ts'
-import { drawRaftMessage, drawSnapshotStream } from './fuzz/peer-messages.ts'
+import { drawRaftMessage, drawSnapshotStream } from './fuzz/raft-and-snapshot-frames.ts'
 
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 1)
 const MESSAGES = Number(process.env['QUORUMLITE_FUZZ_MESSAGES'] ?? 4_000)
