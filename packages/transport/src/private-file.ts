@@ -1,4 +1,4 @@
-// Files with secrets: readable by their owner only, and created atomically.
+// Files with secrets: not accessible by all users, and created atomically.
 
 import { randomUUID } from 'node:crypto'
 import { link, open, readFile, stat, unlink } from 'node:fs/promises'
@@ -8,13 +8,14 @@ import { QuorumliteError } from '@quorumlite/wire'
 /**
  * The file's bytes, or undefined if there is none.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if others than its owner may read or write it.
+ * @throws QuorumliteError INVALID_ARGUMENT if others than its owner and its group may read or write it.
  */
 export async function readPrivateFile(file: string): Promise<Uint8Array | undefined> {
   try {
     const { mode } = await stat(file)
+    // The group may have access: Kubernetes grants it to mounted secrets and to all files of a volume (`fsGroup`).
     // Windows has no permission bits for group and others.
-    if ((mode & 0o077) !== 0 && process.platform !== 'win32') {
+    if ((mode & 0o007) !== 0 && process.platform !== 'win32') {
       const octal = (mode & 0o777).toString(8)
       throw new QuorumliteError(
         'INVALID_ARGUMENT',

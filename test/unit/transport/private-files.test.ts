@@ -40,9 +40,15 @@ describe('an identity', () => {
     expect((await createIdentity()).peerId).not.toBe((await createIdentity()).peerId)
   })
 
+  it.each([0o440, 0o660])('is accepted if its group has access', async (mode) => {
+    const { peerId } = await loadOrCreateIdentity(file)
+    await chmod(file, mode)
+    expect(await loadOrCreateIdentity(file)).toMatchObject({ peerId })
+  })
+
   it('is refused if others may read its file', async () => {
     await loadOrCreateIdentity(file)
-    await chmod(file, 0o640)
+    await chmod(file, 0o644)
     await expect(loadOrCreateIdentity(file)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       hint: expect.stringContaining(`chmod 600 ${file}`),
