@@ -7,16 +7,13 @@ import { open } from 'quorumlite'
 import { answer } from './http.js'
 import { SCHEMA, createTickets } from './tickets.js'
 
-const USAGE = `Usage: node server.js --data DIR --port PORT [--listen MULTIADDR] [--secret FILE] (--bootstrap | --join MULTIADDR)
+const USAGE = `Usage: node server.js --data DIR --port PORT --peers ADDRESS,... --secret FILE [--listen ADDRESS]
 
-  --data DIR          the directory of this process
-  --port PORT         the HTTP port, on loopback
-  --listen MULTIADDR  the address for other nodes (default: a free loopback port)
-  --secret FILE       the cluster's secret (default: cluster.secret in DIR); created by --bootstrap
-  --bootstrap         creates the cluster, in the first process
-  --join MULTIADDR    joins it, in all other processes, at the address of a member
-
-Later starts need neither --bootstrap nor --join.`
+  --data DIR           the directory of this process
+  --port PORT          the HTTP port, on loopback
+  --peers ADDRESS,...  host:port of the node in each process; the same list for all
+  --secret FILE        the cluster's secret, from 'quorumlite secret FILE'
+  --listen ADDRESS     the entry of this process, if several run on one machine`
 
 const SCHEMA_TIMEOUT_MS = 60_000
 const TRANSFER_TIMEOUT_MS = 2_000
@@ -29,12 +26,11 @@ function readCommandLine() {
       port: { type: 'string' },
       listen: { type: 'string' },
       secret: { type: 'string' },
-      bootstrap: { type: 'boolean' },
-      join: { type: 'string', multiple: true },
+      peers: { type: 'string' },
     },
   })
-  const { data, port, listen, secret, bootstrap = false, join = [] } = values
-  if (data === undefined || port === undefined || !/^\d+$/.test(port)) {
+  const { data, port, listen, secret, peers } = values
+  if (!data || !peers || !secret || !port || !/^\d+$/.test(port)) {
     console.error(USAGE)
     process.exit(2)
   }
@@ -42,18 +38,19 @@ function readCommandLine() {
     port: Number(port),
     node: {
       dataDir: data,
-      bootstrap,
-      join,
+      peers: peers.split(','),
+      secret: { file: secret },
       ...(listen !== undefined && { listen: [listen] }),
-      ...(secret !== undefined && { secret: { file: secret } }),
+      onWaiting: (reason) => console.error(`waiting: ${reason}`),
     },
   }
 }
 
 const { port, node } = readCommandLine()
+// Waits for all processes at the first start, later for a majority.
 const ql = await open(node)
 
-// Creates the table if it does not exist. Waits until a majority of the processes runs.
+// Creates the table if it does not exist.
 await ql.db.batch(SCHEMA, { timeoutMs: SCHEMA_TIMEOUT_MS })
 
 const tickets = createTickets(ql.db)

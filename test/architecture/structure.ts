@@ -10,6 +10,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     '.',
     'host',
     'startup',
+    'formation',
     'server',
     'replica',
     'replica/snapshot',

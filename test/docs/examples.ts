@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { freeAddresses } from 'quorumlite'
 import ts from 'typescript'
 import { ROOT } from '../architecture/sources.ts'
 import type { Fence } from './markdown.ts'
@@ -10,12 +11,14 @@ import type { Fence } from './markdown.ts'
 const DIRECTORY = join(ROOT, 'node_modules/.cache/docs-examples')
 
 /** Addresses in the documentation, which are replaced by that of a real node. */
-const ADDRESS = /\/dns4\/db-\d\/tcp\/\d+/g
+const ADDRESS = /\bdb-\d:\d+/g
+/** Addresses of nodes that an example starts itself. They get free ports. */
+const OWN_ADDRESS = /localhost:410([1-3])/g
 
 /** What fragments without imports may use. */
 const PRELUDE = `
 import { connect, openCluster, OutcomeUnknownError, QuorumliteError, sql } from 'quorumlite'
-const options = { addresses: ['/dns4/db-1/tcp/4101'], secret: { file: 'cluster.secret' } }
+const options = { addresses: ['db-1:4100'], secret: { file: 'cluster.secret' } }
 await using client = await connect(options)
 await using cluster = await openCluster(options)
 const db = client.database('main')
@@ -73,7 +76,11 @@ export function compile(examples: readonly Example[]): string[] {
 
 /** Runs an example as a separate program, and returns its output. */
 export async function run(example: Example, cwd: string, address: string): Promise<string> {
-  const { outputText } = ts.transpileModule(example.source.replaceAll(ADDRESS, address), {
+  const free = (await freeAddresses(3)).map((each) => each.replace('127.0.0.1', 'localhost'))
+  const source = example.source
+    .replaceAll(ADDRESS, address)
+    .replaceAll(OWN_ADDRESS, (_, i: string) => free[Number(i) - 1]!)
+  const { outputText } = ts.transpileModule(source, {
     compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 },
   })
   const file = fileOf(example, '.mjs')

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openCluster } from 'quorumlite'
+import { createSecretFile } from '@quorumlite/transport'
+import { freeAddresses } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { ServiceProcess } from './service-process.ts'
 
@@ -15,13 +16,14 @@ const START_TIMEOUT_MS = 120_000
 
 describe('the clustered ticket list', () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorumlite-example-'))
-  const secret = join(directory, '0', 'cluster.secret')
+  const secret = join(directory, 'cluster.secret')
+  let peers: string[] = []
   let services: ServiceProcess[] = []
 
-  async function start(i: number, how: readonly string[]): Promise<ServiceProcess> {
+  async function start(i: number): Promise<ServiceProcess> {
     const place = ['--data', join(directory, String(i)), '--port', '0']
-    if (i > 0) place.push('--secret', secret)
-    const service = await ServiceProcess.start([...place, ...how])
+    const shared = ['--peers', peers.join(), '--secret', secret]
+    const service = await ServiceProcess.start([...place, ...shared, '--listen', peers[i]!])
     services[i] = service
     return service
   }
@@ -36,18 +38,9 @@ describe('the clustered ticket list', () => {
   }
 
   beforeAll(async () => {
-    const first = await start(0, ['--bootstrap'])
-    const members = first.ready.addresses.flatMap((address) => ['--join', address])
-    await start(1, members)
-    await start(2, members)
-    // New nodes are learners at first. One may be stopped only when all three are voters.
-    await using cluster = await openCluster({
-      addresses: first.ready.addresses,
-      secret: { file: secret },
-    })
-    const voters = async (): Promise<number> =>
-      (await cluster.nodes()).filter(({ voter }) => voter).length
-    await vi.waitUntil(async () => (await voters()) === 3, { timeout: START_TIMEOUT_MS })
+    peers = await freeAddresses(3)
+    await createSecretFile(secret)
+    await Promise.all(peers.map((_, i) => start(i)))
   }, START_TIMEOUT_MS)
 
   afterAll(async () => {
@@ -105,7 +98,7 @@ describe('the clustered ticket list', () => {
     expect(closed).toEqual({ ...first, state: 'closed' })
     const expected = [...before, closed, ...created.slice(1)]
     for (const service of survivors) expect(await list(service)).toEqual(expected)
-    const back = await start(killed, [])
+    const back = await start(killed)
     expect(back.ready.nodeId).toBe(victim.ready.nodeId)
     expect(await list(back)).toEqual(expected)
   })

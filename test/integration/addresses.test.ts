@@ -1,4 +1,5 @@
 import { clusterOf } from '@quorumlite/cluster'
+import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
@@ -10,7 +11,8 @@ test.each([1, 3])(
     for (let i = 0; i < size; i++) {
       const { nodeId, addresses } = cluster.nodes[i]!.ready
       await cluster.nodes[i]!.kill()
-      const { ready } = await cluster.startNode(i, {}, '/ip4/127.0.0.1/tcp/0')
+      cluster.peers[i] = (await freeAddresses(1))[0]!
+      const { ready } = await cluster.startNode(i)
       expect(ready.addresses).not.toEqual(addresses)
       const client = await cluster.connect()
       await cluster.until(async () => {

@@ -215,20 +215,6 @@ describe('membership', () => {
     await cluster.run(client.close())
   })
 
-  test('the key of a member with a new directory is refused until the member is removed', async () => {
-    const client = await start()
-    const { nodeId } = cluster.node(2).info
-    cluster.crash(2)
-    const wiped = cluster.addMachine()
-    Object.assign(cluster.machines[wiped]!, { peerId: cluster.machines[2]!.peerId })
-    expect(await failureOf(cluster.startNode(wiped))).toBe('STORAGE_ID_MISMATCH')
-    cluster.crash(wiped)
-    await cluster.run(clusterOf(client).removeNode(nodeId))
-    await cluster.startNode(wiped)
-    expect(cluster.node(wiped).info.nodeId).not.toBe(nodeId)
-    await cluster.run(client.close())
-  })
-
   test('a join can be repeated after a crash at any step of the new node', async () => {
     for (let steps = 1; steps <= 12; steps++) {
       cluster = await InlineCluster.start({ seed: 40 + steps, nodes: 1 })

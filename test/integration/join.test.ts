@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
 import { systemRandom } from '@quorumlite/runtime'
 import type { NodeStorage } from '@quorumlite/storage'
-import { acceptHandshake, CLIENT_PROTOCOL } from '@quorumlite/transport'
+import { acceptHandshake, DISCOVERY_PROTOCOL } from '@quorumlite/transport'
 import { MEMBERS_MAX } from '@quorumlite/wire'
 import { afterEach, expect, test } from 'vitest'
 import { address, InlineCluster } from '../support/inline-cluster.ts'
@@ -19,7 +19,7 @@ async function startStranger(): Promise<string> {
   const transport = cluster.network.createTransport('stranger')
   const credentials = [{ role: 'member', key: randomBytes(32) }]
   const side = { clusterId: randomBytes(16), nodeId: 1, storageId: 'other' }
-  await transport.handle(CLIENT_PROTOCOL, (channel) => {
+  await transport.handle(DISCOVERY_PROTOCOL, (channel) => {
     const options = { localPeer: 'stranger', side, credentials, random: systemRandom }
     acceptHandshake(channel, { ...options, clock: cluster.clock }).catch(() => undefined)
   })
@@ -32,7 +32,7 @@ test('a node joins through the one address that is right, wherever it is in the 
   cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
   const i = cluster.addMachine()
   const wrong = [address(`peer-${i}`), address('missing'), await startStranger(), WRONG_PEER_ID]
-  await cluster.startNode(i, { join: [...wrong, address('peer-0')] })
+  await cluster.startNode(i, { peers: [...wrong, address('peer-0')] })
   const { state } = cluster.node(0).server.replica
   await cluster.until(() => state.confState.voters.length === 2, 'two voters')
 })
@@ -40,13 +40,13 @@ test('a node joins through the one address that is right, wherever it is in the 
 test('if all addresses are wrong, the error has a reason for each', async () => {
   cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
   const i = cluster.addMachine()
-  const wrong = [address(`peer-${i}`), await startStranger(), WRONG_PEER_ID]
-  const error = await cluster.startNode(i, { join: wrong }).catch((cause: Error) => cause)
+  const wrong = [await startStranger(), WRONG_PEER_ID]
+  const error = await cluster.startNode(i, { peers: wrong }).catch((cause: Error) => cause)
   expect(error).toMatchObject({ name: 'QuorumliteError' })
   for (const each of wrong) expect(String(error)).toContain(`${each}: `)
 })
 
-test('a node that was killed before its promotion votes after a restart, also without the option join', async () => {
+test('a node that was killed before its promotion votes after a restart, also without the option peers', async () => {
   let storage: NodeStorage | undefined
   const observer = {
     onTransport: () => undefined,
@@ -62,7 +62,7 @@ test('a node that was killed before its promotion votes after a restart, also wi
   await cluster.until(() => storage?.identity !== undefined, 'a member')
   cluster.crash(i, 'none')
   expect(state.confState).toMatchObject({ voters: [1], learners: [2] })
-  await cluster.startNode(i, { join: [] })
+  await cluster.startNode(i, { peers: [] })
   await cluster.until(() => state.confState.voters.length === 2, 'two voters', 5_000)
 })
 
@@ -105,7 +105,7 @@ test('while a node joins, the status is healthy and shows its progress', async (
 
 test('a full cluster refuses further nodes', async () => {
   cluster = await InlineCluster.start({ seed: 1, nodes: 1 })
-  const join = { storageId: '', addresses: [], name: '', staysLearner: false }
+  const join = { storageId: '', addresses: [], name: '', staysLearner: false, entry: '' }
   const codes: string[] = []
   for (let i = 0; i < MEMBERS_MAX; i++) {
     const client = await RawClient.open(cluster, 0, `candidate-${i}`)

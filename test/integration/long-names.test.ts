@@ -22,7 +22,7 @@ test('a name that is larger than a frame does not stop a leader', async () => {
     const body: ClientRequestBody = { kind: 'write', value: { request: client.key(), operation } }
     expect(await client.codeOf(body)).toBe('INVALID_NAME')
   }
-  const join = { storageId: '', addresses: [], name: LONG, staysLearner: false }
+  const join = { storageId: '', addresses: [], name: LONG, staysLearner: false, entry: '' }
   expect(await client.codeOf({ kind: 'join', value: join })).toBe('INVALID_ARGUMENT')
   expect(cluster.failures).toEqual([])
   await cluster.close()

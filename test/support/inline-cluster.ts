@@ -88,6 +88,7 @@ export class InlineCluster {
   readonly #options: InlineClusterOptions
   readonly key: Uint8Array
   #clients = 0
+  #isFounded = false
 
   private constructor(options: InlineClusterOptions) {
     this.#options = options
@@ -175,14 +176,16 @@ export class InlineCluster {
     const resolved = resolveNodeOptions(
       {
         dataDir: `/machine-${i}`,
-        bootstrap: i === 0,
-        ...(i > 0 && { join: [address('peer-0')] }),
+        bootstrap: i === 0 && !this.#isFounded,
+        ...(i > 0 && { peers: [address('peer-0')] }),
         ...this.#options.node,
         ...overrides,
       },
       `machine-${i}`,
     )
-    const options = { ...resolved, pipeline: this.#options.pipeline ?? true }
+    // Without a size, a node that has bootstrapped accepts no members. With this one, five vote.
+    const size = resolved.peers.length === 0 ? 5 : resolved.size
+    const options = { ...resolved, size, pipeline: this.#options.pipeline ?? true }
     const life = machine.random.fork(`life ${this.clock.nowMs()}`)
     // Loading modules and compiling WebAssembly take real time, during which the virtual clock
     // does not advance.
@@ -216,13 +219,15 @@ export class InlineCluster {
         this.#options.observer?.onTransport(i, transport)
         return Promise.resolve(transport)
       },
+      resolveAddress: async (name: string) => this.network.resolve(name),
       readFreeBytes: () => Promise.resolve(machine.disk.freeBytes),
       loadKey: () => Promise.resolve(this.key),
     }
     return async () => {
       const onEvent = (event: NodeEvent): void => void this.events.push({ machine: i, event })
-      const node = await openInlineNode(options, platform, { onEvent })
+      const node = await openInlineNode(options, platform, { onEvent, signal: overrides.signal })
       machine.node = node
+      this.#isFounded = true
       this.#options.observer?.onNode(i, node)
       void node.failed.then((cause) => {
         // A crashed process cannot fail.

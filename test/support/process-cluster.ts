@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect, type Client, type ConnectOptions } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { createSecretFile } from '@quorumlite/transport'
+import { freeAddresses } from 'quorumlite'
 import {
   NodeProcess,
   type NodeProcessOptions,
@@ -19,20 +21,30 @@ export class ProcessCluster implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'quorumlite-test-'))
   readonly nodes: NodeProcess[] = []
   readonly #clients: Client[] = []
+  /** Node `i` listens on entry `i` at its next start. */
+  peers: string[]
 
-  /** The first node bootstraps, the others join. Resolves when all are voters. */
+  private constructor(peers: string[]) {
+    this.peers = peers
+  }
+
+  /** Chooses the addresses and the secret. Starts no node. */
+  static async prepare(size: number): Promise<ProcessCluster> {
+    const cluster = new ProcessCluster(await freeAddresses(size))
+    await createSecretFile(cluster.secretFile)
+    return cluster
+  }
+
+  /** Resolves when the nodes have founded a cluster and elected a leader. */
   static async start(
     size = 3,
     options: (i: number) => NodeProcessOptions = () => ({}),
   ): Promise<ProcessCluster> {
-    const cluster = new ProcessCluster()
+    const cluster = await ProcessCluster.prepare(size)
     try {
-      for (let i = 0; i < size; i++) await cluster.startNode(i, options(i))
+      await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i, options(i))))
       const client = await cluster.connect()
-      await cluster.until(async () => {
-        const { nodes } = await clusterOf(client).status()
-        return nodes.filter(({ voter }) => voter).length === size
-      }, `${size} voters`)
+      await client.waitForLeader()
       await client.close()
       return cluster
     } catch (cause) {
@@ -42,29 +54,22 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   get secretFile(): string {
-    return join(this.directory, 'node-0', 'cluster.secret')
+    return join(this.directory, 'cluster.secret')
   }
 
   get addresses(): string[] {
     return this.nodes.flatMap(({ ready }) => [...ready.addresses])
   }
 
-  /** Starts node `i`. If it ran before, it listens on its old address, or on `listen`. */
-  async startNode(
-    i: number,
-    options: NodeProcessOptions = {},
-    listen?: string,
-  ): Promise<NodeProcess> {
-    const before = this.nodes[i]
-    const first = this.nodes[0]
-    const args = ['--data', join(this.directory, `node-${i}`), '--name', `node-${i}`]
-    if (i > 0) args.push('--secret', this.secretFile)
-    if (before) {
-      const old = before.ready.addresses[0]!.replace(/\/p2p\/.*$/, '')
-      args.push('--listen', listen ?? old)
-    } else if (i === 0) args.push('--bootstrap')
-    else for (const address of first!.ready.addresses) args.push('--join', address)
-    const node = await NodeProcess.start(args, options)
+  /** The arguments of `quorumlite start` for node `i`. */
+  argumentsOf(i: number): string[] {
+    const own = ['--data', join(this.directory, `node-${i}`), '--name', `node-${i}`]
+    const shared = ['--peers', this.peers.join(), '--secret', this.secretFile]
+    return [...own, '--listen', this.peers[i]!, ...shared]
+  }
+
+  async startNode(i: number, options: NodeProcessOptions = {}): Promise<NodeProcess> {
+    const node = await NodeProcess.start(this.argumentsOf(i), options)
     this.nodes[i] = node
     return node
   }

@@ -27,6 +27,7 @@ const LIMITS = {
 }
 const MACHINES_MAX = 6
 const VOTERS_MIN = 3
+const JOIN_TIMEOUT_MS = 30_000
 
 /** The violations, if there are any. */
 export interface SwarmReport {
@@ -186,11 +187,13 @@ class Swarm {
 
   async #start(i: number): Promise<void> {
     this.#note(`start ${i}`)
-    const join = this.#cluster.machines.flatMap(({ peerId }, other) =>
+    const peers = this.#cluster.machines.flatMap(({ peerId }, other) =>
       other === i ? [] : [address(peerId)],
     )
     try {
-      await this.#cluster.startNode(i, i === 0 ? {} : { join })
+      const joining = new AbortController()
+      this.#cluster.clock.setTimer(JOIN_TIMEOUT_MS, () => joining.abort())
+      await this.#cluster.startNode(i, i === 0 ? {} : { peers, signal: joining.signal })
       this.#joined.add(i)
     } catch (cause) {
       const { code } = cause as { code?: string }
@@ -198,8 +201,7 @@ class Swarm {
       // A node that joins may find no leader. If it was removed meanwhile, it gets the error
       // REMOVED.
       if (code === 'REMOVED' && i === this.#leaving) this.#onRemoved(i)
-      else if (!JOIN_CODES.has(code ?? ''))
-        this.#report(`machine ${i} does not start: ${describe(cause)}`)
+      else if (code !== 'ABORTED') this.#report(`machine ${i} does not start: ${describe(cause)}`)
       this.#cluster.crash(i)
     }
   }
@@ -332,15 +334,6 @@ class Swarm {
     this.#violations.push(what)
   }
 }
-
-const JOIN_CODES: ReadonlySet<string> = new Set([
-  'UNAVAILABLE',
-  'TIMEOUT',
-  'NO_LEADER',
-  'NOT_LEADER',
-  'CONFIG_CHANGE_IN_PROGRESS',
-  'CLOSED',
-])
 
 function describe(cause: unknown): string {
   return cause instanceof Error ? (cause.stack ?? cause.message) : String(cause)

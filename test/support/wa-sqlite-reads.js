@@ -1,15 +1,22 @@
 // A service with three nodes that reads the copy of a follower by wa-sqlite: for local-reads.test.ts. Prints what it saw, as JSON.
 import { join as joinPath } from 'node:path'
-import { open } from 'quorumlite'
+import { freeAddresses, generateSecret, open } from 'quorumlite'
 
 const directory = process.argv[2]
 const EVICT_IDLE_MS = 100
 const limits = { evictIdleMs: EVICT_IDLE_MS, checkpointIntervalMs: 50 }
-const a = await open({ dataDir: joinPath(directory, 'a'), bootstrap: true })
-const join = a.node.addresses
-const secret = { file: joinPath(directory, 'a/cluster.secret') }
-const b = await open({ dataDir: joinPath(directory, 'b'), join, secret, limits })
-const c = await open({ dataDir: joinPath(directory, 'c'), join, secret })
+const shared = { peers: await freeAddresses(3), secret: generateSecret() }
+const [a, b, c] = await Promise.all(
+  shared.peers.map((address, i) =>
+    open({
+      ...shared,
+      dataDir: joinPath(directory, `${i}`),
+      listen: [address],
+      ...(i === 1 && { limits }),
+    }),
+  ),
+)
+await a.cluster.transferLeadership(a.node.nodeId)
 
 await a.db.execute('create table account (id integer primary key, balance integer)')
 await a.db.execute(

@@ -1,10 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { clusterOf } from '@quorumlite/cluster'
 import { connect, type Client } from '@quorumlite/client'
+import { freeAddresses, generateSecret } from 'quorumlite'
 import { endWithUs, makeDirectory, removeDirectory } from '../leftovers.ts'
 
 interface BenchNode {
@@ -21,22 +22,22 @@ export class BenchCluster implements AsyncDisposable {
   readonly directory: string = makeDirectory('bench')
   readonly nodes: BenchNode[] = []
   readonly #flags: readonly string[]
+  readonly #peers: readonly string[]
 
-  constructor(flags: readonly string[] = []) {
-    this.#flags = flags
+  private constructor(peers: readonly string[], flags: readonly string[]) {
+this.#flags = flags
+    this.#peers = peers
+    writeFileSync(this.secretFile, generateSecret(), { mode: 0o600 })
   }
 
   /** `flags`: further options of `quorumlite start`. */
   static async start(size = 3, flags: readonly string[] = []): Promise<BenchCluster> {
-    const cluster = new BenchCluster(flags)
+    const cluster = new BenchCluster(await freeAddresses(size), flags)
     try {
-      for (let i = 0; i < size; i++) await cluster.startNode(i)
+      await Promise.all(cluster.#peers.map((_, i) => cluster.startNode(i)))
       await using client = await cluster.connect()
-      for (;;) {
-        const { nodes } = await clusterOf(client).status()
-        if (nodes.filter(({ voter }) => voter).length === size) return cluster
-        await pause(50)
-      }
+      await client.waitForLeader()
+      return cluster
     } catch (error) {
       // Running nodes would keep this process alive.
       await cluster[Symbol.asyncDispose]()
@@ -45,7 +46,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   get secretFile(): string {
-    return join(this.directory, 'node-0', 'cluster.secret')
+    return join(this.directory, 'cluster.secret')
   }
 
   get addresses(): string[] {
@@ -61,13 +62,10 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   async startNode(i: number): Promise<void> {
-    const before = this.nodes[i]
     const directory = join(this.directory, `node-${i}`)
     const args = ['start', '--data', directory, ...this.#flags]
-    if (i > 0) args.push('--secret', this.secretFile)
-    if (before) args.push('--listen', before.addresses[0]!.replace(/\/p2p\/.*$/, ''))
-    else if (i === 0) args.push('--bootstrap')
-    else args.push('--join', this.nodes[0]!.addresses[0]!)
+    args.push('--peers', this.#peers.join(), '--secret', this.secretFile)
+    args.push('--listen', this.#peers[i] ?? '127.0.0.1:0')
     const child = spawn(process.execPath, [...nodeFlags(), CLI, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })

@@ -1,5 +1,5 @@
 import { systemClock, systemRandom } from '@quorumlite/runtime'
-import { loadSecret, openLibp2pTransport } from '@quorumlite/transport'
+import { loadSecret, openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
 import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
 import { checkOptions } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
@@ -31,7 +31,7 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
  *   WRONG_CLUSTER or PROTOCOL_VERSION at once; INVALID_ARGUMENT, ABORTED
  * @example
  * const client = await connect({
- *   addresses: ['/dns4/db-1/tcp/4100', '/dns4/db-2/tcp/4100'],
+ *   addresses: ['db-1:4100', 'db-2:4100'],
  *   secret: { file: '/etc/service/cluster.secret' },
  * })
  * const rows = await client.query('select 1 + 1 as two')
@@ -44,13 +44,14 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   if (addresses.length === 0) {
     throw new QuorumliteError('INVALID_ARGUMENT', 'no addresses were given to connect to')
   }
+  const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
   const key = await loadSecret(options.secret)
   const transport = options.transport ?? (await openLibp2pTransport())
   const lifetime = new Deadline({ clock })
   // Connections and routing.
-  const topology = new ClusterTopology(addresses, clock)
+  const topology = new ClusterTopology(seeds, clock)
   const dials = options.transport ? new Semaphore(DIALS_MAX) : dialsOfProcess
   const pool = new ConnectionPool({ transport, key, topology, clock, random, lifetime, dials })
   const operations = new Deadline({ clock, parent: lifetime })

@@ -48,7 +48,8 @@ export interface Cluster {
   nodes(options?: StatusOptions): Promise<readonly NodeInfo[]>
 
   /**
-   * Makes a learner a voter after it has caught up. Nodes that join do this by themselves, unless they were started as learners.
+   * Makes a learner a voter after it has caught up. The leader does this by itself while a voter is missing, except for nodes that
+   * were started as learners. From the fifth voter on, the leader maintains five.
    *
    * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS
    */

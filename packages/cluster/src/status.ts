@@ -114,8 +114,10 @@ function joining(nodes: readonly NodeReport[], leader: NodeStatus | undefined): 
   if (!leader) return []
   const { members, confState, peers, lastIndex } = leader
   const learners = members.filter(({ nodeId }) => !confState.voters.includes(nodeId))
-  return learners.flatMap(({ nodeId, staysLearner }) => {
-    if (staysLearner) return []
+  return learners.flatMap(({ nodeId, staysLearner, provisional }) => {
+    // A learner that has caught up waits as a spare while no voter is missing.
+    const isSpare = !provisional && confState.voters.length >= leader.voterTarget
+    if (staysLearner || isSpare) return []
     const peer = peers.find((each) => each.nodeId === nodeId)
     const node = nodes.find(({ member }) => member.nodeId === nodeId)
     const snapshot = node?.status?.receiving ?? peer?.snapshot

@@ -2,6 +2,7 @@
 // tests and simulations, which provide their own platform.
 
 export type {
+  AddressProblemEvent,
   DamagedEvent,
   NamedPage,
   NodeEvent,
@@ -12,9 +13,15 @@ export type {
   SnapshotFailedEvent,
 } from './api/events.ts'
 export { DEFAULT_NODE_LIMITS, type NodeLimits } from './api/limits.ts'
-export type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from './api/node.ts'
+export type {
+  LocalDatabases,
+  LocalDatabasesOptions,
+  MonitoredNode,
+  Node,
+  NodeHealth,
+  NodeInfo,
+} from './api/node.ts'
 export {
-  DEFAULT_LISTEN,
   DEFAULT_TIMING,
   resolveNodeOptions,
   SECRET_FILE,

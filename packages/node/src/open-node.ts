@@ -1,7 +1,8 @@
 import { availableParallelism, hostname } from 'node:os'
-import type { Clock, Random } from '@quorumlite/runtime'
+import { systemClock, type Clock, type Random } from '@quorumlite/runtime'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
-import type { Node } from './api/node.ts'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { MonitoredNode, Node, NodeHealth } from './api/node.ts'
 import {
   READER_THREADS_MAX,
   resolveNodeOptions,
@@ -10,22 +11,53 @@ import {
 } from './api/options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 import { openWorkerNode } from './host/worker-node.ts'
+import { HealthMonitor } from './monitoring/health-monitor.ts'
 import type { NodeServerEvents } from './startup/node-server.ts'
 import type { DirectoryVerification, VerifyOptions } from './startup/verify-directory.ts'
 
 /**
- * Opens the node that lives in `dataDir`. An empty directory begins a cluster (`bootstrap`) or joins one (`join`). Resolves when the
- * node answers requests: its pages are loaded, its log is replayed, and the cluster has accepted it.
+ * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or joined a cluster. Resolves when
+ * the node answers requests: its pages are loaded and its log is replayed. `whenReady` also waits for a leader.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither bootstrap nor join),
- *   STORAGE_LOCKED, STORAGE_DAMAGED, STORAGE_ID_MISMATCH, WRONG_PEER, AUTHENTICATION_FAILED, UNAVAILABLE
+ * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor bootstrap),
+ *   STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED, UNAVAILABLE, ABORTED
  * @example
  * await using node = await openNode({ dataDir: './data', bootstrap: true })
  * console.log(node.info.addresses)
  */
-export function openNode(options: NodeOptions): Promise<Node> {
-  const { onProgress, onEvent } = options
-  const listeners = { ...(onProgress && { onProgress }), ...(onEvent && { onEvent }) }
+export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
+  const monitor = new HealthMonitor(systemClock, options.onWaiting)
+  const health = (): NodeHealth => monitor.health
+  const server =
+    options.health === undefined
+      ? undefined
+      : await (await import('./monitoring/health-server.ts')).serveHealth(options.health, health)
+  const node = await startNode(options, monitor).catch(async (cause: Error) => {
+    monitor.end(cause)
+    await server?.close()
+    throw cause
+  })
+  void node.failed.then((cause) => monitor.end(cause))
+  const stopNode = node.stop.bind(node)
+  return Object.assign(node, {
+    health,
+    whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
+    stop: async () => {
+      monitor.end(new QuorumliteError('CLOSED', 'the node was stopped'))
+      await Promise.all([stopNode(), server?.close()])
+    },
+  })
+}
+
+async function startNode(options: NodeOptions, monitor: HealthMonitor): Promise<Node> {
+  const { onProgress, onEvent, signal } = options
+  const onHealth = (health: NodeHealth): void => monitor.update(health)
+  const listeners = {
+    onHealth,
+    signal,
+    ...(onProgress && { onProgress }),
+    ...(onEvent && { onEvent }),
+  }
   const cores = availableParallelism()
   const readerThreads = Math.min(Math.max(cores - 1, 1), READER_THREADS_MAX)
   const resolved = resolveNodeOptions({ readerThreads, ...options }, hostname())

@@ -48,9 +48,10 @@ export {
   type WriteOutcome,
 } from '@quorumlite/client'
 export { type Cluster, openCluster } from '@quorumlite/cluster'
-export type { NodeEvent, NodeInfo, NodeOptions } from '@quorumlite/node'
+export type { NodeEvent, NodeHealth, NodeInfo, NodeOptions } from '@quorumlite/node'
 export { generateSecret } from '@quorumlite/transport'
 export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
+export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'
 export {

@@ -11,7 +11,8 @@ import { type Cluster, clusterOf } from '@quorumlite/cluster'
 import {
   type LocalDatabases,
   type LocalDatabasesOptions,
-  type Node,
+  type MonitoredNode,
+  type NodeHealth,
   type NodeInfo,
   type NodeOptions,
   openNode,
@@ -49,6 +50,8 @@ export interface Quorumlite extends AsyncDisposable {
   readonly node: NodeInfo
   /** Resolves with the error if this node fails. The client then uses the other nodes. */
   readonly failed: Promise<Error>
+  /** Whether this node is live, ready and the leader, or what it waits for. Sends nothing. */
+  health(): NodeHealth
   /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
   database(name: string): EmbeddedDatabase
   /** Closes the client, then stops the node. Idempotent. */
@@ -56,10 +59,10 @@ export interface Quorumlite extends AsyncDisposable {
 }
 
 /**
- * Starts a node in this process. The first node of a cluster is started with `bootstrap`; the others `join` it, with the
- * cluster's secret. After that `dataDir` is enough. The node listens on the loopback interface only, unless `listen` is given.
+ * Starts a node in this process. Give every machine the same `peers` and `secret`, at every start; or `bootstrap`, for a cluster
+ * of one node. Resolves when there is a leader and this node has caught up. Until then `onWaiting` reports what it waits for.
  *
- * @throws QuorumliteError as `openNode`; the error of the node, if it fails before the client has connected
+ * @throws QuorumliteError as `openNode`; the error of the node, if it fails before it is ready
  * @example
  * const ql = await open({ dataDir: './data', bootstrap: true })
  * await ql.db.execute('create table if not exists job (id integer primary key, state text)')
@@ -81,6 +84,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     connecting.abort()
   })
   try {
+    await node.whenReady(options.signal)
     return await connectTo(node, await identity, options, connecting.signal)
   } catch (cause) {
     await node.stop()
@@ -91,7 +95,7 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
 const DEFAULT_DATABASE = 'main'
 
 async function connectTo(
-  node: Node,
+  node: MonitoredNode,
   identity: Identity,
   options: OpenOptions,
   signal: AbortSignal,
@@ -120,7 +124,10 @@ async function connectTo(
 }
 
 /** If the node cannot share its memory, it works without local reads: each of them throws the reason. */
-async function openLocalDatabases(node: Node, { local }: OpenOptions): Promise<LocalDatabases> {
+async function openLocalDatabases(
+  node: MonitoredNode,
+  { local }: OpenOptions,
+): Promise<LocalDatabases> {
   try {
     return await node.openLocalDatabases(local)
   } catch (cause) {
@@ -136,7 +143,7 @@ class EmbeddedNode implements Quorumlite {
   readonly client: Client
   readonly cluster: Cluster
   readonly db: EmbeddedDatabase
-  readonly #node: Node
+  readonly #node: MonitoredNode
   readonly #localDatabases: LocalDatabases
   readonly #inProcessReads: InProcessReads
   readonly #options: OpenOptions
@@ -145,7 +152,7 @@ class EmbeddedNode implements Quorumlite {
   #closing: Promise<void> | undefined
 
   constructor(
-    node: Node,
+    node: MonitoredNode,
     client: Client,
     localDatabases: LocalDatabases,
     options: OpenOptions,
@@ -169,6 +176,10 @@ class EmbeddedNode implements Quorumlite {
 
   get failed(): Promise<Error> {
     return this.#node.failed
+  }
+
+  health(): NodeHealth {
+    return this.#node.health()
   }
 
   database(name: string): EmbeddedDatabase {

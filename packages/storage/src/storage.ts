@@ -2,6 +2,7 @@
 
 import type { AbstractLevel } from 'abstract-level'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
+import type { Member } from '@quorumlite/wire'
 
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
@@ -41,13 +42,15 @@ export interface KnownMember {
   readonly name: string
 }
 
-/** Written when the node bootstraps or joins a cluster, and when the list of members changes. */
+/** Written when the node founds or joins a cluster, and when the list of members changes. */
 export interface NodeIdentity {
   readonly nodeId: number
   /** Hexadecimal. */
   readonly clusterId: string
   readonly peerId: string
   readonly members: readonly KnownMember[]
+  /** The first members of the cluster, if this node is one of them. */
+  readonly founders?: readonly Member[]
 }
 
 /** The replicated state at one log index, without the pages. */
@@ -110,7 +113,7 @@ export interface AppendWrite {
 export interface NodeStorage extends AsyncDisposable {
   /** 32 hexadecimal digits, generated with the directory: a wiped directory gets another one. */
   readonly storageId: string
-  /** Undefined until this node has bootstrapped or joined a cluster. */
+  /** Undefined until this node has founded or joined a cluster. */
   readonly identity: NodeIdentity | undefined
   writeIdentity(identity: NodeIdentity): Promise<void>
   /** Returns the same object for the same id. A group that was never written to is empty. */

@@ -34,4 +34,16 @@ export class DialError extends QuorumliteError {
     })
     this.failure = failure
   }
+
+  /** The failure in words, without address and protocol. */
+  get summary(): string {
+    return SUMMARIES[this.failure]
+  }
+}
+
+/** The address leads to the transport that has dialled it. */
+export class SelfDialError extends QuorumliteError {
+  constructor(address: string) {
+    super('INVALID_ARGUMENT', `${address} is an address of this process`)
+  }
 }

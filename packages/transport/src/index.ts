@@ -1,7 +1,8 @@
 // @quorumlite/transport: authenticated peers and framed channels between them.
 
+export * from './address.ts'
 export type { ByteStream, ByteStreamEvents } from './byte-stream.ts'
-export { DialError } from './dial-error.ts'
+export { DialError, SelfDialError } from './dial-error.ts'
 export { createFramedChannel } from './framed-channel.ts'
 export {
   acceptHandshake,
@@ -21,13 +22,15 @@ export {
   openLibp2pTransport,
 } from './libp2p/load-libp2p.ts'
 export * from './limits.ts'
-export type { PeerConnectionsOptions } from './peers/peer-connection.ts'
+export type { Peer, PeerConnectionsOptions } from './peers/peer-connection.ts'
 export { createPeerConnections, type PeerConnections } from './peers/peer-connections.ts'
+export { resolveAddress } from './resolve-address.ts'
 export { createSecretFile, generateSecret, loadSecret } from './secret.ts'
 export {
   type Channel,
   CLIENT_PROTOCOL,
   type Dialer,
+  DISCOVERY_PROTOCOL,
   type OpenOptions,
   RAFT_PROTOCOL,
   RELAY_PROTOCOL,

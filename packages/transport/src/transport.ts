@@ -5,6 +5,7 @@
 export const RAFT_PROTOCOL = '/quorumlite/raft/1'
 export const RELAY_PROTOCOL = '/quorumlite/relay/1'
 export const CLIENT_PROTOCOL = '/quorumlite/client/1'
+export const DISCOVERY_PROTOCOL = '/quorumlite/discovery/1'
 export const SNAPSHOT_PROTOCOL = '/quorumlite/snapshot/2'
 
 /**
@@ -100,6 +101,7 @@ export interface Transport extends AsyncDisposable {
    *
    * @throws DialError (UNAVAILABLE) with the kind of `failure`.
    * @throws QuorumliteError INVALID_ARGUMENT for an address that is no multiaddr, or lacks `/p2p/` without `anyPeer`.
+   * @throws SelfDialError (INVALID_ARGUMENT) if the address leads to this transport.
    * @throws QuorumliteError WRONG_PEER if the peer has another id than the address.
    * @throws QuorumliteError ABORTED when `signal` fired, CLOSED after `close()`.
    */

@@ -1990,6 +1990,9 @@ export namespace quorumlite {
         /** JoinRequest staysLearner. */
         staysLearner: boolean;
 
+        /** JoinRequest entry. */
+        entry: string;
+
         /**
          * Encodes the specified JoinRequest message. Does not implicitly {@link quorumlite.JoinRequest.verify|verify} messages.
          * @param message JoinRequest message or plain object to encode
@@ -2025,6 +2028,9 @@ export namespace quorumlite {
 
             /** JoinRequest staysLearner */
             staysLearner?: (boolean|null|undefined);
+
+            /** JoinRequest entry */
+            entry?: (string|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -3445,6 +3451,9 @@ export namespace quorumlite {
         /** NodeStatus integrity. */
         integrity?: (quorumlite.IntegrityStatus.$Properties|null|undefined);
 
+        /** NodeStatus voterTarget. */
+        voterTarget: number;
+
         /**
          * Encodes the specified NodeStatus message. Does not implicitly {@link quorumlite.NodeStatus.verify|verify} messages.
          * @param message NodeStatus message or plain object to encode
@@ -3546,6 +3555,9 @@ export namespace quorumlite {
 
             /** NodeStatus integrity */
             integrity?: (quorumlite.IntegrityStatus.$Properties|null|undefined);
+
+            /** NodeStatus voterTarget */
+            voterTarget?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5198,6 +5210,12 @@ export namespace quorumlite {
         /** Member staysLearner. */
         staysLearner: boolean;
 
+        /** Member entry. */
+        entry: string;
+
+        /** Member provisional. */
+        provisional: boolean;
+
         /**
          * Encodes the specified Member message. Does not implicitly {@link quorumlite.Member.verify|verify} messages.
          * @param message Member message or plain object to encode
@@ -5240,12 +5258,81 @@ export namespace quorumlite {
             /** Member staysLearner */
             staysLearner?: (boolean|null|undefined);
 
+            /** Member entry */
+            entry?: (string|null|undefined);
+
+            /** Member provisional */
+            provisional?: (boolean|null|undefined);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Member. */
         type $Shape = quorumlite.Member.$Properties;
+    }
+
+    /**
+     * Properties of a MemberChange.
+     * @deprecated Use quorumlite.MemberChange.$Properties instead.
+     */
+    interface IMemberChange extends quorumlite.MemberChange.$Properties {
+    }
+
+    /** Represents a MemberChange. */
+    class MemberChange {
+
+        /**
+         * Constructs a new MemberChange.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.MemberChange.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** MemberChange member. */
+        member?: (quorumlite.Member.$Properties|null|undefined);
+
+        /** MemberChange voterTarget. */
+        voterTarget: number;
+
+        /**
+         * Encodes the specified MemberChange message. Does not implicitly {@link quorumlite.MemberChange.verify|verify} messages.
+         * @param message MemberChange message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.MemberChange.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MemberChange message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.MemberChange & quorumlite.MemberChange.$Shape} MemberChange
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.MemberChange & quorumlite.MemberChange.$Shape;
+    }
+
+    namespace MemberChange {
+
+        /** Properties of a MemberChange. */
+        interface $Properties {
+
+            /** MemberChange member */
+            member?: (quorumlite.Member.$Properties|null|undefined);
+
+            /** MemberChange voterTarget */
+            voterTarget?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MemberChange. */
+        type $Shape = quorumlite.MemberChange.$Properties;
     }
 
     /**
@@ -5558,6 +5645,9 @@ export namespace quorumlite {
         /** ReplicatedState databasePagesMax. */
         databasePagesMax: number;
 
+        /** ReplicatedState voterTarget. */
+        voterTarget: number;
+
         /**
          * Encodes the specified ReplicatedState message. Does not implicitly {@link quorumlite.ReplicatedState.verify|verify} messages.
          * @param message ReplicatedState message or plain object to encode
@@ -5623,6 +5713,9 @@ export namespace quorumlite {
 
             /** ReplicatedState databasePagesMax */
             databasePagesMax?: (number|null|undefined);
+
+            /** ReplicatedState voterTarget */
+            voterTarget?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6035,6 +6128,81 @@ export namespace quorumlite {
 
         /** Shape of a ConfState. */
         type $Shape = quorumlite.ConfState.$Properties;
+    }
+
+    /**
+     * Properties of a NodeDescription.
+     * @deprecated Use quorumlite.NodeDescription.$Properties instead.
+     */
+    interface INodeDescription extends quorumlite.NodeDescription.$Properties {
+    }
+
+    /** Represents a NodeDescription. */
+    class NodeDescription {
+
+        /**
+         * Constructs a new NodeDescription.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.NodeDescription.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** NodeDescription phase. */
+        phase: string;
+
+        /** NodeDescription self. */
+        self?: (quorumlite.Member.$Properties|null|undefined);
+
+        /** NodeDescription clusterId. */
+        clusterId: string;
+
+        /** NodeDescription founders. */
+        founders: quorumlite.Member.$Properties[];
+
+        /**
+         * Encodes the specified NodeDescription message. Does not implicitly {@link quorumlite.NodeDescription.verify|verify} messages.
+         * @param message NodeDescription message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.NodeDescription.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a NodeDescription message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.NodeDescription & quorumlite.NodeDescription.$Shape} NodeDescription
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.NodeDescription & quorumlite.NodeDescription.$Shape;
+    }
+
+    namespace NodeDescription {
+
+        /** Properties of a NodeDescription. */
+        interface $Properties {
+
+            /** NodeDescription phase */
+            phase?: (string|null|undefined);
+
+            /** NodeDescription self */
+            self?: (quorumlite.Member.$Properties|null|undefined);
+
+            /** NodeDescription clusterId */
+            clusterId?: (string|null|undefined);
+
+            /** NodeDescription founders */
+            founders?: (readonly quorumlite.Member.$Properties[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a NodeDescription. */
+        type $Shape = quorumlite.NodeDescription.$Properties;
     }
 
     /**

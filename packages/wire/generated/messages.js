@@ -2925,6 +2925,7 @@ export const quorumlite = $root.quorumlite = (() => {
         JoinRequest.prototype.addresses = $util.emptyArray;
         JoinRequest.prototype.name = "";
         JoinRequest.prototype.staysLearner = false;
+        JoinRequest.prototype.entry = "";
 
         JoinRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -2942,6 +2943,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(26).string(message.name);
             if (message.staysLearner != null && $Object.hasOwnProperty.call(message, "staysLearner") && message.staysLearner !== false)
                 writer.uint32(32).bool(message.staysLearner);
+            if (message.entry != null && $Object.hasOwnProperty.call(message, "entry") && message.entry !== "")
+                writer.uint32(42).string(message.entry);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3008,6 +3011,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.staysLearner = value;
                         else
                             delete message.staysLearner;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.entry = value;
+                        else
+                            delete message.entry;
                         continue;
                     }
                 }
@@ -5056,6 +5068,7 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeStatus.prototype.databasePagesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.memory = null;
         NodeStatus.prototype.integrity = null;
+        NodeStatus.prototype.voterTarget = 0;
 
         NodeStatus.encode = function (message, writer, _depth) {
             if (!writer)
@@ -5119,6 +5132,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.IntegrityStatus.encode(message.integrity, writer.uint32(258).fork(), _depth + 1).ldelim();
             if (message.evictedDatabases != null && message.evictedDatabases.length)
                 writer.uint32(266).uint64s(message.evictedDatabases);
+            if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
+                writer.uint32(320).uint32(message.voterTarget);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -5371,6 +5386,15 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (wireType !== 2)
                             break;
                         message.integrity = $root.quorumlite.IntegrityStatus.decode(reader, reader.size(), $undefined, _depth + 1, message.integrity);
+                        continue;
+                    }
+                case 40: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.voterTarget = value;
+                        else
+                            delete message.voterTarget;
                         continue;
                     }
                 }
@@ -7921,6 +7945,8 @@ export const quorumlite = $root.quorumlite = (() => {
         Member.prototype.addresses = $util.emptyArray;
         Member.prototype.name = "";
         Member.prototype.staysLearner = false;
+        Member.prototype.entry = "";
+        Member.prototype.provisional = false;
 
         Member.encode = function (message, writer, _depth) {
             if (!writer)
@@ -7942,6 +7968,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(42).string(message.name);
             if (message.staysLearner != null && $Object.hasOwnProperty.call(message, "staysLearner") && message.staysLearner !== false)
                 writer.uint32(48).bool(message.staysLearner);
+            if (message.entry != null && $Object.hasOwnProperty.call(message, "entry") && message.entry !== "")
+                writer.uint32(58).string(message.entry);
+            if (message.provisional != null && $Object.hasOwnProperty.call(message, "provisional") && message.provisional !== false)
+                writer.uint32(64).bool(message.provisional);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8028,6 +8058,24 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.staysLearner;
                         continue;
                     }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.entry = value;
+                        else
+                            delete message.entry;
+                        continue;
+                    }
+                case 8: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.provisional = value;
+                        else
+                            delete message.provisional;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -8046,6 +8094,97 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return Member;
+    })();
+
+    quorumlite.MemberChange = (function() {
+
+        const MemberChange = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        MemberChange.prototype.member = null;
+        MemberChange.prototype.voterTarget = 0;
+
+        MemberChange.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.member != null && $Object.hasOwnProperty.call(message, "member"))
+                $root.quorumlite.Member.encode(message.member, writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
+                writer.uint32(16).uint32(message.voterTarget);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        MemberChange.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.MemberChange();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        message.member = $root.quorumlite.Member.decode(reader, reader.size(), $undefined, _depth + 1, message.member);
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.voterTarget = value;
+                        else
+                            delete message.voterTarget;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return MemberChange;
     })();
 
     quorumlite.DatabaseState = (function() {
@@ -8478,6 +8617,7 @@ export const quorumlite = $root.quorumlite = (() => {
         ReplicatedState.prototype.clusterId = $util.newBuffer([]);
         ReplicatedState.prototype.timelineId = $util.newBuffer([]);
         ReplicatedState.prototype.databasePagesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ReplicatedState.prototype.voterTarget = 0;
 
         ReplicatedState.encode = function (message, writer, _depth) {
             if (!writer)
@@ -8517,6 +8657,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(106).bytes(message.timelineId);
             if (message.databasePagesMax != null && $Object.hasOwnProperty.call(message, "databasePagesMax") && (typeof message.databasePagesMax === "object" ? message.databasePagesMax.low || message.databasePagesMax.high : message.databasePagesMax !== 0))
                 writer.uint32(112).uint64(message.databasePagesMax);
+            if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
+                writer.uint32(160).uint32(message.voterTarget);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8673,6 +8815,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.databasePagesMax = value;
                         else
                             delete message.databasePagesMax;
+                        continue;
+                    }
+                case 20: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.voterTarget = value;
+                        else
+                            delete message.voterTarget;
                         continue;
                     }
                 }
@@ -9363,6 +9514,122 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return ConfState;
+    })();
+
+    quorumlite.NodeDescription = (function() {
+
+        const NodeDescription = function (properties) {
+            this.founders = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        NodeDescription.prototype.phase = "";
+        NodeDescription.prototype.self = null;
+        NodeDescription.prototype.clusterId = "";
+        NodeDescription.prototype.founders = $util.emptyArray;
+
+        NodeDescription.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.phase != null && $Object.hasOwnProperty.call(message, "phase") && message.phase !== "")
+                writer.uint32(10).string(message.phase);
+            if (message.self != null && $Object.hasOwnProperty.call(message, "self"))
+                $root.quorumlite.Member.encode(message.self, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.clusterId != null && $Object.hasOwnProperty.call(message, "clusterId") && message.clusterId !== "")
+                writer.uint32(26).string(message.clusterId);
+            if (message.founders != null && message.founders.length)
+                for (let i = 0; i < message.founders.length; ++i)
+                    $root.quorumlite.Member.encode(message.founders[i], writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        NodeDescription.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.NodeDescription();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.phase = value;
+                        else
+                            delete message.phase;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.self = $root.quorumlite.Member.decode(reader, reader.size(), $undefined, _depth + 1, message.self);
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.clusterId = value;
+                        else
+                            delete message.clusterId;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.founders && message.founders.length))
+                            message.founders = [];
+                        message.founders.push($root.quorumlite.Member.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return NodeDescription;
     })();
 
     quorumlite.Hello = (function() {

@@ -4,6 +4,7 @@ export type * from './messages/client-request.ts'
 export type * from './messages/client-response.ts'
 export type * from './messages/handshake-frame.ts'
 export type * from './messages/log-entry.ts'
+export type * from './messages/node-description.ts'
 export type * from './messages/node-status.ts'
 export type * from './messages/one-of.ts'
 export type * from './messages/replicated-state.ts'
@@ -15,6 +16,7 @@ export {
   decodeClientResponse,
   encodeClientResponse,
 } from './codecs/client/client-response-codec.ts'
+export { decodeNodeDescription, encodeNodeDescription } from './codecs/discovery-codec.ts'
 export { decodeEntryPayload, encodeEntryPayload } from './codecs/entry-codec.ts'
 export {
   decodeHandshakeFrame,
@@ -38,9 +40,9 @@ export {
 } from './codecs/result-codec.ts'
 export { decodeSnapshotFrame, encodeSnapshotFrame } from './codecs/snapshot-codec.ts'
 export {
-  decodeMember,
+  decodeMemberChange,
   decodeReplicatedState,
-  encodeMember,
+  encodeMemberChange,
   encodeReplicatedState,
   REPLICATED_STATE_FORMAT,
 } from './codecs/state-codec.ts'

@@ -19,7 +19,7 @@ interface Job {
 
 const options: OpenOptions = {
   dataDir: 'data',
-  join: ['/dns4/db-1/tcp/4100'],
+  peers: ['db-0:4100', 'db-1:4100', 'db-2:4100'],
   secret: { file: 's' },
 }
 const service: Quorumlite = await open(options)
@@ -40,7 +40,7 @@ const found: readonly Job[] = await service.db.transaction(async (tx) => {
 const value: SqlValue = (await jobs(service.db)).at(0)?.state ?? found.length
 
 const client: Client = await connect({ addresses: service.node.addresses, secret: 'secret' })
-const cluster: Cluster = await openCluster({ addresses: ['/dns4/db-1/tcp/4100'], secret: 'secret' })
+const cluster: Cluster = await openCluster({ addresses: ['db-1:4100'], secret: 'secret' })
 try {
   await cluster.transferLeadership(2)
 } catch (error) {

@@ -86,7 +86,7 @@ describe('connecting', () => {
   })
 
   it('with an invalid address fails at once', async () => {
-    const connecting = cluster.connecting({ addresses: ['localhost:4100'] })
+    const connecting = cluster.connecting({ addresses: ['localhost'] })
     expect(await cluster.failure(connecting, 1000)).toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 

@@ -1,5 +1,5 @@
 import { ConfChangeType, EntryType, encodeConfChange, singleConfChange } from '@quorumlite/raft'
-import { decodeRecordedResult, encodeMember, type RequestKey } from '@quorumlite/wire'
+import { decodeRecordedResult, encodeMemberChange, type RequestKey } from '@quorumlite/wire'
 import { beforeEach, describe, expect, test } from 'vitest'
 import {
   StateMachine,
@@ -276,9 +276,17 @@ describe('members', () => {
       addresses: ['/ip4/127.0.0.1/tcp/1'],
       name: 'n',
       staysLearner: true,
+      entry: '',
+      provisional: false,
     }
     applyData(
-      encodeConfChange(singleConfChange(ConfChangeType.addLearner, 4, encodeMember(member))),
+      encodeConfChange(
+        singleConfChange(
+          ConfChangeType.addLearner,
+          4,
+          encodeMemberChange({ member, voterTarget: 3 }),
+        ),
+      ),
       EntryType.confChange,
     )
     expect(state.members.get(4)).toEqual(member)
@@ -301,6 +309,8 @@ test('the state survives encoding and decoding', () => {
     addresses: [],
     name: '',
     staysLearner: false,
+    entry: '',
+    provisional: false,
   })
   state.members.remove(2)
   const copy = StateMachine.decode(state.encode())

@@ -156,9 +156,10 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
   }),
 })
 
-const joining = { storageId: text, addresses: list(text), name: text, staysLearner: flag }
-
-export const member: Arbitrary<Member> = fc.record({ nodeId: natural, peerId: text, ...joining })
+const labels = { storageId: text, name: text, entry: text }
+const joining = { ...labels, addresses: list(text), staysLearner: flag }
+const assigned = { nodeId: natural, peerId: text, provisional: flag }
+export const member: Arbitrary<Member> = fc.record({ ...assigned, ...joining })
 
 const databaseState: Arbitrary<DatabaseState> = fc.record({
   id: natural,
@@ -190,6 +191,7 @@ export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
   members: list(member),
   nextDatabaseId: natural,
   nextNodeId: natural,
+  voterTarget: fc.nat(),
   removedNodes: list(natural),
   clusterId: bytes,
   timelineId: bytes,
@@ -370,6 +372,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       members: list(member),
       databases: list(databaseState),
       databasePagesMax: natural,
+      voterTarget: fc.nat(),
       evictedDatabases: list(natural),
       peers: list(
         fc.record({

@@ -1,7 +1,7 @@
 // All codecs with random messages, for tests that apply to each codec.
 
 import * as wire from '@quorumlite/wire'
-import type { Arbitrary } from 'fast-check'
+import fc, { type Arbitrary } from 'fast-check'
 import * as arbitrary from './arbitraries.ts'
 
 export interface Codec {
@@ -20,10 +20,19 @@ function codec<Message>(
   return { name, message, encode: (value) => encode(value as Message), decode }
 }
 
+const memberChange = fc.record({ member: arbitrary.member, voterTarget: arbitrary.uint32 })
+const nodeDescription: Arbitrary<wire.NodeDescription> = fc.record({
+  phase: fc.constantFrom('waiting', 'ready', 'claiming', 'member'),
+  self: arbitrary.member,
+  clusterId: arbitrary.text,
+  founders: fc.array(arbitrary.member, { maxLength: 5 }),
+})
+
 export const CODECS: readonly Codec[] = [
   codec('RaftFrame', arbitrary.raftFrame, wire.encodeRaftFrame, wire.decodeRaftFrame),
   codec('EntryPayload', arbitrary.entryPayload, wire.encodeEntryPayload, wire.decodeEntryPayload),
-  codec('Member', arbitrary.member, wire.encodeMember, wire.decodeMember),
+  codec('MemberChange', memberChange, wire.encodeMemberChange, wire.decodeMemberChange),
+  codec('NodeDescription', nodeDescription, wire.encodeNodeDescription, wire.decodeNodeDescription),
   codec(
     'ReplicatedState',
     arbitrary.replicatedState,

@@ -21,7 +21,7 @@ export type ImportSource =
  * and other methods of `Database` use the default database. All rejections are instances of QuorumliteError.
  *
  * @example
- * await using client = await connect({ addresses: ['/dns4/db-1/tcp/4100'], secret: { file: 'cluster.secret' } })
+ * await using client = await connect({ addresses: ['db-1:4100'], secret: { file: 'cluster.secret' } })
  * await client.execute('create table if not exists account (id integer primary key, balance integer)')
  */
 export interface Client extends Database, AsyncDisposable {

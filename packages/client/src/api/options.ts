@@ -4,8 +4,8 @@ import type { IntegerMode, LogPosition } from '@quorumlite/wire'
 
 export interface ConnectOptions {
   /**
-   * Multiaddrs of some nodes, for example `/dns4/db-1/tcp/4100`. One that answers is enough: it reports the others. With
-   * `/p2p/ID` only the node with that key is accepted.
+   * Addresses of some nodes, as `host:port` or multiaddrs. One that answers is enough: it reports the others. With a multiaddr
+   * that ends in `/p2p/ID`, only the node with that key is accepted.
    */
   readonly addresses: readonly string[]
   /**

@@ -1,4 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
+import { withoutPeer, withPeer } from '@quorumlite/transport'
 import { type Member, type NodeStatus, type QuorumliteError } from '@quorumlite/wire'
 import { SUSPICION_MS } from '../limits.ts'
 
@@ -141,17 +142,4 @@ export class ClusterTopology {
     }
     return targets
   }
-}
-
-export function hasPeer(address: string): boolean {
-  return address.includes('/p2p/')
-}
-
-function withoutPeer(address: string): string {
-  const at = address.indexOf('/p2p/')
-  return at < 0 ? address : address.slice(0, at)
-}
-
-function withPeer(address: string, peerId: string): string {
-  return hasPeer(address) ? address : `${address}/p2p/${peerId}`
 }

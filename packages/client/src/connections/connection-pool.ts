@@ -2,22 +2,19 @@ import {
   type Channel,
   CLIENT_PROTOCOL,
   createRelayedChannel,
+  hasPeer,
   initiateHandshake,
   RELAY_PROTOCOL,
   requestRelay,
   type Dialer,
+  withoutPeer,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CONNECT_ATTEMPT_MS, RELAY_AFTER_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'
-import {
-  type ClusterTopology,
-  hasPeer,
-  type MemberTarget,
-  type Target,
-} from './cluster-topology.ts'
+import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.ts'
 import { NodeConnection } from './node-connection.ts'
 import { TargetErrors } from './target-errors.ts'
 
@@ -144,6 +141,10 @@ export class ConnectionPool {
         return await this.#dialOnce(address)
       } catch (error) {
         lastError = error
+        // Members may have swapped their addresses. The one that answers here now can report the new ones.
+        if (nodeId !== undefined && (error as QuorumliteError).code === 'WRONG_PEER') {
+          this.#dialOnce(withoutPeer(address)).catch(() => undefined)
+        }
       }
     }
     throw lastError

@@ -5,7 +5,12 @@ export interface NamedPage {
 }
 
 /** Reported to the application as it happens, for its operator. */
-export type NodeEvent = DamagedEvent | RepairedEvent | RepairFailedEvent | SnapshotFailedEvent
+export type NodeEvent =
+  | DamagedEvent
+  | RepairedEvent
+  | RepairFailedEvent
+  | SnapshotFailedEvent
+  | AddressProblemEvent
 
 /**
  * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired. On disk: it continues, and writes
@@ -44,6 +49,12 @@ export interface SnapshotFailedEvent {
   readonly message: string
   /** Failed attempts since the last successful one, or since this node started. */
   readonly attempts: number
+}
+
+/** An entry of `peers` leads to another cluster, or the leader has not accepted a new address of this node. The node continues. */
+export interface AddressProblemEvent {
+  readonly kind: 'addressProblem'
+  readonly message: string
 }
 
 export type RepairSource = 'disk' | 'memory' | 'peer'

@@ -64,6 +64,8 @@ export interface NodeLimits {
   readonly keptSessionsMax: number
   /** How long a leadership transfer waits for writes in flight. */
   readonly transferDrainMs: number
+  /** A node that has joined and never caught up is removed when it has not answered a leader for this time. */
+  readonly joinExpiryMs: number
   /** Timeout of reads and administrative requests that have none of their own. */
   readonly requestTimeoutMs: number
 }
@@ -99,6 +101,7 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   sessionsMax: 65_536,
   keptSessionsMax: 1_024,
   transferDrainMs: 1_000,
+  joinExpiryMs: 3_600_000,
   requestTimeoutMs: 10_000,
 })
 
@@ -136,6 +139,7 @@ export function checked(limits: NodeLimits): NodeLimits {
     limits.checkpointIntervalMs > 0 && limits.checkpointLogBytes > 0,
     'checkpoints have an interval',
   )
+  assert(limits.joinExpiryMs > 0, 'nodes have time to catch up')
   assert(limits.evictIdleMs > 0, 'databases in use are not evicted')
   assert(limits.trailingEntries >= 0 && limits.trailingBytes >= 0, 'the trailing log has a size')
   const { memoryBytesMax } = limits

@@ -23,6 +23,28 @@ export interface Node extends AsyncDisposable {
   stop(): Promise<void>
 }
 
+/** A node as `openNode` returns it. */
+export interface MonitoredNode extends Node {
+  /** The last health that the node has reported. Sends nothing. */
+  health(): NodeHealth
+  /**
+   * Resolves when `health().ready` is true.
+   *
+   * @throws the cause if the node fails; QuorumliteError CLOSED if it is stopped, ABORTED
+   */
+  whenReady(signal?: AbortSignal): Promise<void>
+}
+
+export interface NodeHealth {
+  /** The node has neither failed nor stopped. It may still wait for others. */
+  readonly live: boolean
+  /** It knows a leader, has caught up since its start, and accepts requests. */
+  readonly ready: boolean
+  readonly leader: boolean
+  /** Why it is not ready. */
+  readonly reason?: string
+}
+
 export interface NodeInfo {
   readonly nodeId: number
   readonly peerId: string

@@ -1,4 +1,9 @@
-import { QuorumliteError } from '@quorumlite/wire'
+import {
+  invalidOption,
+  resolveAddressOptions,
+  type AddressOptions,
+  type ResolvedAddressOptions,
+} from './address-options.ts'
 import type { NodeEventListener } from './events.ts'
 import { DEFAULT_NODE_LIMITS, checked, type NodeLimits } from './limits.ts'
 
@@ -25,18 +30,10 @@ export interface StartProgress {
   readonly pagesTotal: number
 }
 
-export interface NodeOptions {
+export interface NodeOptions extends AddressOptions {
   /** The data directory of this node. Created with mode 0700 if it does not exist. */
   readonly dataDir: string
-  /** Multiaddrs to listen on. Default: a free port on the loopback interface. */
-  readonly listen?: readonly string[]
-  /** Multiaddrs at which other nodes reach this one, if they differ from `listen` (behind NAT, in containers). */
-  readonly advertise?: readonly string[]
-  /** Begins a new cluster in an empty directory. Ignored when the directory already belongs to one. */
-  readonly bootstrap?: boolean
-  /** Addresses of members of the cluster to join from an empty directory. Ignored when it already belongs to one. */
-  readonly join?: readonly string[]
-  /** For a node that joins: becomes a voter as soon as it has caught up (default), or stays a learner until `promote`. */
+  /** For a new node: votes when it has caught up and a voter is missing (default), or stays a learner until `promote`. */
   readonly role?: 'voter' | 'learner'
   /** Shown in `status`. Default: the host name. */
   readonly name?: string
@@ -51,22 +48,24 @@ export interface NodeOptions {
   readonly readerThreads?: number
   readonly timing?: Partial<RaftTiming>
   readonly limits?: Partial<NodeLimits>
-  /** Called repeatedly while the node loads its pages. Afterwards it replays the log, and `open` resolves. */
+  /** `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503, also before `open` resolves. */
+  readonly health?: string
+  /** Ends the wait for other nodes: `open` then rejects with ABORTED and what it has waited for. Has no effect afterwards. */
+  readonly signal?: AbortSignal
+  /** Called when the node has not been ready for two seconds, and again when the reason changes. */
+  readonly onWaiting?: (reason: string) => void
+  /** Called repeatedly while the node loads its pages. Afterwards it replays the log. */
   readonly onProgress?: (progress: StartProgress) => void
   /**
-   * Called for events that matter to an operator: corrupt pages, repairs, and snapshots that cannot be sent. Its exceptions become
-   * uncaught exceptions of the process.
+   * Called for events that matter to an operator: corrupt pages, repairs, snapshots that cannot be sent, wrong addresses. Its exceptions
+   * become uncaught exceptions of the process.
    */
   readonly onEvent?: NodeEventListener
 }
 
 /** The options with all defaults, as the workers get them. */
-export interface ResolvedNodeOptions {
+export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly dataDir: string
-  readonly listen: readonly string[]
-  readonly advertise: readonly string[]
-  readonly bootstrap: boolean
-  readonly join: readonly string[]
   readonly role: 'voter' | 'learner'
   readonly name: string
   readonly secret: Uint8Array | string | { readonly file: string } | undefined
@@ -77,33 +76,28 @@ export interface ResolvedNodeOptions {
   readonly pipeline: boolean
 }
 
-export const READER_THREADS_MAX = 16
+/** The file in the data directory that holds the secret, unless the option `secret` is given. */
+export const SECRET_FILE = 'cluster.secret'
 
-export const DEFAULT_LISTEN = '/ip4/127.0.0.1/tcp/0'
+export const READER_THREADS_MAX = 16
 
 /** @throws QuorumliteError INVALID_ARGUMENT naming the option. */
 export function resolveNodeOptions(options: NodeOptions, hostname: string): ResolvedNodeOptions {
   if (typeof options.dataDir !== 'string' || options.dataDir === '') {
-    throw invalid('dataDir', 'must be the path of a directory')
-  }
-  if (options.bootstrap && options.join && options.join.length > 0) {
-    throw invalid('bootstrap', 'begins a new cluster and cannot be combined with join')
+    throw invalidOption('dataDir', 'must be the path of a directory')
   }
   const timing = { ...DEFAULT_TIMING, ...options.timing }
   const { tickMs, heartbeatMs, electionTimeoutMs } = timing
   if (!(tickMs > 0 && heartbeatMs >= tickMs && electionTimeoutMs >= 3 * heartbeatMs)) {
-    throw invalid('timing', 'needs tickMs <= heartbeatMs <= electionTimeoutMs / 3')
+    throw invalidOption('timing', 'needs tickMs <= heartbeatMs <= electionTimeoutMs / 3')
   }
   const { readerThreads = 1 } = options
   if (!Number.isInteger(readerThreads) || readerThreads < 0 || readerThreads > READER_THREADS_MAX) {
-    throw invalid('readerThreads', `must be an integer from 0 to ${READER_THREADS_MAX}`)
+    throw invalidOption('readerThreads', `must be an integer from 0 to ${READER_THREADS_MAX}`)
   }
   return {
     dataDir: options.dataDir,
-    listen: options.listen ?? [DEFAULT_LISTEN],
-    advertise: options.advertise ?? [],
-    bootstrap: options.bootstrap ?? false,
-    join: options.join ?? [],
+    ...resolveAddressOptions(options),
     role: options.role ?? 'voter',
     name: options.name ?? hostname,
     secret: options.secret,
@@ -113,10 +107,3 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
     pipeline: true,
   }
 }
-
-function invalid(option: string, why: string): QuorumliteError {
-  return new QuorumliteError('INVALID_ARGUMENT', `option ${option} ${why}`)
-}
-
-/** The file in the data directory that holds the secret, unless the option `secret` is given. */
-export const SECRET_FILE = 'cluster.secret'

@@ -11,7 +11,7 @@ import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL } from '@quorumlite/transport'
 import { errorToFailure, type Failure } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
-import type { NodeInfo } from '../api/node.ts'
+import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import { NodeServer } from '../startup/node-server.ts'
 import { systemPlatform } from '../startup/platform.ts'
@@ -22,12 +22,15 @@ import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
 export type HostCommand =
   /** Opens a client stream. Its frames travel on `port`, which is transferred. */
   | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
+  /** Ends the wait for other nodes. */
+  | { readonly kind: 'abortStart' }
   | { readonly kind: 'stop' }
 
 /** Messages from the replica worker to the host thread. */
 export type HostReport =
   | { readonly kind: 'ready'; readonly info: NodeInfo }
   | { readonly kind: 'progress'; readonly pages: number; readonly pagesTotal: number }
+  | { readonly kind: 'health'; readonly health: NodeHealth }
   | { readonly kind: 'event'; readonly event: NodeEvent }
   /** The node did not start, or has failed since. No other report follows. */
   | { readonly kind: 'failed'; readonly failure: Failure }
@@ -64,11 +67,14 @@ export function startReplicaWorker(
   })
   const applied = new AppliedPosition(appliedMemory)
   const platform = { ...systemPlatform, openStorage: () => storage, openReader }
+  const starting = new AbortController()
   const started = NodeServer.start(
     options,
     port,
     {
+      signal: starting.signal,
       onFailure: fail,
+      onHealth: (health) => host.post({ kind: 'health', health }),
       onProgress: (progress) => host.post({ kind: 'progress', ...progress }),
       onApplied: (state) => applied.update(state),
       onEvent: (event) => host.post({ kind: 'event', event }),
@@ -85,6 +91,8 @@ export function startReplicaWorker(
   void started.then((server) => server && host.post({ kind: 'ready', info: server.info }))
 
   async function handle(command: HostCommand): Promise<void> {
+    if (command.kind !== 'connect') starting.abort()
+    if (command.kind === 'abortStart') return
     const server = await started
     if (command.kind === 'stop') {
       await server?.stop()

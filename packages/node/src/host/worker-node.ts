@@ -11,7 +11,7 @@ import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
 import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
 
-type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent'>
+type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent' | 'onHealth' | 'signal'>
 
 /**
  * Opens a node in two worker threads, one for the replica and one for SQL. So neither a busy application nor a long query delays
@@ -22,11 +22,17 @@ export async function openWorkerNode(
   listeners: Listeners = {},
 ): Promise<Node> {
   const node = new WorkerNode(options, listeners)
+  const { signal } = listeners
+  const abort = (): void => node.abortStart()
+  signal?.addEventListener('abort', abort)
+  if (signal?.aborted) abort()
   try {
     await node.ready
   } catch (cause) {
     await node.stop()
     throw cause
+  } finally {
+    signal?.removeEventListener('abort', abort)
   }
   return node
 }
@@ -87,6 +93,10 @@ class WorkerNode implements Node {
     return openSharedMemoryDatabases(this.#localPort, options, this.#applied)
   }
 
+  abortStart(): void {
+    this.#hostPort.postMessage([{ kind: 'abortStart' } satisfies HostCommand])
+  }
+
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
@@ -116,6 +126,8 @@ class WorkerNode implements Node {
         return this.#onStopped()
       case 'progress':
         return this.#listeners.onProgress?.({ pages: report.pages, pagesTotal: report.pagesTotal })
+      case 'health':
+        return this.#listeners.onHealth?.(report.health)
       case 'event':
         return this.#listeners.onEvent?.(report.event)
     }

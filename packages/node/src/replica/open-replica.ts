@@ -18,6 +18,7 @@ import {
 } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { NodeLimits } from '../api/limits.ts'
+import type { NodeHealth } from '../api/node.ts'
 import type { RaftTiming } from '../api/options.ts'
 import { DiskSpaceMonitor, type ReadFreeBytes } from '../monitoring/disk-space-monitor.ts'
 import { MemoryMonitor, type ProcessMemory } from '../monitoring/memory-monitor.ts'
@@ -43,14 +44,16 @@ import { StepDown } from './leadership/step-down.ts'
 import { AdminQueue } from './membership/admin-queue.ts'
 import { Decommission } from './membership/decommission.ts'
 import { MembershipChanges } from './membership/membership-changes.ts'
+import { MembershipReconciler } from './membership/membership-reconciler.ts'
 import { RaftMessageReceiver } from './raft/message-receiver.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
 import { Proposals } from './raft/proposals.ts'
 import { ReadyLoop } from './raft/ready-loop.ts'
 import { ReadConsistency } from './reads/read-consistency.ts'
 import { ReadIndexBatcher } from './reads/read-index-batcher.ts'
+import { ReplicaHealth } from './replica-health.ts'
 import { describeStatus } from './replica-status.ts'
-import { FIRST_GROUP, type Replica } from './replica.ts'
+import { FIRST_GROUP, FOUNDING_TERM, type Replica } from './replica.ts'
 import { Shutdown } from './shutdown.ts'
 import type { Compression } from './snapshot/compression.ts'
 import { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
@@ -74,6 +77,8 @@ export interface ReplicaOptions {
   readonly compression: Compression
   readonly timing: RaftTiming
   readonly limits: NodeLimits
+  /** The number of nodes according to the options of this one. */
+  readonly size: number
   /** Undefined if this thread shares no memory with the SQL worker. */
   readonly openReader: OpenReader | undefined
   readonly readFreeBytes: ReadFreeBytes | undefined
@@ -85,6 +90,7 @@ export interface ReplicaOptions {
   readonly onApplied: (state: StateMachine) => void
   readonly onMembersChanged: (state: StateMachine) => void
   readonly onEvent: NodeEventListener
+  readonly onHealth: (health: NodeHealth) => void
   /** The replica has failed and is closed. Called at most once. */
   readonly onFailure: (cause: Error) => void
 }
@@ -172,6 +178,16 @@ function createComponents(restored: Restored) {
   // Members and leadership.
   const admin = { ...restored, queue: new AdminQueue(clock), writes }
   const membership = new MembershipChanges({ ...admin, proposals })
+  const { joinExpiryMs } = limits
+  const reconciler = new MembershipReconciler({
+    raft,
+    state,
+    network,
+    membership,
+    clock,
+    electionTimeoutMs,
+    joinExpiryMs,
+  })
   const leadership = new LeadershipTransfer(admin)
   const leader = new LeaderActivation(raft, state, writes, databases)
   const leading = { writes, leadership, diskSpace, electionTimeoutMs, tickMs }
@@ -180,6 +196,17 @@ function createComponents(restored: Restored) {
   const heartbeats = new HeartbeatMonitor({ raft, messages, detector, clock, timing })
   const leaderWaiters = new LeaderWaiters(raft, clock)
   const decommission = new Decommission(nodeId, state, network, clock, onFailure)
+  const { published, onHealth } = restored
+  const health = new ReplicaHealth({
+    raft,
+    state,
+    network,
+    readIndexes,
+    published,
+    databases,
+    wake,
+    onHealth,
+  })
   const onMembersChanged = (): void => {
     network.setMembers(state.members)
     options.onMembersChanged(state)
@@ -216,6 +243,8 @@ function createComponents(restored: Restored) {
   const writing = { proposals, writes, readIndexes, points, messages, diskSpace }
   const members = {
     membership,
+    reconciler,
+    health,
     leadership,
     leader,
     stepDown,
@@ -244,6 +273,7 @@ async function replayLog(components: Components): Promise<void> {
     onSoftState: () => {
       leader.endIfLost()
       leaderWaiters.refresh()
+      components.health.refresh()
     },
     send: (to, messages) => {
       for (const frame of encodeRaftFrames({ group, messages })) network.send(to, frame)
@@ -272,6 +302,12 @@ async function connectPeers(components: Components): Promise<void> {
   await network.connect({
     onFrame: (peer, frame) => {
       if (!shutdown.hasBegun) messages.onFrame(peer, frame)
+    },
+    onConnected: () => {
+      // A new cluster need not wait for an election timeout. Only one founder campaigns, so that the votes are not split.
+      if (raft.term !== FOUNDING_TERM || components.state.confState.voters[0] !== raft.id) return
+      raft.campaign()
+      components.wake()
     },
     onDisconnected: (peer) => {
       raft.reportUnreachable(peer)
@@ -336,7 +372,8 @@ function tick(components: Components): void {
   checkpointer.tick()
   stepDown.tick()
   decommission.tick()
-  components.membership.tick()
+  components.reconciler.tick()
+  components.health.refresh()
   components.readIndexes.expire()
   components.published.expire(clock.nowMs())
   components.wake()

@@ -47,6 +47,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     lastIndex,
     confState: state.confState,
     members: state.members.all(),
+    voterTarget: state.members.voterTarget,
     databases: withoutDatabases ? [] : state.databases.encode(),
     databasePagesMax: state.databases.defaultPagesMax,
     evictedDatabases: withoutDatabases ? [] : [...loader.evicted].toSorted((a, b) => a - b),

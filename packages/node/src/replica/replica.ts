@@ -16,6 +16,9 @@ import type { WriteService } from './writes/write-service.ts'
 /** Storage, messages and log positions have a group id. A cluster has one group for now. */
 export const FIRST_GROUP = 1
 
+/** The term of the first checkpoint of a cluster. It has no leader. */
+export const FOUNDING_TERM = 1
+
 /** One Raft group on this node. `openReplica` builds it, the server uses it. */
 export interface Replica {
   readonly group: number

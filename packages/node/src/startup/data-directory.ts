@@ -28,8 +28,8 @@ export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<U
   const file = joinPath(dataDir, SECRET_FILE)
   if (!existsSync(file)) {
     if (!bootstrap) {
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a node that joins needs the cluster secret', {
-        hint: `Copy the secret file of a member (${SECRET_FILE} in its directory) and name it.`,
+      throw new QuorumliteError('INVALID_ARGUMENT', 'a node with peers needs the cluster secret', {
+        hint: 'Give all nodes the same one. For a new cluster, create it with `quorumlite secret FILE`.',
       })
     }
     await createSecretFile(file)

@@ -1,41 +1,54 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
-import type { HandshakeSide } from '@quorumlite/transport'
-import { QuorumliteError, type Member } from '@quorumlite/wire'
+import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
-import type { Replica } from '../replica/replica.ts'
+import { formCluster, type FormationOptions } from '../formation/formation.ts'
+import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
-import { bootstrapCluster } from './bootstrap.ts'
 import { KEY_FILE } from './data-directory.ts'
-import { announceAddresses, joinCluster } from './join.ts'
-import type { LeaderCaller } from './leader-call.ts'
-import type { PlatformResources } from './platform.ts'
 
-/** @throws QuorumliteError NOT_A_MEMBER if the directory is empty, and the options neither begin nor join a cluster */
-export function assertCanStart(options: ResolvedNodeOptions, storage: NodeStorage): void {
-  if (storage.identity || options.bootstrap || options.join.length > 0) return
-  throw new QuorumliteError(
-    'NOT_A_MEMBER',
-    `the directory ${options.dataDir} belongs to no cluster yet`,
-    { hint: 'Begin a new cluster with bootstrap, or give addresses of one to join.' },
-  )
+/** @throws QuorumliteError NOT_A_MEMBER, INVALID_ARGUMENT if the options do not fit the content of the directory */
+export function assertCanStart(
+  { dataDir, bootstrap, peers }: ResolvedNodeOptions,
+  { identity }: NodeStorage,
+): void {
+  if (!identity && !bootstrap && peers.length === 0) {
+    throw new QuorumliteError(
+      'NOT_A_MEMBER',
+      `the directory ${dataDir} belongs to no cluster yet`,
+      {
+        hint: 'List the nodes of the cluster in peers, or set bootstrap for a cluster of one node.',
+      },
+    )
+  }
+  if (identity && bootstrap && identity.members.length > 1) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `option bootstrap is for a cluster of one node, but that of ${dataDir} has ${identity.members.length}`,
+      {
+        hint: 'Give peers instead. With bootstrap, this node would found a second cluster if it lost its disk.',
+      },
+    )
+  }
 }
 
-/** Returns the identity in the data directory. An empty directory gets one: this node begins or joins a cluster. */
-export async function establishIdentity(resources: PlatformResources): Promise<NodeIdentity> {
-  const { storage, transport, options, platform } = resources
-  const known = storage.identity
-  if (known) {
-    if (known.peerId === transport.peerId) return known
+/** Returns the identity in the data directory. An empty directory gets one: this node founds or joins a cluster. */
+export async function establishIdentity(
+  formation: FormationOptions,
+  bootstrap: boolean,
+): Promise<NodeIdentity> {
+  const { storage, caller } = formation
+  const { peerId } = caller.transport
+  const identity = storage.identity ?? (await (bootstrap ? foundAlone : formCluster)(formation))
+  if (identity.peerId !== peerId) {
     throw new QuorumliteError(
       'WRONG_PEER',
-      `the directory belongs to ${known.peerId}, but its key is that of ${transport.peerId}`,
+      `the directory belongs to ${identity.peerId}, but its key is that of ${peerId}`,
       { hint: `Put the key file ${KEY_FILE} of this node back.` },
     )
   }
-  const self = toMember(resources)
-  if (options.bootstrap) return bootstrapCluster(storage, platform.random, self)
-  const side = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
-  return joinCluster(callerOf(resources, side), storage, options.join, self)
+  await ensureFirstCheckpoint(storage, identity)
+  return identity
 }
 
 /** This node, as other nodes and clients see it. */
@@ -56,37 +69,16 @@ export async function storeMembers(storage: NodeStorage, { members }: StateMachi
   await storage.writeIdentity({ ...identity, members: list }).catch(() => undefined)
 }
 
-/** Tells the cluster if the addresses of this node have changed. Runs in the background. */
-export async function updateAddresses(
-  resources: PlatformResources,
-  identity: NodeIdentity,
-  { membership }: Replica,
-): Promise<void> {
-  const { storage, transport } = resources
-  const { nodeId, members } = identity
-  const recorded = members.find((member) => member.nodeId === nodeId)
-  if (!recorded || recorded.addresses.join() === transport.addresses.join()) return
-  // Calls under its own id: if this node was removed meanwhile, it must not join again as a new one.
-  const caller = callerOf(resources, toHandshakeSide(storage, identity))
-  const others = members.flatMap((member) => (member.nodeId === nodeId ? [] : member.addresses))
-  const self = toMember(resources)
-  // If it fails, the node remains a member, and others connect when it dials them.
-  await announceAddresses(caller, others, self, () => membership.join(self)).catch(() => undefined)
+/** Replaces port 0 by the port that was chosen at an earlier start, where other nodes and clients expect this node. */
+export function withRecordedPort(listen: readonly string[], { identity }: NodeStorage): string[] {
+  const recorded = identity?.members.find(({ nodeId }) => nodeId === identity.nodeId)
+  const port = toHostPort(recorded?.addresses[0] ?? '')?.port ?? 0
+  return listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`))
 }
 
-function toMember({ storage, transport, options }: PlatformResources): Omit<Member, 'nodeId'> {
-  return {
-    peerId: transport.peerId,
-    storageId: storage.storageId,
-    addresses: [...transport.addresses],
-    name: options.name,
-    staysLearner: options.role === 'learner',
-  }
-}
-
-function callerOf(
-  { transport, clock, platform, key }: PlatformResources,
-  side: HandshakeSide,
-): LeaderCaller {
-  return { transport, clock, random: platform.random, key, side }
+async function foundAlone({ discovery, storage, caller }: FormationOptions): Promise<NodeIdentity> {
+  const self = { ...discovery.self, staysLearner: false }
+  const identity = toFounderIdentity(createFounding([self], caller.random), self)
+  await storage.writeIdentity(identity)
+  return identity
 }

@@ -2,8 +2,10 @@ import { createScopedClock, type Port } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
 import type { NodeEventListener } from '../api/events.ts'
-import type { NodeInfo } from '../api/node.ts'
+import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
+import { AddressTracker } from '../formation/address-tracker.ts'
+import { Discovery } from '../formation/discovery.ts'
 import { openReplica } from '../replica/open-replica.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
@@ -14,7 +16,7 @@ import {
   establishIdentity,
   storeMembers,
   toHandshakeSide,
-  updateAddresses,
+  withRecordedPort,
 } from './node-identity.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 
@@ -25,6 +27,9 @@ export interface NodeServerEvents {
   /** Entries were applied, or a snapshot was installed. Called before any of it is published. */
   readonly onApplied?: (state: StateMachine) => void
   readonly onEvent?: NodeEventListener
+  readonly onHealth?: (health: NodeHealth) => void
+  /** Ends the wait of a node with an empty directory for the others. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** A node without its SQL worker: data directory, network, replica and client streams, in the calling thread. */
@@ -62,7 +67,12 @@ export class NodeServer implements AsyncDisposable {
     try {
       assertCanStart(options, storage)
       const key = await platform.loadKey(options)
-      transport = await platform.openTransport(options)
+      const listen = withRecordedPort(options.listen, storage)
+      transport = await platform.openTransport({ ...options, listen }).catch((cause: unknown) => {
+        if (listen.join() === options.listen.join()) throw cause
+        // Another process has taken the port meanwhile.
+        return platform.openTransport(options)
+      })
       const clock = createScopedClock(platform.clock)
       const resources = { options, platform, clock, storage, transport, key }
       return await NodeServer.#startReplica(resources, sqlPort, events)
@@ -78,10 +88,21 @@ export class NodeServer implements AsyncDisposable {
     sqlPort: Port<SqlCommand, SqlReport>,
     events: NodeServerEvents,
   ): Promise<NodeServer> {
-    const { platform, clock, storage, transport, key } = resources
-    const identity = await establishIdentity(resources)
+    const { options, platform, clock, storage, transport, key } = resources
+    const { size, bootstrap } = options
+    const { signal, onHealth, onEvent = () => undefined } = events
+    const caller = { transport, clock, random: platform.random, key }
+    const discovery = new Discovery(caller, storage, options, platform.resolveAddress)
+    await discovery.listen()
+    const onWaiting = (reason: string): void =>
+      onHealth?.({ live: true, ready: false, leader: false, reason })
+    const formation = { caller, discovery, storage, size, signal, onWaiting }
+    const identity = await establishIdentity(formation, bootstrap)
+    onWaiting('the node is loading its data')
     const self = toHandshakeSide(storage, identity)
-    const network = new PeerNetwork({ transport, clock, random: platform.random, self, key })
+    const network = new PeerNetwork({ ...caller, self })
+    // The log may not have them yet.
+    for (const member of identity.members) network.locate(member)
     let replica: Replica | undefined
     try {
       replica = await openReplica({
@@ -100,6 +121,7 @@ export class NodeServer implements AsyncDisposable {
       const listener = new StreamListener({ transport, network, replica })
       replica.beforeClose((reason) => listener.close(reason))
       await listener.listen()
+      new AddressTracker({ caller, self, discovery, network, replica, size, onEvent }).start()
       await replica.start()
       const info: NodeInfo = {
         nodeId: identity.nodeId,
@@ -108,7 +130,6 @@ export class NodeServer implements AsyncDisposable {
         clusterId: identity.clusterId,
         members: replica.state.members.all(),
       }
-      void updateAddresses(resources, identity, replica)
       return new NodeServer(info, replica, listener, resources, network)
     } catch (cause) {
       await replica?.stop()
@@ -144,7 +165,7 @@ export class NodeServer implements AsyncDisposable {
 
 function replicaOptions(
   { options, platform, clock, storage }: PlatformResources,
-  { onProgress, onApplied, onEvent }: NodeServerEvents,
+  { onProgress, onApplied, onEvent, onHealth }: NodeServerEvents,
 ): Omit<
   Parameters<typeof openReplica>[0],
   'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'onFailure'
@@ -157,6 +178,7 @@ function replicaOptions(
     compression,
     timing: options.timing,
     limits: options.limits,
+    size: options.size,
     openReader,
     readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),
     readProcessMemory,
@@ -165,5 +187,6 @@ function replicaOptions(
     onApplied: (state) => onApplied?.(state),
     onMembersChanged: (state) => void storeMembers(storage, state),
     onEvent: (event) => onEvent?.(event),
+    onHealth: (health) => onHealth?.(health),
   }
 }

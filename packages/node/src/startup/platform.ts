@@ -13,9 +13,11 @@ import {
   loadOrCreateIdentity,
   openLibp2pTransport,
   STRANGER_LIMITS,
+  resolveAddress,
   type Transport,
 } from '@quorumlite/transport'
 import type { ResolvedNodeOptions } from '../api/options.ts'
+import type { ResolveAddress } from '../formation/discovery.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
 import { KEY_FILE, loadClusterSecret, openNodeStorage } from './data-directory.ts'
@@ -30,6 +32,7 @@ export interface Platform {
   /** Absent if this thread shares no memory with the SQL worker. */
   readonly openReader?: OpenReader
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
+  readonly resolveAddress: ResolveAddress
   /** Loads the cluster secret. */
   readonly loadKey: (options: ResolvedNodeOptions) => Promise<Uint8Array>
   /** Free bytes on the disk of the data directory. Absent: disk space is not monitored. */
@@ -57,10 +60,11 @@ export const systemPlatform: Platform = {
   openTransport: async ({ dataDir, listen, advertise }) =>
     openLibp2pTransport({
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),
-      listen,
+      listen: (await Promise.all(listen.map(resolveAddress))).flat(),
       announce: advertise,
       strangerLimits: STRANGER_LIMITS,
     }),
+  resolveAddress,
   loadKey: loadClusterSecret,
   readFreeBytes: async ({ dataDir }) => {
     const { bavail, bsize } = await statfs(dataDir)

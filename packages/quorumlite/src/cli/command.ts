@@ -45,7 +45,7 @@ export const CONNECT_OPTIONS: Options = {
   help: { type: 'boolean', short: 'h' },
 }
 
-export const CONNECT_HELP: string = `  -c, --connect MULTIADDR  a node of the cluster; repeatable (one node that answers is enough)
+export const CONNECT_HELP: string = `  -c, --connect ADDRESS    host:port of a node; repeatable (one node that answers is enough)
   -s, --secret FILE        the cluster's secret (default: $QUORUMLITE_SECRET_FILE)
       --timeout-ms N       how long to wait for an answer (default: 10000)
       --json               one line of JSON on standard output

@@ -17,8 +17,8 @@ export function connectBy(
 
 /** @throws QuorumliteError INVALID_ARGUMENT if an address or the secret is missing */
 export function connectOptions(options: OptionValues, command: string): ConnectOptions {
-  const addresses = texts(options, 'connect')
-  if (addresses.length === 0) throw usage('--connect MULTIADDR is missing', command)
+  const addresses = texts(options, 'connect').flatMap((list) => list.split(','))
+  if (addresses.length === 0) throw usage('--connect ADDRESS is missing', command)
   const file = text(options, 'secret') ?? process.env['QUORUMLITE_SECRET_FILE']
   if (file === undefined) throw usage('--secret FILE is missing', command)
   const timeoutMs = count(options, 'timeout-ms', 10_000, command)

@@ -6,6 +6,7 @@ import { type Clock, type Random, randomBetween } from '@quorumlite/runtime'
 import { connectionReset } from './simulated-connection.ts'
 import { type NetworkRouter, SimulatedTransport } from './simulated-transport.ts'
 import type { Transport } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
 
 export interface Delay {
   readonly minMs: number
@@ -19,12 +20,24 @@ export interface SimulatedNetworkOptions {
   readonly delay?: Delay
 }
 
+export interface ProcessOptions {
+  /** Default: true. */
+  readonly listen?: boolean
+  /** Default: the peer id. */
+  readonly host?: string
+}
+
 export interface SimulatedNetwork {
   /**
-   * Starts a process with the address `/memory/<peerId>/p2p/<peerId>`. A peer id is any text without slashes, spaces and `>`.
+   * Starts a process with the address `/memory/<host>/p2p/<peerId>`. A peer id is any text without slashes, spaces and `>`.
    * After `kill` or `loseMachine`, the same id may start again.
    */
-  createTransport(peerId: string, options?: { readonly listen?: boolean }): Transport
+  createTransport(peerId: string, options?: ProcessOptions): Transport
+
+  /** Sets the hosts that addresses like `/dns/<name>/tcp/1` lead to. A dial uses the first. */
+  setName(name: string, hosts: readonly string[]): void
+  /** Returns an address for each host of a name. @throws QuorumliteError UNAVAILABLE if it has none */
+  resolve(address: string): string[]
 
   /** Blocks one direction: delays packets of existing connections, and drops those of new ones. */
   partition(from: string, to: string): void
@@ -58,6 +71,9 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
   readonly clock: Clock
   readonly random: Random
   readonly #transports = new Map<string, SimulatedTransport>()
+  /** The peer that has started last on each host. */
+  readonly #hosts = new Map<string, string>()
+  readonly #names = new Map<string, readonly string[]>()
   readonly #partitions = new Set<string>()
   readonly #frozen = new Set<string>()
   readonly #lost = new Set<string>()
@@ -70,15 +86,31 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
     this.#defaultDelay = options.delay ?? { minMs: 0.1, maxMs: 1 }
   }
 
-  createTransport(peerId: string, options: { readonly listen?: boolean } = {}): Transport {
+  createTransport(
+    peerId: string,
+    { listen = true, host = peerId }: ProcessOptions = {},
+  ): Transport {
     assert(/^[^/\s>]+$/.test(peerId), `not a peer id of the simulated network: ${peerId}`)
     assert(!this.#transports.has(peerId), `${peerId} is running`)
-    const transport = new SimulatedTransport(this, peerId, options.listen ?? true)
+    const transport = new SimulatedTransport(this, peerId, listen ? host : undefined)
+    this.#hosts.set(host, peerId)
     this.#transports.set(peerId, transport)
     this.#lost.delete(peerId)
     this.#frozen.delete(peerId)
     this.#wake()
     return transport
+  }
+
+  setName(name: string, hosts: readonly string[]): void {
+    this.#names.set(name, hosts)
+  }
+
+  resolve(address: string): string[] {
+    const [, name, rest] = /^\/dns\/([^/]+)\/tcp\/\d+(.*)$/.exec(address) ?? []
+    if (name === undefined) return [address]
+    const hosts = this.#names.get(name) ?? []
+    if (hosts.length > 0) return hosts.map((host) => `/memory/${host}${rest}`)
+    throw new QuorumliteError('UNAVAILABLE', `the name ${name} cannot be resolved`)
   }
 
   partition(from: string, to: string): void {
@@ -154,9 +186,13 @@ class FaultyNetwork implements SimulatedNetwork, NetworkRouter {
     })
   }
 
-  listener(endpoint: string): SimulatedTransport | undefined {
-    const transport = this.#transports.get(endpoint)
-    return transport !== undefined && transport.addresses.length > 0 ? transport : undefined
+  peerAt(host: string): string {
+    return this.#hosts.get(host) ?? host
+  }
+
+  listener(host: string): SimulatedTransport | undefined {
+    const transport = this.#transports.get(this.peerAt(host))
+    return transport?.host === host ? transport : undefined
   }
 
   closed(transport: SimulatedTransport): void {

@@ -5,6 +5,7 @@ import {
   createFramedChannel,
   DIAL_TIMEOUT_MS,
   DialError,
+  SelfDialError,
   type Channel,
   type OpenOptions,
   type Transport,
@@ -21,18 +22,23 @@ import type { SimulatedStream } from './simulated-stream.ts'
 export interface NetworkRouter extends NetworkConditions {
   /** Runs `packet` after the network's delay, or never if this direction is blocked. */
   transmit(from: string, to: string, packet: () => void): void
-  /** The process that listens at an endpoint, if any. */
-  listener(endpoint: string): SimulatedTransport | undefined
+  resolve(address: string): string[]
+  /** The peer id whose faults apply to packets for a host. */
+  peerAt(host: string): string
+  /** The process that listens on a host, if any. */
+  listener(host: string): SimulatedTransport | undefined
   closed(transport: SimulatedTransport): void
 }
 
 interface Target {
-  readonly endpoint: string
+  readonly host: string
   readonly peerId: string | undefined
 }
 
 export class SimulatedTransport implements Transport, ConnectionOwner {
   readonly peerId: string
+  /** Undefined if the process does not listen. */
+  readonly host: string | undefined
   readonly addresses: readonly string[]
   readonly #router: NetworkRouter
   readonly #handlers = new Map<string, (channel: Channel) => void>()
@@ -41,10 +47,11 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
   readonly #disconnectListeners: ((peerId: string) => void)[] = []
   #closed = false
 
-  constructor(router: NetworkRouter, peerId: string, listens: boolean) {
+  constructor(router: NetworkRouter, peerId: string, host: string | undefined) {
     this.#router = router
     this.peerId = peerId
-    this.addresses = listens ? [`/memory/${peerId}/p2p/${peerId}`] : []
+    this.host = host
+    this.addresses = host === undefined ? [] : [`/memory/${host}/p2p/${peerId}`]
   }
 
   get ends(): Iterable<ConnectionEnd> {
@@ -59,10 +66,9 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
 
   async open(address: string, protocol: string, options: OpenOptions = {}): Promise<Channel> {
     if (this.#closed) throw closedError()
-    const target = parseAddress(address, options.anyPeer === true)
-    if ((target.peerId ?? target.endpoint) === this.peerId) {
-      throw new QuorumliteError('INVALID_ARGUMENT', `${address} is the address of this process`)
-    }
+    const target = parseAddress(this.#router.resolve(address)[0]!, options.anyPeer === true)
+    const isSelf = target.peerId ? target.peerId === this.peerId : target.host === this.host
+    if (isSelf) throw new SelfDialError(address)
     const attempt = new OpenAttempt(this.#router, address, protocol, options)
     return attempt.run(
       () => this.#connect(target, address, protocol),
@@ -116,7 +122,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
 
   async #connect(target: Target, address: string, protocol: string): Promise<ConnectionEnd> {
     for (const end of this.#ends) if (end.remotePeer === target.peerId) return end
-    const key = `${target.endpoint} ${target.peerId ?? ''}`
+    const key = `${target.host} ${target.peerId ?? ''}`
     const current = this.#dialing.get(key)
     if (current !== undefined) return current
     const dial = this.#dial(target, address, protocol).finally(() => this.#dialing.delete(key))
@@ -126,7 +132,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
 
   #dial(target: Target, address: string, protocol: string): Promise<ConnectionEnd> {
     const router = this.#router
-    const { endpoint } = target
+    const remote = router.peerAt(target.host)
     let made: ConnectionEnd | undefined
     return new Promise<ConnectionEnd>((resolve, reject) => {
       const timer = router.clock.setTimer(DIAL_TIMEOUT_MS, () => {
@@ -137,10 +143,10 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
         timer.cancel()
         act()
       }
-      router.transmit(this.peerId, endpoint, () => {
-        const listener = router.listener(endpoint)
+      router.transmit(this.peerId, remote, () => {
+        const listener = router.listener(target.host)
         if (listener === undefined) {
-          router.transmit(endpoint, this.peerId, () =>
+          router.transmit(remote, this.peerId, () =>
             settle(() => reject(new DialError('REFUSED', address, protocol))),
           )
           return
@@ -148,7 +154,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
         const { dialerEnd, targetEnd } = connectEnds(router, this, listener)
         listener.addEnd(targetEnd)
         made = dialerEnd
-        router.transmit(endpoint, this.peerId, () => {
+        router.transmit(remote, this.peerId, () => {
           this.addEnd(dialerEnd)
           if (this.#closed) dialerEnd.close(undefined)
           settle(() => resolve(dialerEnd))
@@ -228,8 +234,8 @@ class OpenAttempt {
 }
 
 function parseAddress(address: string, anyPeer: boolean): Target {
-  const [, endpoint, peerId] = /^\/memory\/([^/]+)(?:\/p2p\/([^/]+))?$/.exec(address) ?? []
-  if (endpoint === undefined) {
+  const [, host, peerId] = /^\/memory\/([^/]+)(?:\/p2p\/([^/]+))?$/.exec(address) ?? []
+  if (host === undefined) {
     throw new QuorumliteError(
       'INVALID_ARGUMENT',
       `not an address of the simulated network: ${address}`,
@@ -238,7 +244,7 @@ function parseAddress(address: string, anyPeer: boolean): Target {
   if (peerId === undefined && !anyPeer) {
     throw new QuorumliteError('INVALID_ARGUMENT', `${address} does not end in /p2p/<peer id>`)
   }
-  return { endpoint, peerId }
+  return { host, peerId }
 }
 
 function closedError(): QuorumliteError {

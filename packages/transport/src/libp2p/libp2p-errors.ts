@@ -1,7 +1,7 @@
 // Converts errors of libp2p while a stream is opened.
 
 import { QuorumliteError } from '@quorumlite/wire'
-import { DialError, type DialFailure } from '../dial-error.ts'
+import { DialError, type DialFailure, SelfDialError } from '../dial-error.ts'
 
 export interface DialAttempt {
   readonly address: string
@@ -19,6 +19,7 @@ export function toDialError(error: unknown, attempt: DialAttempt): QuorumliteErr
       hint: 'The address is out of date, or the node there has lost its key file.',
     })
   }
+  if (name === 'InvalidPeerIdError' && /dial self/.test(message)) return new SelfDialError(address)
   if (name === 'NoValidAddressesError' || name === 'InvalidPeerIdError') {
     return new QuorumliteError('INVALID_ARGUMENT', `${address} cannot be dialled: ${message}`, {
       cause: error,

@@ -2,6 +2,7 @@
 
 import { PEER_QUEUE_BYTES_MAX, QuorumliteError } from '@quorumlite/wire'
 import { type Clock, type Random, randomBetween, type Timer } from '@quorumlite/runtime'
+import { withPeer } from '../address.ts'
 import { DialError, type DialFailure } from '../dial-error.ts'
 import { type HandshakeSide, initiateHandshake } from '../handshake/handshake.ts'
 import {
@@ -121,9 +122,13 @@ export class PeerConnection {
       this.#stopDialling()
       return
     }
-    if (hasMoved) this.#unreachableSinceMs = undefined
-    const isWaiting = this.#redialTimer !== undefined && !hasMoved
-    if (isWaiting || this.#dialling !== undefined || this.isConnected) return
+    if (this.isConnected) return
+    if (hasMoved) {
+      this.#unreachableSinceMs = undefined
+      // A dial to an old address may take until its timeout.
+      this.#stopDialling()
+    }
+    if (this.#redialTimer !== undefined || this.#dialling !== undefined) return
     this.#dialIn(this.#grace(FIRST_DIAL_GRACE_MS))
   }
 
@@ -349,8 +354,7 @@ export class PeerConnection {
 
   async #connect(address: string, signal: AbortSignal): Promise<Channel> {
     const { transport, self, key, clock, random } = this.#options
-    const full = address.includes('/p2p/') ? address : `${address}/p2p/${this.peerId}`
-    const channel = await transport.open(full, RAFT_PROTOCOL, { signal })
+    const channel = await transport.open(withPeer(address, this.peerId), RAFT_PROTOCOL, { signal })
     const onAbort = (): void => {
       channel.abort(new QuorumliteError('ABORTED', 'another connection to the peer was faster'))
     }

@@ -6,6 +6,7 @@ import { malformed, unknownFormat } from '../errors.ts'
 import type {
   DatabaseState,
   Member,
+  MemberChange,
   ReplicatedState,
   SessionState,
 } from '../messages/replicated-state.ts'
@@ -57,15 +58,20 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
     clusterId: readBytes(state.clusterId),
     timelineId: readBytes(state.timelineId),
     databasePagesMax: readNumber(state.databasePagesMax),
+    voterTarget: readNumber(state.voterTarget),
   }
 }
 
-export function encodeMember(member: Member): Uint8Array {
-  return encodeMessage(pb.Member, member, MEMBER_BYTES)
+export function encodeMemberChange(change: MemberChange): Uint8Array {
+  return encodeMessage(pb.MemberChange, change, MEMBER_BYTES)
 }
 
-export function decodeMember(bytes: Uint8Array): Member {
-  return readMember(decodeMessage(pb.Member, bytes))
+export function decodeMemberChange(bytes: Uint8Array): MemberChange {
+  const change = decodeMessage(pb.MemberChange, bytes)
+  return {
+    member: readRequired(change.member, readMember, 'the member of a change'),
+    voterTarget: readNumber(change.voterTarget),
+  }
 }
 
 export function readMember(member: pb.Member.$Properties): Member {
@@ -76,6 +82,8 @@ export function readMember(member: pb.Member.$Properties): Member {
     addresses: readPlainList(member.addresses),
     name: readText(member.name),
     staysLearner: readFlag(member.staysLearner),
+    entry: readText(member.entry),
+    provisional: readFlag(member.provisional),
   }
 }
 

@@ -183,6 +183,7 @@ export interface JoinRequest {
   readonly addresses: readonly string[]
   readonly name: string
   readonly staysLearner: boolean
+  readonly entry: string
 }
 
 export type Role = 'voter' | 'learner'

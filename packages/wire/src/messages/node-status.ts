@@ -18,6 +18,8 @@ export interface NodeStatus {
   readonly lastIndex: number
   readonly confState: ConfState
   readonly members: readonly Member[]
+  /** The number of voters that the leader maintains. */
+  readonly voterTarget: number
   /** At `appliedIndex`. */
   readonly databases: readonly DatabaseState[]
   /** The default size limit. */

@@ -11,6 +11,8 @@ export interface ReplicatedState {
   readonly databases: readonly DatabaseState[]
   readonly sessions: readonly SessionState[]
   readonly members: readonly Member[]
+  /** The number of voters that the leader maintains. With 1, the cluster accepts no members. */
+  readonly voterTarget: number
   readonly nextDatabaseId: number
   readonly nextNodeId: number
   readonly removedNodes: readonly number[]
@@ -54,7 +56,7 @@ export interface SessionRecord {
   readonly result: Uint8Array
 }
 
-/** A member of the cluster. Every configuration change that adds or changes one has it as context. */
+/** A member of the cluster. */
 export interface Member {
   readonly nodeId: number
   readonly peerId: string
@@ -62,6 +64,16 @@ export interface Member {
   readonly storageId: string
   readonly addresses: readonly string[]
   readonly name: string
-  /** The node is to remain a learner. All others become voters when they have caught up. */
+  /** The node is to remain a learner. Others become voters when they have caught up and a voter is missing. */
   readonly staysLearner: boolean
+  /** Its entry in the list of peers. A machine that has lost its disk returns with the same one. */
+  readonly entry: string
+  /** The node has joined, and has never caught up. It is removed if it stays silent. */
+  readonly provisional: boolean
+}
+
+/** The context of every configuration change that adds or changes a member. */
+export interface MemberChange {
+  readonly member: Member
+  readonly voterTarget: number
 }

@@ -129,11 +129,11 @@ export class Machines {
     const status = this.statuses[i]!
     this.log(`machine ${i} starts`)
     status.isStarting = true
-    const join = this.present.flatMap((other) =>
+    const peers = this.present.flatMap((other) =>
       other === i ? [] : [address(this.cluster.machines[other]!.peerId)],
     )
     const { clock } = this.cluster.machines[i]!
-    await this.cluster.launchNode(i, i === 0 ? {} : { join }, (cause) => {
+    await this.cluster.launchNode(i, i === 0 ? {} : { peers }, (cause) => {
       // Ignores the failure of a start that a crash interrupted.
       if (clock !== this.cluster.machines[i]!.clock && status.isStarting) {
         this.#onStartFailed(i, cause)
@@ -148,7 +148,7 @@ export class Machines {
     this.crash(i)
     if (code === 'STORAGE_DAMAGED' && status.isDamaged) this.#coverage.count('bit flip refused')
     else if (code === 'REMOVED' && !status.hasJoined) this.#coverage.count('join of a removed node')
-    else if (!status.mayFail && !(JOIN_CODES.has(code ?? '') && !status.hasJoined)) {
+    else if (!status.mayFail) {
       this.violations.push(`machine ${i} does not start: ${describe(cause)}`)
     }
   }
@@ -246,16 +246,6 @@ export class Machines {
     return { machine, index: appliedIndex, checksums: checksums.join(', ') }
   }
 }
-
-/** Errors with which a join may fail while faults are injected. It is tried again later. */
-const JOIN_CODES: ReadonlySet<string> = new Set([
-  'CLOSED',
-  'CONFIG_CHANGE_IN_PROGRESS',
-  'NOT_LEADER',
-  'NO_LEADER',
-  'TIMEOUT',
-  'UNAVAILABLE',
-])
 
 export function describe(cause: unknown): string {
   return cause instanceof Error ? (cause.stack ?? cause.message) : String(cause)

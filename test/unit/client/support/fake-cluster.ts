@@ -86,6 +86,8 @@ export class FakeCluster {
       addresses: [`/memory/peer-${nodeId}`],
       name: `db-${nodeId}`,
       staysLearner: false,
+      entry: '',
+      provisional: false,
     }))
   }
 
@@ -112,6 +114,7 @@ export class FakeCluster {
       },
       members: this.members,
       databases: this.databases,
+      voterTarget: 3,
       databasePagesMax: 524_288,
       evictedDatabases: [],
       peers: [],

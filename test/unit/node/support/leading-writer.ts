@@ -96,6 +96,8 @@ export function beginLeading(): void {
     addresses: [],
     name: '',
     staysLearner: false,
+    entry: '',
+    provisional: false,
   })
   proposals = new Proposals(raft, () => undefined)
   const sql = new SqlClient(fakeWorker())

@@ -4,6 +4,7 @@ import {
   ConfChangeType,
   NotLeaderError,
   ProposalDroppedError,
+  type ConfChange,
   type PeerStatus,
   type RawNode,
 } from '@quorumlite/raft'
@@ -13,7 +14,7 @@ import {
   MEMBERS_MAX,
   MESSAGE_OVERHEAD_BYTES_MAX,
   QuorumliteError,
-  encodeMember,
+  encodeMemberChange,
   type ChangeRoleRequest,
   type Member,
   type RemoveNodeRequest,
@@ -24,9 +25,11 @@ import { notLeader } from '../raft/not-leader.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
+import { isSameNode, isUpToDate, type Applicant } from '../state-machine/member-table.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
 import type { AdminQueue } from './admin-queue.ts'
+import { VOTER_TARGET_MAX, voterTargetFor, type MembershipStep } from './membership-plan.ts'
 import { findRemovalRisk } from './removal-risk.ts'
 
 export interface MembershipChangesOptions {
@@ -40,6 +43,8 @@ export interface MembershipChangesOptions {
   readonly network: PeerNetwork
   readonly clock: Clock
   readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
+  /** The number of nodes according to the options of this one. */
+  readonly size: number
 }
 
 /** A learner may lag by this much when it becomes a voter. With more, commits would wait for it. */
@@ -52,50 +57,55 @@ const VOTERS_TIMEOUT_MS = 2_000
 /** Adds, promotes and removes members, on the leader. */
 export class MembershipChanges {
   readonly #options: MembershipChangesOptions
-  #isPromoting = false
 
   constructor(options: MembershipChangesOptions) {
     this.#options = options
   }
 
-  /** On the leader: makes a learner a voter that is to become one and has caught up. */
-  tick(): void {
-    if (this.#isPromoting || !this.#options.writes.isOpen || !this.#nextVoter()) return
-    this.#isPromoting = true
-    void this.#run(async () => {
-      // Changes that were queued before this one may have demoted or removed it.
-      const learner = this.#nextVoter()
-      if (learner) await this.#changeRole(learner.id, 'voter')
+  /** Makes the step that `plan` returns when the changes that were queued before are done. */
+  execute(plan: () => MembershipStep | undefined): Promise<void> {
+    return this.#run(async () => {
+      const step = plan()
+      if (!step) return
+      const { nodeId } = step
+      if (step.kind === 'remove') return this.#change([{ type: ConfChangeType.remove, nodeId }])
+      const member = { ...this.#options.state.members.require(nodeId), provisional: false }
+      if (step.kind === 'confirm') return this.#put(ConfChangeType.update, member)
+      if (step.replaces === undefined) return this.#put(ConfChangeType.addVoter, member)
+      const promotion = { type: ConfChangeType.addVoter, nodeId }
+      const demotion = { type: ConfChangeType.addLearner, nodeId: step.replaces }
+      await this.#change([promotion, demotion], this.#encode(member))
     })
-      .catch(() => undefined)
-      .finally(() => {
-        this.#isPromoting = false
-      })
   }
 
   /**
-   * Adds a node with an empty directory as a learner, or updates the addresses of a member. A repeated request returns the same
-   * id. A known key with another directory is refused: the votes and entries of that node are lost, and to count on them would
-   * lose writes.
+   * Adds a node with an empty directory as a learner, or updates name, entry and addresses of a member. A repeated request returns
+   * the same id.
    */
-  join(candidate: Omit<Member, 'nodeId'>): Promise<Member> {
+  async join(applicant: Applicant): Promise<Member> {
+    const { state, writes, network, size } = this.#options
+    if (!writes.isOpen) throw this.#notLeader()
+    // Limits the number of addresses before they are dialled.
+    this.#encode({ ...applicant, nodeId: 0, provisional: true })
+    const addresses = await network.checkAddresses(applicant)
     return this.#run(async () => {
-      const { members } = this.#options.state
-      const known = members.findByPeerId(candidate.peerId)
-      if (known && known.storageId !== candidate.storageId) throw otherDirectory(known)
-      if (!known && members.all().length >= MEMBERS_MAX) {
+      const { members } = state
+      const known = members.all().find((member) => isSameNode(member, applicant))
+      if (known) {
+        if (isUpToDate(known, applicant)) return known
+        // The role stays: the options of a restarted node do not undo a later promotion or demotion.
+        const moved = { ...known, name: applicant.name, entry: applicant.entry, addresses }
+        await this.#put(ConfChangeType.update, moved)
+        return moved
+      }
+      const voterTarget = members.voterTarget > 1 ? members.voterTarget : voterTargetFor(size)
+      if (voterTarget === 1) throw singleNode()
+      if (members.all().length >= MEMBERS_MAX) {
         const message = `the cluster already has ${MEMBERS_MAX} members`
         throw new QuorumliteError('TOO_MANY_MEMBERS', message)
       }
-      const nodeId = known?.nodeId ?? members.nextNodeId
-      // The options of a restarted node do not undo a later promotion or demotion.
-      const { staysLearner } = known ?? candidate
-      const member: Member = { ...candidate, nodeId, staysLearner }
-      if (known && hasSameAddresses(known, member)) return known
-      const type = known ? ConfChangeType.update : ConfChangeType.addLearner
-      const context = encodeMember(member)
-      if (context.length > MESSAGE_OVERHEAD_BYTES_MAX) throw tooLong(context.length)
-      await this.#change(type, nodeId, context)
+      const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
+      await this.#put(ConfChangeType.addLearner, member, voterTarget)
       return member
     })
   }
@@ -116,7 +126,7 @@ export class MembershipChanges {
       if (!members.isRemoved(nodeId)) {
         members.require(nodeId)
         if (!force) await this.#assertAvailableWithout(nodeId)
-        await this.#change(ConfChangeType.remove, nodeId, new Uint8Array(0))
+        await this.#change([{ type: ConfChangeType.remove, nodeId }])
       }
       await this.#waitUntilSpread()
     })
@@ -133,11 +143,14 @@ export class MembershipChanges {
     const staysLearner = role === 'learner'
     const isLearner = !state.confState.voters.includes(nodeId)
     if (isLearner === staysLearner && member.staysLearner === staysLearner) return
-    const context = encodeMember({ ...member, staysLearner })
-    if (isLearner === staysLearner) return this.#change(ConfChangeType.update, nodeId, context)
-    if (role === 'voter') this.#assertCaughtUp(nodeId)
-    const type = role === 'voter' ? ConfChangeType.addVoter : ConfChangeType.addLearner
-    await this.#change(type, nodeId, context)
+    const changed = { ...member, staysLearner }
+    if (isLearner === staysLearner) return this.#put(ConfChangeType.update, changed)
+    if (role === 'learner') return this.#put(ConfChangeType.addLearner, changed)
+    this.#assertCaughtUp(nodeId)
+    // A fourth voter is usually there to replace another. A fifth means that the cluster has grown.
+    const hasGrown = state.confState.voters.length + 1 >= VOTER_TARGET_MAX
+    const voterTarget = hasGrown ? VOTER_TARGET_MAX : state.members.voterTarget
+    await this.#put(ConfChangeType.addVoter, { ...changed, provisional: false }, voterTarget)
   }
 
   /**
@@ -165,32 +178,21 @@ export class MembershipChanges {
   /** @throws QuorumliteError LOWER_AVAILABILITY, after it has waited for voters that may just be connecting */
   async #assertAvailableWithout(nodeId: number): Promise<void> {
     const { raft, state, network, queue } = this.#options
+    if (!state.confState.voters.includes(nodeId)) return
+    // A voter that has just failed still counts as active. Only those that acknowledge a new entry are up.
+    await this.#put(ConfChangeType.update, state.members.require(nodeId))
+    const index = state.appliedIndex
     const findRisk = (): string | undefined => {
       if (raft.role !== 'leader') throw this.#notLeader()
       const up = raft
         .status()
-        .peers.filter(({ id, recentlyActive }) => recentlyActive && network.isConnected(id))
+        .peers.filter(({ id, match }) => match >= index && network.isConnected(id))
       const isUp = new Set([raft.id, ...up.map(({ id }) => id)])
       return findRemovalRisk(nodeId, state.confState.voters, isUp)
     }
     if (await queue.waitUntil(() => findRisk() === undefined, VOTERS_TIMEOUT_MS)) return
     const risk = findRisk()
     if (risk !== undefined) throw new QuorumliteError('LOWER_AVAILABILITY', risk)
-  }
-
-  /** A learner that can be promoted now. */
-  #nextVoter(): PeerStatus | undefined {
-    const { state, raft } = this.#options
-    const { learners } = state.confState
-    if (learners.length === 0) return undefined
-    const { peers, commit } = raft.status()
-    return peers.find(
-      (peer) =>
-        learners.includes(peer.id) &&
-        state.members.get(peer.id)?.staysLearner === false &&
-        peer.recentlyActive &&
-        hasCaughtUp(peer, commit),
-    )
   }
 
   #assertCaughtUp(nodeId: number): void {
@@ -203,13 +205,22 @@ export class MembershipChanges {
     )
   }
 
+  #put(type: ConfChangeType, member: Member, voterTarget?: number): Promise<void> {
+    return this.#change([{ type, nodeId: member.nodeId }], this.#encode(member, voterTarget))
+  }
+
+  #encode(member: Member, voterTarget = this.#options.state.members.voterTarget): Uint8Array {
+    const context = encodeMemberChange({ member, voterTarget })
+    if (context.length > MESSAGE_OVERHEAD_BYTES_MAX) throw tooLong(context.length)
+    return context
+  }
+
   /** Resolves when the change is applied and published here. */
-  async #change(type: ConfChangeType, nodeId: number, context: Uint8Array): Promise<void> {
-    const index = await this.#propose({
-      transition: ConfChangeTransition.auto,
-      changes: [{ type, nodeId }],
-      context,
-    })
+  async #change(
+    changes: ConfChange['changes'],
+    context: Uint8Array = new Uint8Array(0),
+  ): Promise<void> {
+    const index = await this.#propose({ transition: ConfChangeTransition.auto, changes, context })
     const { proposals, published, loop } = this.#options
     await new Promise<void>((resolve, reject) => {
       const onLost = (): void => reject(this.#notLeader())
@@ -222,8 +233,8 @@ export class MembershipChanges {
     })
   }
 
-  /** Raft refuses a change until the previous one is applied: tries again until then. */
-  async #propose(change: Parameters<RawNode['proposeConfChange']>[0]): Promise<number> {
+  /** Raft refuses a change until the previous one is applied and its joint configuration has ended: tries again until then. */
+  async #propose(change: ConfChange): Promise<number> {
     const { raft, queue, clock, limits } = this.#options
     const deadlineMs = clock.nowMs() + limits.requestTimeoutMs
     for (;;) {
@@ -233,7 +244,7 @@ export class MembershipChanges {
         if (cause instanceof NotLeaderError) throw this.#notLeader()
         const isRetryable =
           cause instanceof ProposalDroppedError ||
-          (cause instanceof ConfChangeRefusedError && cause.retryable)
+          (cause instanceof ConfChangeRefusedError && (cause.retryable || cause.reason === 'joint'))
         if (!isRetryable || clock.nowMs() >= deadlineMs) throw refused(cause)
       }
       await queue.pause()
@@ -245,12 +256,8 @@ export class MembershipChanges {
   }
 }
 
-function hasCaughtUp({ state, match }: PeerStatus, commit: number): boolean {
+export function hasCaughtUp({ state, match }: PeerStatus, commit: number): boolean {
   return state === 'replicate' && match + PROMOTION_LAG_ENTRIES_MAX >= commit
-}
-
-function hasSameAddresses(a: Member, b: Member): boolean {
-  return a.name === b.name && a.addresses.join() === b.addresses.join()
 }
 
 /** Lists of all members have to fit into a frame. */
@@ -267,13 +274,11 @@ function notSpread(): QuorumliteError {
   )
 }
 
-function otherDirectory({ nodeId }: Member): QuorumliteError {
+/** A node that founds its cluster alone would do so again after the loss of its disk, beside the other members. */
+function singleNode(): QuorumliteError {
   return new QuorumliteError(
-    'STORAGE_ID_MISMATCH',
-    `the key of node ${nodeId} came back with another data directory`,
-    {
-      hint: `remove node ${nodeId} from the cluster, delete the key file and join again under a new id`,
-    },
+    'UNAVAILABLE',
+    'it runs as a cluster of one node: start it with the list of all peers instead of bootstrap, so that it accepts members',
   )
 }
 

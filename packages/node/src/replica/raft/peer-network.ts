@@ -1,8 +1,13 @@
 import {
   acceptHandshake,
   createPeerConnections,
+  DISCOVERY_PROTOCOL,
+  formatAddress,
   initiateHandshake,
+  withoutPeer,
+  type Peer,
   type Channel,
+  type HandshakeResult,
   type HandshakeSide,
   type PeerConnectionsOptions,
   type PeerConnections,
@@ -10,7 +15,7 @@ import {
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { MemberTable } from '../state-machine/member-table.ts'
+import { MemberTable, type Applicant } from '../state-machine/member-table.ts'
 
 export interface PeerNetworkOptions {
   readonly transport: Transport
@@ -26,6 +31,8 @@ export interface PeerNetworkOptions {
 export class PeerNetwork {
   readonly #options: PeerNetworkOptions
   #members = new MemberTable()
+  /** Where members were seen last. The table may lack them or have old addresses: it changes only while there is a leader. */
+  readonly #located = new Map<number, Peer>()
   /** Undefined before `connect`: recovery replays the log without peers. */
   #connections: PeerConnections | undefined
   #isClosed = false
@@ -47,13 +54,61 @@ export class PeerNetwork {
     })
     if (this.#isClosed) return connections.close()
     this.#connections = connections
-    connections.setPeers(this.#members.all())
+    connections.setPeers(this.peers)
   }
 
   /** Called whenever the members have changed. */
   setMembers(members: MemberTable): void {
     this.#members = members
-    this.#connections?.setPeers(members.all())
+    for (const { nodeId, addresses } of this.#located.values()) {
+      const isRecorded = addresses.every((each) => members.get(nodeId)?.addresses.includes(each))
+      if (isRecorded || members.isRemoved(nodeId)) this.#located.delete(nodeId)
+    }
+    this.#connections?.setPeers(this.peers)
+  }
+
+  /** Dials a member at these addresses before its recorded ones. */
+  locate(peer: Peer): void {
+    this.#located.set(peer.nodeId, peer)
+    this.setMembers(this.#members)
+  }
+
+  /** The other members, with all addresses at which they may be. */
+  get peers(): Peer[] {
+    const peers = new Map(this.#located)
+    for (const member of this.#members.all()) {
+      const located = peers.get(member.nodeId)?.addresses ?? []
+      const addresses = [...new Set([...located, ...member.addresses])]
+      peers.set(member.nodeId, { ...member, addresses })
+    }
+    peers.delete(this.#options.self.nodeId)
+    return [...peers.values()]
+  }
+
+  /**
+   * Returns the addresses of a node, beginning with one at which this node has reached it.
+   *
+   * @throws QuorumliteError UNAVAILABLE if it has addresses and answers at none
+   */
+  async checkAddresses({ peerId, addresses }: Applicant): Promise<readonly string[]> {
+    if (peerId === this.peerId || addresses.length === 0) return addresses
+    const dials = addresses.map(async (address) => {
+      // With a peer id, the transport would use the connection that the other node has opened.
+      const channel = await this.#open(
+        withoutPeer(address),
+        DISCOVERY_PROTOCOL,
+        (remote) => remote.peerId === peerId,
+      )
+      channel.onFrame(() => undefined)
+      void channel.close()
+      return address
+    })
+    const reached = await Promise.any(dials).catch((cause: unknown) => {
+      const where = addresses.map(formatAddress).join(', ')
+      const message = `the leader cannot reach the new node at ${where}: add its address to peers, or set listen or advertise`
+      throw new QuorumliteError('UNAVAILABLE', message, { cause })
+    })
+    return [...new Set([reached, ...addresses])]
   }
 
   /** Sends a frame with Raft messages. It is dropped if there is no connection. */
@@ -76,10 +131,19 @@ export class PeerNetwork {
 
   /** Opens a stream to a member, and proves the cluster secret on it. */
   async openStream(nodeId: number, protocol: string): Promise<Channel> {
-    const { transport, self, key, clock, random } = this.#options
-    const address = this.#members.get(nodeId)?.addresses[0]
+    const address = this.peers.find((peer) => peer.nodeId === nodeId)?.addresses[0]
     if (!address) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} has no address`)
-    const channel = await transport.open(address, protocol)
+    // A machine that has lost its storage but not its key answers as another node.
+    return this.#open(address, protocol, (remote) => remote.nodeId === nodeId)
+  }
+
+  async #open(
+    address: string,
+    protocol: string,
+    isExpected: (remote: HandshakeResult['remote']) => boolean,
+  ): Promise<Channel> {
+    const { transport, self, key, clock, random } = this.#options
+    const channel = await transport.open(address, protocol, { anyPeer: true })
     const credential = { role: 'member', key } as const
     await initiateHandshake(channel, {
       clock,
@@ -87,6 +151,10 @@ export class PeerNetwork {
       localPeer: transport.peerId,
       side: self,
       credential,
+      admit: ({ remote }) =>
+        isExpected(remote)
+          ? undefined
+          : new QuorumliteError('WRONG_PEER', `another node answers at ${address}`),
     })
     return channel
   }

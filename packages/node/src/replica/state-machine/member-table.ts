@@ -1,7 +1,9 @@
-import { QuorumliteError, type Member } from '@quorumlite/wire'
+import { QuorumliteError, type Member, type ReplicatedState } from '@quorumlite/wire'
 
 /** Members of the group, removed nodes and the next node id. Changes only when entries are applied. */
 export class MemberTable {
+  /** The number of voters that the leader maintains. With 1, the cluster accepts no members. */
+  voterTarget = 1
   readonly #members = new Map<number, Member>()
   readonly #removed = new Set<number>()
   #nextNodeId = 1
@@ -33,11 +35,6 @@ export class MemberTable {
     return this.#removed.has(nodeId)
   }
 
-  findByPeerId(peerId: string): Member | undefined {
-    for (const member of this.#members.values()) if (member.peerId === peerId) return member
-    return undefined
-  }
-
   /** Adds or updates a member. Node ids are never reused. */
   put(member: Member): void {
     this.#members.set(member.nodeId, member)
@@ -48,15 +45,26 @@ export class MemberTable {
     if (this.#members.delete(nodeId)) this.#removed.add(nodeId)
   }
 
-  static decode(
-    members: readonly Member[],
-    removed: readonly number[],
-    nextNodeId: number,
-  ): MemberTable {
+  static decode({ members, removedNodes, nextNodeId, voterTarget }: ReplicatedState): MemberTable {
     const table = new MemberTable()
+    table.voterTarget = voterTarget
     for (const member of members) table.put(member)
-    for (const nodeId of removed) table.#removed.add(nodeId)
+    for (const nodeId of removedNodes) table.#removed.add(nodeId)
     table.#nextNodeId = Math.max(table.#nextNodeId, nextNodeId)
     return table
   }
+}
+
+/** A node as it presents itself to the cluster. */
+export type Applicant = Omit<Member, 'nodeId' | 'provisional'>
+
+/** A key with another data directory is another node: it does not have the votes and log entries of the first. */
+export function isSameNode(a: Applicant, b: Applicant): boolean {
+  return a.peerId === b.peerId && a.storageId === b.storageId
+}
+
+/** Whether the record of a member has the name, entry and addresses that its node has now. */
+export function isUpToDate(member: Member, { name, entry, addresses }: Applicant): boolean {
+  const hasSameAddresses = member.addresses.toSorted().join() === addresses.toSorted().join()
+  return hasSameAddresses && member.name === name && member.entry === entry
 }

@@ -9,7 +9,7 @@ import {
 import {
   decodeEntryPayload,
   DATABASES_MAX,
-  decodeMember,
+  decodeMemberChange,
   QuorumliteError,
   REPLICATED_STATE_FORMAT,
   checksumToHex,
@@ -123,7 +123,7 @@ export class StateMachine {
     this.timelineId = state.timelineId.slice()
     this.sessions = SessionTable.decode(state.sessions)
     this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax)
-    this.members = MemberTable.decode(state.members, state.removedNodes, state.nextNodeId)
+    this.members = MemberTable.decode(state)
     this.fragments = new FragmentedCommits()
     this.appliedIndex = state.appliedIndex
     this.appliedTerm = state.appliedTerm
@@ -142,6 +142,7 @@ export class StateMachine {
       sessions: this.sessions.encode(),
       members: this.members.all(),
       nextDatabaseId: this.databases.nextId,
+      voterTarget: this.members.voterTarget,
       nextNodeId: this.members.nextNodeId,
       removedNodes: this.members.removed(),
       clusterId: this.clusterId,
@@ -323,7 +324,11 @@ export class StateMachine {
     const change = decodeConfChange(entry.data)
     if (!change) throw unknownConfChange(entry)
     this.confState = applyConfChange(change)
-    if (change.context.length > 0) this.members.put(decodeMember(change.context))
+    if (change.context.length > 0) {
+      const { member, voterTarget } = decodeMemberChange(change.context)
+      this.members.put(member)
+      this.members.voterTarget = voterTarget
+    }
     for (const single of change.changes) {
       if (single.type === ConfChangeType.remove) this.members.remove(single.nodeId)
     }

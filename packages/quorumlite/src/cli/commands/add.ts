@@ -5,10 +5,10 @@ import { toJson } from '../output.ts'
 
 export const addCommand: Command = {
   name: 'add',
-  help: `Usage: quorumlite add --connect MULTIADDR... --secret FILE NODE
+  help: `Usage: quorumlite add --connect ADDRESS... --secret FILE NODE
 
-Makes a node a voter after it has caught up. NODE is its id or its name. Nodes that join with 'quorumlite start --join' become voters automatically,
-unless they were started with '--role learner' or demoted.
+Makes a node a voter after it has caught up. NODE is its id or its name. New nodes become voters automatically while the cluster
+has fewer than it was founded with, unless they were started with '--role learner' or demoted.
 
 ${CONNECT_HELP}`,
   options: CONNECT_OPTIONS,

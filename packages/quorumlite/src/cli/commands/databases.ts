@@ -46,7 +46,7 @@ export function setSizeLimit(
 
 export const databasesCommand: Command = {
   name: 'databases',
-  help: `Usage: quorumlite databases --connect MULTIADDR... --secret FILE [list]
+  help: `Usage: quorumlite databases --connect ADDRESS... --secret FILE [list]
        quorumlite databases ... create NAME
        quorumlite databases ... copy SOURCE NAME
        quorumlite databases ... drop NAME

@@ -15,7 +15,7 @@ const MIB = 1 << 20
 
 export const exportCommand: Command = {
   name: 'export',
-  help: `Usage: quorumlite export --connect MULTIADDR... --secret FILE [--db NAME] [--replace] FILE
+  help: `Usage: quorumlite export --connect ADDRESS... --secret FILE [--db NAME] [--replace] FILE
 
 Writes a snapshot of database NAME to an SQLite file. Writers are not blocked. The file is written as FILE.tmp, and renamed
 when it is complete and on disk. With --node, a follower can do the work instead of the leader.

@@ -13,7 +13,7 @@ const ROLLBACK_MODE = 1
 
 export const loadCommand: Command = {
   name: 'load',
-  help: `Usage: quorumlite load --connect MULTIADDR... --secret FILE --db NAME [--replace] FILE
+  help: `Usage: quorumlite load --connect ADDRESS... --secret FILE --db NAME [--replace] FILE
 
 Replaces the content of database NAME, in one write, by that of an SQLite file (4096-byte pages, UTF-8) or an SQL script. A
 script is run locally first, to create such a file. The database is created if it does not exist. One that has tables is

@@ -6,7 +6,7 @@ import { toJson } from '../output.ts'
 
 export const removeCommand: Command = {
   name: 'remove',
-  help: `Usage: quorumlite remove --connect MULTIADDR... --secret FILE [--force] NODE
+  help: `Usage: quorumlite remove --connect ADDRESS... --secret FILE [--force] NODE
 
 Removes a node from the cluster permanently. NODE is its id or its name. Its machine can join again with an empty directory, and
 gets another id.

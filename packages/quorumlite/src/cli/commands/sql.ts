@@ -19,7 +19,7 @@ import { runShell } from '../shell/shell.ts'
 
 export const sqlCommand: Command = {
   name: 'sql',
-  help: `Usage: quorumlite sql --connect MULTIADDR... --secret FILE [--db NAME] [SQL]
+  help: `Usage: quorumlite sql --connect ADDRESS... --secret FILE [--db NAME] [SQL]
 
 Executes SQL and prints the rows. Without SQL it opens a shell, in which '.help' lists the commands; if standard input is not a
 terminal, it runs the script on it, up to the first error.

@@ -1,21 +1,25 @@
 import { openNode, type NodeLimits } from '@quorumlite/node'
+import { QuorumliteError } from '@quorumlite/wire'
 import { count, text, texts, usage, type Command, type OptionValues } from '../command.ts'
 import { toJson } from '../output.ts'
 
 export const startCommand: Command = {
   name: 'start',
-  help: `Usage: quorumlite start --data DIR [--listen MULTIADDR] (--bootstrap | --join MULTIADDR...) [--secret FILE]
+  help: `Usage: quorumlite start --data DIR (--peers ADDRESS,... --secret FILE | --bootstrap)
 
-Runs a node that stores its data in DIR. The first start creates a cluster (--bootstrap) or joins one (--join); later starts
-need neither. When the node is ready, it prints one line of JSON: {"ready":true,"nodeId":..,"addresses":[..],..}.
-Events such as damaged pages and their repair are lines of JSON on standard error: {"event":{"kind":"damaged",..}}.
+Runs a node that stores its data in DIR. Use the same --peers on every machine, at every start. The nodes found a cluster when
+all of them answer, each with an empty directory. If one has data, the others join it. An ADDRESS is host:port or a multiaddr.
+When the node is a member and answers requests, it prints one line of JSON: {"ready":true,"nodeId":..,"addresses":[..],..}.
+What it waits for, and events, are lines of JSON on standard error: {"waiting":".."}, {"event":{"kind":"damaged",..}}.
 SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
 
   -d, --data DIR           the node's directory; created if it does not exist
-  -l, --listen MULTIADDR   the address to listen on (default: /ip4/127.0.0.1/tcp/0, any free loopback port); repeatable
-  -a, --advertise MULTIADDR  the address that other nodes and clients use instead; repeatable
-  -b, --bootstrap          creates a cluster, and its secret if the file does not exist
-  -j, --join MULTIADDR     a member of the cluster to join; repeatable, addresses that do not work are skipped
+  -p, --peers ADDRESS,...  all nodes, including this one; repeatable
+      --size N             the number of nodes, if a name in --peers stands for several
+  -b, --bootstrap          creates a cluster of one node, and its secret if the file does not exist
+  -l, --listen ADDRESS     default: all interfaces, at the port of --peers; without --peers, a free loopback port; repeatable
+  -a, --advertise ADDRESS  the address that other nodes and clients use (default: this node's entry in --peers); repeatable
+      --health ADDRESS     answers /live, /ready and /leader over HTTP with 200 or 503, from the beginning of the start
       --role ROLE          voter (default; a learner until it has caught up), or learner
   -n, --name NAME          shown in status (default: the host's name)
   -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
@@ -30,7 +34,9 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     listen: { type: 'string', short: 'l', multiple: true },
     advertise: { type: 'string', short: 'a', multiple: true },
     bootstrap: { type: 'boolean', short: 'b' },
-    join: { type: 'string', short: 'j', multiple: true },
+    peers: { type: 'string', short: 'p', multiple: true },
+    size: { type: 'string' },
+    health: { type: 'string' },
     role: { type: 'string' },
     name: { type: 'string', short: 'n' },
     secret: { type: 'string', short: 's' },
@@ -50,11 +56,14 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     const listen = texts(options, 'listen')
     const secret = text(options, 'secret')
     const name = text(options, 'name')
+    const health = text(options, 'health')
     await using node = await openNode({
       dataDir,
       advertise: texts(options, 'advertise'),
       bootstrap: options['bootstrap'] === true,
-      join: texts(options, 'join'),
+      peers: texts(options, 'peers').flatMap((list) => list.split(',')),
+      ...(options['size'] !== undefined && { size: count(options, 'size', 0, 'start') }),
+      ...(health !== undefined && { health }),
       role,
       ...(listen.length > 0 && { listen }),
       ...(secret !== undefined && { secret: { file: secret } }),
@@ -63,7 +72,13 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       onProgress: ({ pages, pagesTotal }) =>
         io.progress?.(`loading: ${pages} of ${pagesTotal} pages`),
       onEvent: (event) => io.err(toJson({ event })),
+      onWaiting: (waiting) => io.err(toJson({ waiting })),
+      signal: io.signal,
+    }).catch((cause: unknown) => {
+      if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
+      throw cause
     })
+    if (!node) return 0
     io.progress?.('')
     const { nodeId, peerId, addresses, clusterId } = node.info
     io.out(toJson({ ready: true, nodeId, peerId, addresses, clusterId, pid: process.pid }))

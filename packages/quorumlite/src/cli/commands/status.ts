@@ -7,7 +7,7 @@ import { pagesToMib, toMib } from '../size.ts'
 
 export const statusCommand: Command = {
   name: 'status',
-  help: `Usage: quorumlite status --connect MULTIADDR... --secret FILE
+  help: `Usage: quorumlite status --connect ADDRESS... --secret FILE
 
 Asks every member of the cluster. The exit code is 1 if there is no leader, or if two nodes have different data.
 
@@ -99,9 +99,10 @@ export function describeStatus(cluster: ClusterStatus): string {
   ].join('\n\n')
 }
 
-function describeRole(role: string, voter: boolean, { staysLearner }: Member): string {
+function describeRole(role: string, voter: boolean, { staysLearner, provisional }: Member): string {
   if (voter) return role
-  return staysLearner ? 'learner' : 'joining'
+  if (staysLearner) return 'learner'
+  return provisional ? 'joining' : 'spare'
 }
 
 function describeDatabases({ nodes }: ClusterStatus): string[] {

@@ -6,7 +6,7 @@ import { toJson } from '../output.ts'
 
 export const transferCommand: Command = {
   name: 'transfer',
-  help: `Usage: quorumlite transfer --connect MULTIADDR... --secret FILE [NODE]
+  help: `Usage: quorumlite transfer --connect ADDRESS... --secret FILE [NODE]
 
 Transfers the leadership to a node, or to the voter with the most recent log. NODE is an id or a name. Pending writes are completed first.
 

@@ -4,7 +4,9 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect, type Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
+import { createSecretFile } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
+import { freeAddresses } from '../../free-addresses.ts'
 import { count, text, type Command, type CommandIo } from '../command.ts'
 import { loadImage, readImage } from '../commands/load.ts'
 import { Display } from './display.ts'
@@ -46,6 +48,7 @@ SIGKILL and restarts it. Then it checks that all nodes have every acknowledged o
       seconds: count(options, 'seconds', DEFAULT_SECONDS, 'demo'),
       seed: count(options, 'seed', DEFAULT_SEED, 'demo'),
       keep: options['keep'] === true,
+      peers: await freeAddresses(3),
       io,
     })
     return demo.run()
@@ -57,6 +60,7 @@ interface DemoSettings {
   readonly seconds: number
   readonly seed: number
   readonly keep: boolean
+  readonly peers: readonly string[]
   readonly io: CommandIo
 }
 
@@ -93,51 +97,32 @@ class Demo {
   }
 
   get #secretFile(): string {
-    return join(this.#directory, 'node-1', 'cluster.secret')
-  }
-
-  get #addresses(): string[] {
-    return this.#nodes.flatMap(({ ready }) => [...ready.addresses])
+    return join(this.#directory, 'cluster.secret')
   }
 
   async #startNodes(): Promise<void> {
     this.#display.title('Three nodes, each in its own process and directory')
-    await this.#startNode(0, ['--bootstrap'])
-    for (const i of [1, 2]) await this.#startNode(i, ['--join', ...this.#nodes[0]!.ready.addresses])
+    await createSecretFile(this.#secretFile)
+    await Promise.all(this.#settings.peers.map((_, i) => this.#startNode(i)))
   }
 
-  async #startNode(i: number, how: readonly string[], listen?: string): Promise<void> {
-    const node = await NodeProcess.start(
-      [
-        '--data',
-        join(this.#directory, `node-${i + 1}`),
-        '--name',
-        `node-${i + 1}`,
-        ...(i === 0 ? [] : ['--secret', this.#secretFile]),
-        ...(listen === undefined ? [] : ['--listen', listen]),
-        ...how,
-      ],
-      { detached: this.#settings.keep },
-    )
+  async #startNode(i: number): Promise<void> {
+    const { peers, keep } = this.#settings
+    const name = `node-${i + 1}`
+    const shared = ['--peers', peers.join(), '--secret', this.#secretFile]
+    const own = ['--data', join(this.#directory, name), '--name', name, '--listen', peers[i]!]
+    const node = await NodeProcess.start([...shared, ...own], { detached: keep })
     this.#nodes[i] = node
-    const { nodeId, pid, addresses } = node.ready
-    this.#display.step(`node ${nodeId} (pid ${pid}) at ${withoutPeer(addresses[0] ?? '')}`)
+    this.#display.step(`node ${node.ready.nodeId} (pid ${node.ready.pid}) at ${peers[i]}`)
   }
 
   async #connect(): Promise<Client> {
     this.#client = await connect({
-      addresses: this.#addresses,
+      addresses: this.#settings.peers,
       secret: { file: this.#secretFile },
       timeoutMs: 60_000,
     })
     const cluster = clusterOf(this.#client)
-    const deadline = Date.now() + RECOVERY_TIMEOUT_MS
-    for (;;) {
-      const { nodes } = await cluster.status()
-      if (nodes.filter(({ voter }) => voter).length === 3) break
-      if (Date.now() > deadline) throw new QuorumliteError('TIMEOUT', 'not all nodes became voters')
-      await pause(100)
-    }
     this.#display.good(`node ${await cluster.waitForLeader()} leads; all three are voters`)
     return this.#client
   }
@@ -165,7 +150,7 @@ class Demo {
   async #writeAndKill(client: Client): Promise<OrdersDone> {
     this.#display.title(`Orders from another process, ${ORDER_TRACKS} at a time`)
     const orders = new OrderStream({
-      addresses: this.#addresses,
+      addresses: this.#settings.peers,
       secretFile: this.#secretFile,
       database: DATABASE,
       concurrency: ORDER_TRACKS,
@@ -204,8 +189,7 @@ class Demo {
 
   async #restart(): Promise<void> {
     const i = this.#nodes.findIndex(({ running }) => !running)
-    const address = withoutPeer(this.#nodes[i]!.ready.addresses[0] ?? '')
-    await this.#startNode(i, [], address)
+    await this.#startNode(i)
     this.#display.good('the killed node has restarted, and catches up from its log and its peers')
   }
 
@@ -220,7 +204,7 @@ class Demo {
   }
 
   #printHowToConnect(): void {
-    const connectTo = `--connect ${this.#addresses[0]} --secret ${this.#secretFile}`
+    const connectTo = `--connect ${this.#settings.peers[0]} --secret ${this.#secretFile}`
     this.#display.title('The cluster is still running')
     this.#display.plain(`quorumlite status ${connectTo}`)
     this.#display.plain(
@@ -245,8 +229,4 @@ function describe(orders: OrderStream): string {
   const p99 = latest.p99Ms.toFixed(1).padStart(6)
   const total = String(orders.acknowledged).padStart(7)
   return `${perSecond} orders/s   p50 ${p50} ms   p99 ${p99} ms   node ${latest.leaderId} leads   ${total} in all`
-}
-
-function withoutPeer(address: string): string {
-  return address.replace(/\/p2p\/[^/]+$/, '')
 }

@@ -196,6 +196,7 @@ const BODIES: {
     addresses: readPlainList(value.addresses),
     name: readText(value.name),
     staysLearner: readFlag(value.staysLearner),
+    entry: readText(value.entry),
   }),
   changeRole: (value) => ({
     nodeId: readNumber(value.nodeId),

@@ -140,6 +140,7 @@ function readNodeStatus(status: pb.NodeStatus.$Properties): NodeStatus {
     members: readList(status.members, readMember),
     databases: readList(status.databases, readDatabaseState),
     databasePagesMax: readNumber(status.databasePagesMax),
+    voterTarget: readNumber(status.voterTarget),
     evictedDatabases: readPlainList(status.evictedDatabases),
     peers: readList(status.peers, readPeerStatus),
     sessions: readNumber(status.sessions),

@@ -1,0 +1,83 @@
+import { hasHostName, toHostPort, toMultiaddr } from '@quorumlite/transport'
+import { MEMBERS_MAX, QuorumliteError } from '@quorumlite/wire'
+
+/** How a node finds its cluster. Addresses are `host:port` or multiaddrs. */
+export interface AddressOptions {
+  /**
+   * The nodes of the cluster, including this one: the same list on every machine, at every start. They found a cluster when all
+   * answer, each with an empty directory. If one has data, the others join it. Later the list says where members may be.
+   */
+  readonly peers?: readonly string[]
+  /** The number of nodes, if a name in `peers` stands for several. Default: the number of entries. */
+  readonly size?: number
+  /** Founds a cluster of one node in an empty directory, for development and tests. To add nodes, open it with `peers` instead. */
+  readonly bootstrap?: boolean
+  /**
+   * Default: all interfaces, at the port that the entries of `peers` share; without `peers`, a free loopback port. Port 0 chooses a
+   * free port, and the same one at later starts.
+   */
+  readonly listen?: readonly string[]
+  /** Where other nodes and clients reach this one. Default: its entry in `peers`, or else the addresses that it listens on. */
+  readonly advertise?: readonly string[]
+}
+
+/** With multiaddrs only. `size` is 0 if it is not known. */
+export type ResolvedAddressOptions = Required<AddressOptions>
+
+/** @throws QuorumliteError INVALID_ARGUMENT */
+export function resolveAddressOptions(options: AddressOptions): ResolvedAddressOptions {
+  const { bootstrap = false, size } = options
+  const peers = toMultiaddrs('peers', options.peers)
+  if (bootstrap && peers.length > 0) {
+    throw invalidOption(
+      'bootstrap',
+      'is for a cluster of one node and cannot be combined with peers',
+    )
+  }
+  if (peers.length > MEMBERS_MAX)
+    throw invalidOption('peers', `has more than ${MEMBERS_MAX} entries`)
+  if (size !== undefined) {
+    if (peers.length === 0) throw invalidOption('size', 'needs peers')
+    if (!Number.isInteger(size) || size < peers.length || size > MEMBERS_MAX) {
+      throw invalidOption('size', `must be an integer from ${peers.length} to ${MEMBERS_MAX}`)
+    }
+  }
+  const advertise = toMultiaddrs('advertise', options.advertise)
+  for (const [option, addresses] of Object.entries({ peers, advertise })) {
+    if (addresses.some(isWildcard))
+      throw invalidOption(
+        option,
+        'needs addresses that other nodes can dial, not 0.0.0.0, [::] or port 0',
+      )
+  }
+  const listen = options.listen ? toMultiaddrs('listen', options.listen) : defaultListen(peers)
+  // A single name may stand for several machines, each of which finds only itself at first.
+  const isSizeKnown = peers.length > 1 || !peers.some(hasHostName)
+  return { peers, size: size ?? (isSizeKnown ? peers.length : 0), bootstrap, listen, advertise }
+}
+
+export function invalidOption(option: string, why: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', `option ${option} ${why}`)
+}
+
+function toMultiaddrs(option: string, addresses: readonly string[] = []): string[] {
+  if (!Array.isArray(addresses)) throw invalidOption(option, 'must be an array of addresses')
+  const multiaddrs = addresses.map(toMultiaddr)
+  if (new Set(multiaddrs).size < multiaddrs.length)
+    throw invalidOption(option, 'has an address twice')
+  return multiaddrs
+}
+
+function isWildcard(address: string): boolean {
+  const { host, port } = toHostPort(address) ?? {}
+  return host === '0.0.0.0' || host === '::' || port === 0
+}
+
+function defaultListen(peers: readonly string[]): string[] {
+  const [port, another] = new Set(peers.flatMap((peer) => toHostPort(peer)?.port ?? []))
+  if (port === undefined) return ['/ip4/127.0.0.1/tcp/0']
+  if (another !== undefined)
+    throw invalidOption('listen', 'is needed, because the entries of peers have different ports')
+  const hasIp6 = peers.some((peer) => /^\/(ip|dns)6\//.test(peer))
+  return [`/ip4/0.0.0.0/tcp/${port}`, ...(hasIp6 ? [`/ip6/::/tcp/${port}`] : [])]
+}

@@ -1,0 +1,107 @@
+import {
+  formatAddress,
+  REDIAL_BACKOFF_MAX_MS,
+  REDIAL_BACKOFF_RATIO,
+  type HandshakeSide,
+} from '@quorumlite/transport'
+import type { NodeEventListener } from '../api/events.ts'
+import type { PeerNetwork } from '../replica/raft/peer-network.ts'
+import type { Replica } from '../replica/replica.ts'
+import { isUpToDate } from '../replica/state-machine/member-table.ts'
+import { distinctNodes, type Discovery, type FoundNode } from './discovery.ts'
+import { requestJoin } from './join.ts'
+import { describeFailures, pause, type Caller } from './peer-call.ts'
+
+export interface AddressTrackerOptions {
+  readonly caller: Caller
+  readonly self: HandshakeSide
+  readonly discovery: Discovery
+  readonly network: PeerNetwork
+  readonly replica: Replica
+  readonly size: number
+  readonly onEvent: NodeEventListener
+}
+
+const SURVEY_MS = 1_000
+const ANNOUNCEMENT_MS = 250
+
+/** Finds members that have moved to another address of `peers`, and has the leader record where this node is. */
+export class AddressTracker {
+  readonly #options: AddressTrackerOptions
+  /** The last message about each subject. */
+  readonly #reported = new Map<string, string>()
+  #hasSurveyed = false
+  /** Whether the last survey has found all listed nodes. */
+  #isComplete = false
+
+  constructor(options: AddressTrackerOptions) {
+    this.#options = options
+  }
+
+  /** Runs until the clock of the node is closed. */
+  start(): void {
+    void this.#repeat(SURVEY_MS, () => this.#survey())
+    void this.#repeat(ANNOUNCEMENT_MS, () => this.#announce())
+  }
+
+  /** Backs off for as long as `attempt` returns true, which means that it had work to do. */
+  async #repeat(intervalMs: number, attempt: () => Promise<boolean>): Promise<void> {
+    const { clock } = this.#options.caller
+    let idleAtMs = clock.nowMs()
+    for (;;) {
+      if (!(await attempt())) idleAtMs = clock.nowMs()
+      const backoffMs = (clock.nowMs() - idleAtMs) * REDIAL_BACKOFF_RATIO
+      await pause(clock, Math.min(intervalMs + backoffMs, REDIAL_BACKOFF_MAX_MS))
+    }
+  }
+
+  async #survey(): Promise<boolean> {
+    const { discovery, network, size } = this.#options
+    // The name of this node may get its new address some time after the start.
+    const knowsEntry = discovery.isListed || this.#isComplete
+    const isConnected = network.peers.every(({ nodeId }) => network.isConnected(nodeId))
+    if (this.#hasSurveyed && knowsEntry && isConnected) return false
+    const survey = await discovery.survey((node) => this.#onFound(node))
+    this.#hasSurveyed = true
+    this.#isComplete = survey.failures.length === 0 && distinctNodes(survey).length >= size
+    return true
+  }
+
+  #onFound({ phase, clusterId, self: member, address }: FoundNode): void {
+    const { self, network } = this.#options
+    if (phase !== 'member') return
+    if (Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
+      return network.locate({ ...member, addresses: [address] })
+    }
+    const where = formatAddress(address)
+    this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
+  }
+
+  async #announce(): Promise<boolean> {
+    const { caller, self: side, discovery, network, replica } = this.#options
+    const { leader } = replica.raft
+    if (leader === 0 || !(this.#hasSurveyed || discovery.isListed)) return false
+    const { self } = discovery
+    const recorded = replica.state.members.get(side.nodeId)
+    if (!recorded || isUpToDate(recorded, self)) return false
+    if (leader === side.nodeId) {
+      // Fails if the leadership is just beginning or ending.
+      await replica.membership.join(self).catch(() => undefined)
+      return true
+    }
+    const addresses = network.peers.find(({ nodeId }) => nodeId === leader)?.addresses ?? []
+    // Calls under its own id: if this node was removed meanwhile, it must not join again as a new one.
+    const refusal = await requestJoin(caller, side, addresses, self).then(
+      (outcome) => ('failures' in outcome ? describeFailures(outcome.failures) : ''),
+      (cause: Error) => cause.message,
+    )
+    if (refusal) this.#report('self', `the address of this node is not recorded yet: ${refusal}`)
+    return true
+  }
+
+  #report(subject: string, message: string): void {
+    if (this.#reported.get(subject) === message) return
+    this.#reported.set(subject, message)
+    this.#options.onEvent({ kind: 'addressProblem', message })
+  }
+}

@@ -1,0 +1,171 @@
+import type { NodeStorage } from '@quorumlite/storage'
+import {
+  acceptHandshake,
+  DISCOVERY_PROTOCOL,
+  SelfDialError,
+  withoutPeer,
+  withPeer,
+  type Channel,
+} from '@quorumlite/transport'
+import {
+  decodeNodeDescription,
+  encodeNodeDescription,
+  type FormationPhase,
+  type NodeDescription,
+} from '@quorumlite/wire'
+import type { ResolvedNodeOptions } from '../api/options.ts'
+import type { Applicant } from '../replica/state-machine/member-table.ts'
+import { ANONYMOUS, callPeer, toCallFailure, type Caller, type CallFailure } from './peer-call.ts'
+
+/** Returns a multiaddr for each IP address of a host name. */
+export type ResolveAddress = (address: string) => Promise<readonly string[]>
+
+/** A node that has answered at a listed address. */
+export interface FoundNode extends NodeDescription {
+  /** With its peer id. */
+  readonly address: string
+}
+
+/** The result of asking each listed address once. */
+export interface Survey {
+  /** In the order of the list. Includes this node if an entry leads to it. */
+  readonly nodes: readonly FoundNode[]
+  readonly failures: readonly CallFailure[]
+}
+
+/** One of the machines that an entry of `peers` stands for. */
+interface Endpoint {
+  /** With an IP address. */
+  readonly resolved: string
+  /** The entry if it stands for this machine alone, since a name outlasts its IP address. Otherwise the same as `resolved`. */
+  readonly address: string
+  /** `Member.entry` of this node, if it answers here. */
+  readonly entry: string
+}
+
+/** Finds out which nodes answer at the addresses of `peers`, and answers the same question of other nodes. */
+export class Discovery {
+  /** Reported until the storage has an identity. */
+  phase: Exclude<FormationPhase, 'member'> = 'waiting'
+  readonly #caller: Caller
+  readonly #storage: NodeStorage
+  readonly #options: ResolvedNodeOptions
+  readonly #resolve: ResolveAddress
+  /** Where this node has reached itself. */
+  #own: Endpoint | undefined
+
+  constructor(
+    caller: Caller,
+    storage: NodeStorage,
+    options: ResolvedNodeOptions,
+    resolve: ResolveAddress,
+  ) {
+    this.#caller = caller
+    this.#storage = storage
+    this.#options = options
+    this.#resolve = resolve
+  }
+
+  /** Whether an entry has led to this node. */
+  get isListed(): boolean {
+    return this.#own !== undefined
+  }
+
+  get self(): Applicant {
+    const { peerId, addresses: listening } = this.#caller.transport
+    const { advertise, name, role } = this.#options
+    const own = this.#own
+    const addresses =
+      own && advertise.length === 0 ? [withPeer(own.address, peerId)] : preferExternal(listening)
+    const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
+    const { storageId } = this.#storage
+    return { peerId, storageId, addresses, name, entry, staysLearner: role === 'learner' }
+  }
+
+  listen(): Promise<void> {
+    return this.#caller.transport.handle(DISCOVERY_PROTOCOL, (channel) => {
+      // The handshake has sent the reason and closed the stream.
+      this.#answer(channel).catch(() => undefined)
+    })
+  }
+
+  /** Resolves all names again, and asks all addresses at the same time. `onFound` gets each answer without waiting for the others. */
+  async survey(onFound?: (node: FoundNode) => void): Promise<Survey> {
+    const ask = async (endpoint: Endpoint): Promise<FoundNode | CallFailure> => {
+      const result = await this.#ask(endpoint)
+      if ('self' in result) onFound?.(result)
+      return result
+    }
+    const entries = this.#options.peers.map((entry) =>
+      this.#endpointsOf(entry).then(
+        (endpoints) => Promise.all(endpoints.map(ask)),
+        (cause: unknown) => [toCallFailure(entry, cause)],
+      ),
+    )
+    const results = (await Promise.all(entries)).flat()
+    return {
+      nodes: results.filter((result) => 'self' in result),
+      failures: results.filter((result) => 'error' in result),
+    }
+  }
+
+  async #endpointsOf(listed: string): Promise<Endpoint[]> {
+    const { peers, size, name } = this.#options
+    const all = await this.#resolve(listed)
+    const entry = withoutPeer(listed)
+    // While machines start, a name for all of them may have only one address.
+    const isShared = all.length > 1 || size !== peers.length
+    return all.map((resolved) =>
+      isShared && resolved !== listed
+        ? { resolved, address: resolved, entry: `${name} at ${entry}` }
+        : { resolved, address: listed, entry },
+    )
+  }
+
+  async #ask(endpoint: Endpoint): Promise<FoundNode | CallFailure> {
+    const { address, resolved } = endpoint
+    const found = (node: NodeDescription): FoundNode => ({
+      ...node,
+      address: withPeer(address, node.self.peerId),
+    })
+    // Behind NAT, a node may not reach itself at its advertised address.
+    if (!this.#options.advertise.includes(address)) {
+      try {
+        const call = { address: resolved, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
+        return found(decodeNodeDescription(await callPeer(this.#caller, call)))
+      } catch (cause) {
+        if (!(cause instanceof SelfDialError)) return toCallFailure(address, cause)
+      }
+    }
+    this.#own = endpoint
+    return found(this.#describe())
+  }
+
+  async #answer(channel: Channel): Promise<void> {
+    const { transport, clock, random, key } = this.#caller
+    const credentials = [{ role: 'member', key }]
+    const localPeer = transport.peerId
+    await acceptHandshake(channel, { localPeer, side: ANONYMOUS, credentials, clock, random })
+    channel.onFrame(() => undefined)
+    channel.send(encodeNodeDescription(this.#describe()))
+    await channel.close()
+  }
+
+  #describe(): NodeDescription {
+    const { identity } = this.#storage
+    const { nodeId = 0, clusterId = '', founders = [] } = identity ?? {}
+    const self = { ...this.self, nodeId, provisional: false }
+    return { phase: identity ? 'member' : this.phase, self, clusterId, founders }
+  }
+}
+
+/** Several addresses may lead to the same node. */
+export function distinctNodes({ nodes }: Survey): Applicant[] {
+  return [...new Map(nodes.map(({ self }) => [self.peerId, self])).values()]
+}
+
+/** A node that listens on all interfaces has a loopback address too, which leads other machines to themselves. */
+function preferExternal(addresses: readonly string[]): readonly string[] {
+  const external = addresses.filter((address) => !/^\/ip4\/127\.|^\/ip6\/::1\//.test(address))
+  return external.length > 0 ? external : addresses
+}

@@ -1,0 +1,77 @@
+import { formatAddress } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
+import { distinctNodes, type FoundNode, type Survey } from './discovery.ts'
+import type { Founding } from './founding.ts'
+import { describeFailures } from './peer-call.ts'
+
+export type FormationStep =
+  | { readonly kind: 'found'; readonly nodes: readonly Applicant[] }
+  /** Another node has founded a cluster with this one. */
+  | { readonly kind: 'adopt'; readonly founding: Founding }
+  | { readonly kind: 'join'; readonly addresses: readonly string[] }
+  | Wait
+
+export interface Wait {
+  readonly kind: 'wait'
+  readonly reason: string
+  /** All listed nodes have answered, each with an empty directory. */
+  readonly isReady: boolean
+}
+
+/**
+ * Decides what a node with an empty directory does after a survey. A pure function.
+ *
+ * @param size the number of founders; 0 if it is not known
+ * @throws QuorumliteError if all other addresses fail for a reason that waiting does not solve
+ */
+export function planFormation(survey: Survey, self: Applicant, size: number): FormationStep {
+  const { failures } = survey
+  const others = survey.nodes.filter((node) => !isSameNode(node.self, self))
+  const members = others.filter(({ phase }) => phase === 'member')
+  if (members.length > 0) return planEntry(members, self)
+
+  const cause = failures[0]?.error
+  if (cause && others.length === 0 && failures.every(({ error }) => !error.retryable)) {
+    const message = `no address of peers can be used: ${describeFailures(failures)}`
+    throw new QuorumliteError(cause.code, message, { cause, hint: cause.hint })
+  }
+  if (cause) return wait(`not all listed nodes answer: ${describeFailures(failures)}`)
+  if (others.length === survey.nodes.length) {
+    return wait('the listed nodes have no cluster yet, and no entry of peers leads to this node')
+  }
+  if (size === 0)
+    return wait('peers has a single name: set size to the number of nodes that it stands for')
+  const nodes = distinctNodes(survey)
+  if (nodes.length < size) return wait(`peers leads to ${nodes.length} of ${size} nodes`)
+  if (nodes.every(({ staysLearner }) => staysLearner))
+    return wait('all listed nodes have the role learner')
+
+  // A node that is not ready may have a longer list, with a member of a cluster.
+  const unready = others.filter(({ phase }) => phase !== 'ready')
+  if (unready.length > 0)
+    return wait(`the nodes at ${addressesOf(unready)} do not reach all their peers yet`, true)
+  // Safety does not depend on this choice. It avoids that founders block each other.
+  if (nodes.some(({ peerId }) => peerId < self.peerId))
+    return wait('another node founds the cluster', true)
+  return { kind: 'found', nodes }
+}
+
+export function wait(reason: string, isReady = false): Wait {
+  return { kind: 'wait', reason, isReady }
+}
+
+function planEntry(members: readonly FoundNode[], self: Applicant): FormationStep {
+  const founding = members.find(({ founders }) => founders.some((each) => isSameNode(each, self)))
+  if (founding) return { kind: 'adopt', founding }
+  if (new Set(members.map(({ clusterId }) => clusterId)).size > 1) {
+    return wait(
+      `the nodes at ${addressesOf(members)} belong to different clusters with the same secret: list the nodes of one`,
+    )
+  }
+  return { kind: 'join', addresses: members.map(({ address }) => address) }
+}
+
+function addressesOf(nodes: readonly FoundNode[]): string {
+  return nodes.map(({ address }) => formatAddress(address)).join(', ')
+}

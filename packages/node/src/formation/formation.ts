@@ -1,0 +1,99 @@
+// Makes a node with an empty directory a member: it founds a cluster with the listed nodes, or enters theirs.
+//
+// One list never results in two clusters, whichever nodes crash or lose their disks:
+//
+// 1. A node writes an identity only in the phase `claiming`, and only from answers to questions that it has sent in that phase.
+// 2. A node founds a cluster only if two surveys find the same directories, all empty and none claiming. It claims between them.
+//
+// A directory never becomes empty again: a wiped one has a new id. So at the moment of the founder's claim no listed node had a
+// cluster, and all earlier claims have failed. A later founder sees this claim, or a member. The identity is the only durable step.
+
+import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
+import { REDIAL_BACKOFF_RATIO } from '@quorumlite/transport'
+import { startAborted } from '../monitoring/health-monitor.ts'
+import { NO_MAJORITY_REMEDY } from '../replica/replica-health.ts'
+import type { Applicant } from '../replica/state-machine/member-table.ts'
+import type { Discovery } from './discovery.ts'
+import { planFormation, wait, type FormationStep, type Wait } from './formation-plan.ts'
+import { createFounding, toFounderIdentity } from './founding.ts'
+import { requestJoin } from './join.ts'
+import { ANONYMOUS, describeFailures, pause, type Caller } from './peer-call.ts'
+
+export interface FormationOptions {
+  readonly caller: Caller
+  readonly discovery: Discovery
+  readonly storage: NodeStorage
+  readonly size: number
+  readonly signal: AbortSignal | undefined
+  readonly onWaiting: (reason: string) => void
+}
+
+const PAUSE_MIN_MS = 50
+const PAUSE_MAX_MS = 1_000
+
+/**
+ * Resolves when the identity is durable. Waits for the other nodes without a time limit.
+ *
+ * @throws QuorumliteError ABORTED; the refusal of the other nodes if it is final
+ */
+export async function formCluster(options: FormationOptions): Promise<NodeIdentity> {
+  const { caller, discovery, storage, signal, onWaiting } = options
+  const { clock } = caller
+  let waiting = { reason: '', sinceMs: 0 }
+  while (!signal?.aborted) {
+    const step = await plan(options)
+    const outcome = step.kind === 'wait' ? step : await claim(options, step)
+    if ('nodeId' in outcome) {
+      await storage.writeIdentity(outcome)
+      return outcome
+    }
+    const { reason, isReady } = outcome
+    discovery.phase = isReady ? 'ready' : 'waiting'
+    if (reason !== waiting.reason) {
+      waiting = { reason, sinceMs: clock.nowMs() }
+      onWaiting(reason)
+    }
+    const backoffMs = (clock.nowMs() - waiting.sinceMs) * REDIAL_BACKOFF_RATIO
+    await pause(clock, Math.min(PAUSE_MIN_MS + backoffMs, PAUSE_MAX_MS))
+  }
+  throw startAborted(waiting.reason)
+}
+
+async function plan({ discovery, size }: FormationOptions): Promise<FormationStep> {
+  return planFormation(await discovery.survey(), discovery.self, size)
+}
+
+async function claim(options: FormationOptions, step: FormationStep): Promise<NodeIdentity | Wait> {
+  const { discovery, caller } = options
+  discovery.phase = 'claiming'
+  if (step.kind === 'join') return join(options, step.addresses)
+  const second = await plan(options)
+  if (second.kind === 'adopt') return toFounderIdentity(second.founding, discovery.self)
+  if (second.kind === 'found' && step.kind === 'found' && areSame(step.nodes, second.nodes)) {
+    return toFounderIdentity(createFounding(second.nodes, caller.random), discovery.self)
+  }
+  return wait('the listed nodes have changed')
+}
+
+async function join(
+  { caller, discovery }: FormationOptions,
+  addresses: readonly string[],
+): Promise<NodeIdentity | Wait> {
+  const { self } = discovery
+  const outcome = await requestJoin(caller, ANONYMOUS, addresses, self)
+  if ('joined' in outcome) {
+    const { nodeId, members } = outcome.joined
+    const clusterId = Buffer.from(outcome.joined.clusterId).toString('hex')
+    return { nodeId, clusterId, peerId: self.peerId, members }
+  }
+  const { failures } = outcome
+  const reason = `the existing cluster has not accepted this node: ${describeFailures(failures)}`
+  const hasNoLeader = failures.every(({ error }) => error.code === 'NO_LEADER')
+  return wait(hasNoLeader ? `${reason}. ${NO_MAJORITY_REMEDY}` : reason)
+}
+
+function areSame(first: readonly Applicant[], second: readonly Applicant[]): boolean {
+  const directoriesOf = (nodes: readonly Applicant[]): string =>
+    nodes.map(({ storageId }) => storageId).join()
+  return directoriesOf(first) === directoriesOf(second)
+}

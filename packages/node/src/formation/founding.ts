@@ -1,0 +1,60 @@
+import type { Random } from '@quorumlite/runtime'
+import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
+import type { Member } from '@quorumlite/wire'
+import { voterTargetFor } from '../replica/membership/membership-plan.ts'
+import { FIRST_GROUP, FOUNDING_TERM } from '../replica/replica.ts'
+import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
+import { StateMachine } from '../replica/state-machine/state-machine.ts'
+
+const CLUSTER_ID_BYTES = 16
+
+/** Determines the first checkpoint of a cluster, which is the same on all founders. */
+export interface Founding {
+  /** Hexadecimal. */
+  readonly clusterId: string
+  readonly founders: readonly Member[]
+}
+
+export function createFounding(nodes: readonly Applicant[], random: Random): Founding {
+  return {
+    clusterId: Buffer.from(random.bytes(CLUSTER_ID_BYTES)).toString('hex'),
+    founders: nodes.map((node, i) => ({ ...node, nodeId: i + 1, provisional: false })),
+  }
+}
+
+/** `self` has to be one of the founders. */
+export function toFounderIdentity(
+  { clusterId, founders }: Founding,
+  self: Applicant,
+): NodeIdentity {
+  const { nodeId, peerId } = founders.find((founder) => isSameNode(founder, self))!
+  return { nodeId, clusterId, peerId, members: founders, founders }
+}
+
+/**
+ * Writes the checkpoint at index 1, with the first configuration, if this node is a founder and lacks it. The identity is written
+ * before: otherwise a crash could leave the checkpoint of one cluster in a directory that then joins another.
+ */
+export async function ensureFirstCheckpoint(
+  storage: NodeStorage,
+  { clusterId, founders }: NodeIdentity,
+): Promise<void> {
+  const group = storage.group(FIRST_GROUP)
+  if (!founders || group.checkpoint) return
+  const id = new Uint8Array(Buffer.from(clusterId, 'hex'))
+  // The first timeline has the id of the cluster.
+  const state = new StateMachine(id, id)
+  for (const founder of founders) state.members.put(founder)
+  state.members.voterTarget = voterTargetFor(founders.length)
+  const voters = founders
+    .flatMap(({ nodeId, staysLearner }) => (staysLearner ? [] : [nodeId]))
+    .slice(0, state.members.voterTarget)
+  const learners = founders.flatMap(({ nodeId }) => (voters.includes(nodeId) ? [] : [nodeId]))
+  const term = FOUNDING_TERM
+  state.confState = { ...state.confState, voters, learners }
+  state.appliedIndex = 1
+  state.appliedTerm = term
+  const checkpoint = { index: 1, term, confState: state.confState, state: state.encode() }
+  const staging = await group.beginInstall()
+  await staging.finish(checkpoint, { term, vote: 0, commit: 1 })
+}

@@ -1,0 +1,48 @@
+import { CLIENT_PROTOCOL, type HandshakeSide } from '@quorumlite/transport'
+import {
+  QuorumliteError,
+  decodeClientResponse,
+  encodeClientRequest,
+  failureToError,
+  type Joined,
+  type JoinRequest,
+} from '@quorumlite/wire'
+import { FIRST_GROUP } from '../replica/replica.ts'
+import { callPeer, toCallFailure, type Caller, type CallFailure } from './peer-call.ts'
+
+export type JoinOutcome =
+  | { readonly joined: Joined }
+  | { readonly failures: readonly CallFailure[] }
+
+/**
+ * Asks the leader to add this node, or to update its record. Tries each address once, and those of the leader if an answer names them.
+ *
+ * @throws QuorumliteError if the leader rejects the request for good
+ */
+export async function requestJoin(
+  caller: Caller,
+  side: HandshakeSide,
+  addresses: readonly string[],
+  self: JoinRequest,
+): Promise<JoinOutcome> {
+  const body = { kind: 'join', value: self } as const
+  const request = encodeClientRequest({ id: 1, group: FIRST_GROUP, timeoutMs: 0, body })
+  const failures: CallFailure[] = []
+  const candidates = new Set(addresses)
+  for (const address of candidates) {
+    const answer = await callPeer(caller, { address, protocol: CLIENT_PROTOCOL, side, request })
+      .then((frame) => decodeClientResponse(frame).body)
+      .catch((cause: unknown) => void failures.push(toCallFailure(address, cause)))
+    if (!answer) continue
+    if (answer.kind === 'joined') return { joined: answer.value }
+    if (answer.kind !== 'failure') {
+      throw new QuorumliteError('MALFORMED', `'${answer.kind}' in answer to a join request`)
+    }
+    const error = failureToError(answer.value)
+    // A node that stops or fails says nothing about the request.
+    if (!error.retryable && error.code !== 'CLOSED' && error.code !== 'NODE_FAILED') throw error
+    failures.push({ address, error })
+    for (const leader of error.details.leaderAddresses ?? []) candidates.add(leader)
+  }
+  return { failures }
+}

@@ -1,0 +1,71 @@
+import type { Clock, Timer } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { NodeHealth } from '../api/node.ts'
+
+/** Shorter waits are part of every start and election, and are not reported. */
+const REPORT_DELAY_MS = 2_000
+
+/** Keeps the health of a node in the host thread, from before its start until it has ended. */
+export class HealthMonitor {
+  readonly #clock: Clock
+  readonly #onWaiting: ((reason: string) => void) | undefined
+  readonly #waiters = new Set<() => void>()
+  #health: NodeHealth = { live: true, ready: false, leader: false, reason: 'the node is starting' }
+  #ended: Error | undefined
+  #reportTimer: Timer | undefined
+
+  constructor(clock: Clock, onWaiting: ((reason: string) => void) | undefined) {
+    this.#clock = clock
+    this.#onWaiting = onWaiting
+  }
+
+  get health(): NodeHealth {
+    return this.#health
+  }
+
+  update(health: NodeHealth): void {
+    if (!this.#ended) this.#set(health)
+  }
+
+  /** The node has failed or is stopping. */
+  end(cause: Error): void {
+    this.#ended ??= cause
+    this.#set({ live: false, ready: false, leader: false, reason: this.#ended.message })
+  }
+
+  whenReady(signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        const { ready, reason } = this.#health
+        if (ready) resolve()
+        else if (this.#ended) reject(this.#ended)
+        else if (signal?.aborted) reject(startAborted(reason))
+        else return
+        this.#waiters.delete(check)
+        signal?.removeEventListener('abort', check)
+      }
+      this.#waiters.add(check)
+      signal?.addEventListener('abort', check)
+      check()
+    })
+  }
+
+  #set(health: NodeHealth): void {
+    this.#health = health
+    for (const check of this.#waiters) check()
+    if (health.live && !health.ready) {
+      this.#reportTimer ??= this.#clock.setTimer(REPORT_DELAY_MS, () => {
+        this.#reportTimer = undefined
+        this.#onWaiting?.(this.#health.reason ?? '')
+      })
+      return
+    }
+    this.#reportTimer?.cancel()
+    this.#reportTimer = undefined
+  }
+}
+
+/** `reason` is what the node has waited for. */
+export function startAborted(reason: string | undefined): QuorumliteError {
+  return new QuorumliteError('ABORTED', `the start was aborted${reason ? `: ${reason}` : ''}`)
+}

@@ -1,0 +1,78 @@
+import type { RawNode } from '@quorumlite/raft'
+import type { PublishedIndex } from '@quorumlite/sql'
+import { formatAddress } from '@quorumlite/transport'
+import type { NodeHealth } from '../api/node.ts'
+import type { DatabaseAvailability } from './checkpoint/database-availability.ts'
+import type { PeerNetwork } from './raft/peer-network.ts'
+import type { ReadIndexBatcher } from './reads/read-index-batcher.ts'
+import type { StateMachine } from './state-machine/state-machine.ts'
+
+export interface ReplicaHealthOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly network: PeerNetwork
+  readonly readIndexes: ReadIndexBatcher
+  readonly published: PublishedIndex
+  readonly databases: DatabaseAvailability
+  readonly wake: () => void
+  /** Called when the health has changed. */
+  readonly onHealth: (health: NodeHealth) => void
+}
+
+export const NO_MAJORITY_REMEDY: string =
+  'Start a majority of the voters with their data. If their disks are lost: export each database from a remaining node with ' +
+  "consistency 'stale', start all nodes with empty directories, and load the files"
+
+/** Determines whether this node is ready for requests, or what it waits for. */
+export class ReplicaHealth {
+  readonly #options: ReplicaHealthOptions
+  /** A node has caught up when it has published the index of one linearizable read. */
+  #catchUp: 'unknown' | 'running' | 'done' = 'unknown'
+  #last: NodeHealth | undefined
+
+  constructor(options: ReplicaHealthOptions) {
+    this.#options = options
+  }
+
+  /** Called at each tick, and when the leader changes. */
+  refresh(): void {
+    const { raft, onHealth } = this.#options
+    if (raft.leader !== 0 && this.#catchUp === 'unknown') this.#awaitCatchUp()
+    const reason = this.#whyNotReady()
+    const leader = raft.role === 'leader'
+    if (this.#last?.leader === leader && this.#last.reason === reason) return
+    this.#last = { live: true, ready: reason === undefined, leader, ...(reason && { reason }) }
+    onHealth(this.#last)
+  }
+
+  #awaitCatchUp(): void {
+    const { readIndexes, published, wake } = this.#options
+    const onPublished = (): void => {
+      this.#catchUp = 'done'
+      this.refresh()
+    }
+    this.#catchUp = 'running'
+    readIndexes.enqueue(
+      (index) => published.whenPublished(index, onPublished),
+      () => (this.#catchUp = 'unknown'),
+    )
+    wake()
+  }
+
+  #whyNotReady(): string | undefined {
+    const { raft, databases } = this.#options
+    if (raft.leader === 0) return this.#whyNoLeader()
+    if (databases.corruption) return databases.corruption.message
+    return this.#catchUp === 'done' ? undefined : 'the node is catching up with the leader'
+  }
+
+  #whyNoLeader(): string {
+    const { state, network } = this.#options
+    const { voters } = state.confState
+    const missing = network.peers
+      .filter(({ nodeId }) => voters.includes(nodeId) && !network.isConnected(nodeId))
+      .map(({ nodeId, addresses }) => `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`)
+    if (missing.length === 0 || missing.length * 2 < voters.length) return 'no leader is known yet'
+    return `there is no majority without ${missing.join(', ')}. ${NO_MAJORITY_REMEDY}`
+  }
+}

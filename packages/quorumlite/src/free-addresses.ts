@@ -1,0 +1,24 @@
+import { randomInt } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+
+/** Below the ports that systems give to outgoing connections, which could take one before its node listens. */
+const PORT_MIN = 10_000
+const PORT_MAX = 32_000
+
+/** Returns different loopback addresses, as `host:port`, on which no process listens now: the `peers` of a cluster on one machine. */
+export async function freeAddresses(count: number): Promise<string[]> {
+  const ports = new Set<number>()
+  while (ports.size < count) {
+    const port = randomInt(PORT_MIN, PORT_MAX)
+    const server = createServer().listen(port, '127.0.0.1')
+    try {
+      await once(server, 'listening')
+      await once(server.close(), 'close')
+      ports.add(port)
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw cause
+    }
+  }
+  return [...ports].map((port) => `127.0.0.1:${port}`)
+}
