@@ -23,6 +23,7 @@ import { join } from './suites/join.ts'
 import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
 import { mixed } from './suites/mixed.ts'
+import { move } from './suites/move.ts'
 import { peers } from './suites/peers.ts'
 import { raft } from './suites/raft.ts'
 import { reads } from './suites/reads.ts'
@@ -46,6 +47,7 @@ const SUITES: readonly Suite[] = [
   checkpoint,
   memory,
   restart,
+  move,
   databases,
   fork,
   many,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ServiceProcess } from './service-process.ts'
 
 interface Ticket {

@@ -1,12 +1,4 @@
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { spawn } from 'node:child_process'
@@ -24,7 +16,6 @@ import {
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { NodeProcess } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
 // Wrong input for nodes and their directories. Each case has a typed error that says what to do,

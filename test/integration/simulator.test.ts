@@ -5,7 +5,7 @@ import { type LayerName, loadLayer } from '../sim/layers.ts'
 // Runs different seeds every day. `npm run sim` runs more.
 const SCALE = Number(process.env['QUORUMLITE_SIM_SCALE'] ?? 1)
 const TODAY = Math.floor(Date.now() / 86_400_000)
-const BUDGET: Readonly<Record<LayerName, number>> = { core: 1_000, full: 60 }
+const BUDGET: Readonly<Record<LayerName, number>> = { core: 1_000, full: 60, formation: 15 }
 const TIMEOUT_MS = 600_000 * Math.max(1, SCALE)
 
 /**
@@ -17,6 +17,7 @@ const REGRESSIONS: Readonly<Record<LayerName, readonly number[]>> = {
   core: [2078452999, 2078457005],
   // A stale read at a node that had not applied the schema yet was reported as a violation.
   full: [73_003, 795_835_972],
+  formation: [],
 }
 
 test.each(Object.entries(BUDGET) as [LayerName, number][])(

@@ -1,11 +1,16 @@
 import type { Layer } from './layer.ts'
 
-export const LAYER_NAMES = ['core', 'full'] as const
+export const LAYER_NAMES = ['core', 'full', 'formation'] as const
 export type LayerName = (typeof LAYER_NAMES)[number]
 
 /** Imports only the layer that is needed, since the full layer loads WebAssembly and the whole node. */
 export async function loadLayer(name: LayerName): Promise<Layer> {
-  return name === 'core'
-    ? (await import('./core/run.ts')).coreLayer
-    : (await import('./full/layer.ts')).fullLayer
+  switch (name) {
+    case 'core':
+      return (await import('./core/run.ts')).coreLayer
+    case 'full':
+      return (await import('./full/layer.ts')).fullLayer
+    case 'formation':
+      return (await import('./formation/layer.ts')).formationLayer
+  }
 }

@@ -8,8 +8,9 @@ export const USAGE = `Runs whole clusters in virtual time, under faults drawn fr
   npm run sim -- --layer full --seed 123        one seed again
   npm run sim -- --layer full --seed 123 --trace
 
-  --layer core|full   core (default): Raft alone on simulated disks and networks, thousands of steps a seed;
-                      full: whole nodes with SQLite, storage, gateway and driver
+  --layer NAME        core (default): Raft alone on simulated disks and networks, thousands of steps a seed;
+                      full: whole nodes with SQLite, storage, server and driver;
+                      formation: whole nodes that start in any order, move and lose their disks
   --seeds N           how many, counted on from --seed (default: 100, or 1 if --seed is given)
   --seed S            the first one (default: a fresh one, which is printed)
   --trace             prints what happens, line by line (one seed only)

@@ -8,6 +8,7 @@ import {
   type Compression,
   type InlineNode,
   type NodeEvent,
+  type NodeHealth,
   type NodeOptions,
 } from '@quorumlite/node'
 import type { Engine, PageStore, WebAssemblyMemory } from '@quorumlite/sqlite'
@@ -62,7 +63,11 @@ export interface ClusterObserver {
 
 /** One simulated machine. Its disk is kept when its process ends. */
 interface Machine {
-  readonly peerId: string
+  peerId: string
+  /** Where its next process listens; by default the peer id. */
+  host?: string
+  /** As its last process has reported it. */
+  health?: NodeHealth
   readonly disk: SimulatedDisk
   readonly random: SeededRandom
   clock: StoppableClock | undefined
@@ -90,7 +95,8 @@ export class InlineCluster {
   #clients = 0
   #isFounded = false
 
-  private constructor(options: InlineClusterOptions) {
+  /** Creates the machines, and starts no node. */
+  constructor(options: InlineClusterOptions) {
     this.#options = options
     this.clock = options.clock ?? createVirtualClock()
     this.#random = createSeededRandom(options.seed)
@@ -173,6 +179,7 @@ export class InlineCluster {
     const machine = this.machines[i]!
     const clock = this.#options.machineClock?.(this.clock, i) ?? createStoppableClock(this.clock)
     machine.clock = clock
+    delete machine.health
     const resolved = resolveNodeOptions(
       {
         dataDir: `/machine-${i}`,
@@ -215,7 +222,8 @@ export class InlineCluster {
         return storage
       },
       openTransport: () => {
-        const transport = this.network.createTransport(machine.peerId)
+        const { peerId, host = peerId } = machine
+        const transport = this.network.createTransport(peerId, { host })
         this.#options.observer?.onTransport(i, transport)
         return Promise.resolve(transport)
       },
@@ -225,7 +233,12 @@ export class InlineCluster {
     }
     return async () => {
       const onEvent = (event: NodeEvent): void => void this.events.push({ machine: i, event })
-      const node = await openInlineNode(options, platform, { onEvent, signal: overrides.signal })
+      const onHealth = (health: NodeHealth): void => void (machine.health = health)
+      const node = await openInlineNode(options, platform, {
+        onEvent,
+        onHealth,
+        signal: overrides.signal,
+      })
       machine.node = node
       this.#isFounded = true
       this.#options.observer?.onNode(i, node)

@@ -22,11 +22,12 @@ export class BenchCluster implements AsyncDisposable {
   readonly directory: string = makeDirectory('bench')
   readonly nodes: BenchNode[] = []
   readonly #flags: readonly string[]
-  readonly #peers: readonly string[]
+  /** Node `i` listens on entry `i` at its next start. */
+  peers: string[]
 
-  private constructor(peers: readonly string[], flags: readonly string[]) {
-this.#flags = flags
-    this.#peers = peers
+  private constructor(peers: string[], flags: readonly string[]) {
+    this.#flags = flags
+    this.peers = peers
     writeFileSync(this.secretFile, generateSecret(), { mode: 0o600 })
   }
 
@@ -34,7 +35,7 @@ this.#flags = flags
   static async start(size = 3, flags: readonly string[] = []): Promise<BenchCluster> {
     const cluster = new BenchCluster(await freeAddresses(size), flags)
     try {
-      await Promise.all(cluster.#peers.map((_, i) => cluster.startNode(i)))
+      await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i)))
       await using client = await cluster.connect()
       await client.waitForLeader()
       return cluster
@@ -64,8 +65,8 @@ this.#flags = flags
   async startNode(i: number): Promise<void> {
     const directory = join(this.directory, `node-${i}`)
     const args = ['start', '--data', directory, ...this.#flags]
-    args.push('--peers', this.#peers.join(), '--secret', this.secretFile)
-    args.push('--listen', this.#peers[i] ?? '127.0.0.1:0')
+    args.push('--peers', this.peers.join(), '--secret', this.secretFile)
+    args.push('--listen', this.peers[i] ?? '127.0.0.1:0')
     const child = spawn(process.execPath, [...nodeFlags(), CLI, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })

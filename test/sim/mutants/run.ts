@@ -10,7 +10,7 @@ import { MutantWorkspace, type Verdict } from './workspace.ts'
 export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...FULL_MUTANTS]
 
 /** Number of seeds for each bug, unless the time limit ends earlier. */
-const NIGHTLY_SEEDS = { core: 10_000, full: 1_500 }
+const NIGHTLY_SEEDS = { core: 10_000, full: 1_500, formation: 1_500 }
 const SCORE_MIN = 0.95
 
 export interface MutantOptions {

@@ -1,0 +1,143 @@
+import { clusterOf } from '@quorumlite/cluster'
+import { afterEach, expect, test } from 'vitest'
+import { ListedCluster, type ListKind, type Server } from '../../support/listed-cluster.ts'
+import { RawClient } from '../../support/raw-client.ts'
+
+const KINDS = ['addresses', 'names', 'shared name'] as const
+const JOIN_EXPIRY_MS = 20_000
+
+let cluster: ListedCluster
+
+async function start(kind?: ListKind, nodes = 3): Promise<[Server, Server, Server]> {
+  cluster = new ListedCluster(
+    { seed: 1, nodes, node: { limits: { joinExpiryMs: JOIN_EXPIRY_MS } } },
+    kind,
+  )
+  await cluster.startAll()
+  return cluster.servers as [Server, Server, Server]
+}
+
+function memberIds(): number[] {
+  const { inline } = cluster
+  return inline
+    .node(inline.leader()!)
+    .server.replica.state.members.all()
+    .map(({ nodeId }) => nodeId)
+}
+
+async function addUnlisted(): Promise<number> {
+  const { inline, peers } = cluster
+  const i = inline.addMachine()
+  await inline.startNode(i, { peers })
+  await inline.clock.advance(2_000)
+  return i
+}
+
+afterEach(async () => {
+  expect(cluster.inline.failures).toEqual([])
+  await cluster.inline.close()
+})
+
+test.each(KINDS)(
+  'with %s, a wiped machine replaces its old id in one change, within seconds',
+  async (kind) => {
+    const [a, b] = await start(kind)
+    const counts = new Set<number>()
+    for (const server of [a, b]) {
+      cluster.wipe(server, { keepsKey: server === b })
+      await cluster.start(server)
+      await cluster.inline.until(
+        () => counts.add(cluster.voters.length) && cluster.isComplete(),
+        'replacement',
+        6_000,
+      )
+      await cluster.inline.clock.advance(500)
+    }
+    expect(counts).toEqual(new Set([0, 3]))
+    expect(memberIds()).toEqual([3, 4, 5])
+  },
+)
+
+test.each(KINDS)(
+  'with %s, nodes that have all moved serve again within five seconds',
+  async (kind) => {
+    const servers = await start(kind)
+    const { inline } = cluster
+    const move = async (hostOf: (i: number) => string): Promise<void> => {
+      // Dials to the old hosts time out.
+      for (const server of servers) cluster.kill(server, 'all')
+      for (const [i, server] of servers.entries()) server.host = hostOf(i)
+      await cluster.startAll(5_000)
+    }
+    const connected = await cluster.connect()
+    await inline.run(connected.execute('create table t (a)'))
+    await move((i) => `host-${(i + 1) % 3}`)
+    await inline.run(connected.execute('insert into t values (1)', [], { timeoutMs: 30_000 }))
+    await inline.run(connected.close())
+
+    const startMs = inline.clock.nowMs()
+    await move((i) => `other-${i}`)
+    const client = await cluster.connect()
+    await inline.run(client.execute('insert into t values (2)'))
+    expect(inline.clock.nowMs() - startMs).toBeLessThan(5_000)
+    await inline.run(client.close())
+  },
+)
+
+test('a member that is late is not removed because a wiped machine has taken its address', async () => {
+  const [, late, wiped] = await start('addresses', 5)
+  cluster.kill(late)
+  cluster.wipe(wiped)
+  ;[late.host, wiped.host] = [wiped.host, late.host]
+  await cluster.start(wiped)
+  await cluster.inline.clock.advance(30_000)
+  await cluster.startAll()
+  expect(cluster.voters).toEqual([1, 2, 4, 5, 6])
+})
+
+test('a further node is a spare, and gets the vote of a voter that stays silent', async () => {
+  const [, b] = await start()
+  await addUnlisted()
+  expect(cluster.voters).toEqual([1, 2, 3])
+  const client = await cluster.connect()
+  expect(await cluster.inline.run(clusterOf(client).status())).toMatchObject({ problems: [] })
+  await cluster.inline.run(client.close())
+  cluster.kill(b)
+  await cluster.inline.clock.advance(15_000)
+  expect(cluster.voters).toEqual([1, 3, 4])
+  expect(memberIds()).toEqual([1, 2, 3, 4])
+})
+
+test('a member that never came up expires, and one that had caught up does not', async () => {
+  await start()
+  const { inline } = cluster
+  inline.crash(await addUnlisted())
+  const i = inline.addMachine()
+  await inline.launchNode(i, { peers: cluster.peers })
+  await inline.until(() => memberIds().length === 5, 'fifth member')
+  inline.crash(i)
+  await inline.clock.advance(JOIN_EXPIRY_MS - 1_000)
+  expect(memberIds()).toEqual([1, 2, 3, 4, 5])
+  await inline.clock.advance(3_000)
+  expect(memberIds()).toEqual([1, 2, 3, 4])
+})
+
+test('a node is refused if the leader reaches it at none of its addresses', async () => {
+  await start()
+  const client = await RawClient.open(cluster.inline, cluster.inline.leader()!, 'applicant')
+  const addresses = ['nowhere', 'host-1'].map((host) => `/memory/${host}/p2p/applicant`)
+  const value = { storageId: 'new', addresses, name: '', entry: '', staysLearner: false }
+  expect(await client.codeOf({ kind: 'join', value })).toBe('UNAVAILABLE')
+  expect(memberIds()).toEqual([1, 2, 3])
+})
+
+test('a removal needs force also if another voter has lost its power just now', async () => {
+  const [, b] = await start()
+  const client = await cluster.connect()
+  await cluster.inline.run(client.waitForLeader())
+  cluster.kill(b, 'all')
+  await expect(cluster.inline.run(clusterOf(client).removeNode('db-2'))).rejects.toMatchObject({
+    code: 'LOWER_AVAILABILITY',
+  })
+  await cluster.inline.run(client.close())
+})

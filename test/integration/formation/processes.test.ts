@@ -1,0 +1,64 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { clusterOf } from '@quorumlite/cluster'
+import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
+import { freeAddresses } from 'quorumlite'
+import { expect, test } from 'vitest'
+import { ROOT } from '../../architecture/sources.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
+
+const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
+const FORMATION_ROUNDS = Number(process.env['QUORUMLITE_FORMATION_ROUNDS'] ?? 1)
+const MOVE_ROUNDS = Number(process.env['QUORUMLITE_MOVE_ROUNDS'] ?? 2)
+const ROUND_TIMEOUT_MS = 120_000
+const CLI = join(ROOT, 'packages/quorumlite/dist/cli/main.js')
+
+test(
+  `three processes form one cluster, with random delays and a kill (QUORUMLITE_SEED=${SEED})`,
+  { timeout: FORMATION_ROUNDS * ROUND_TIMEOUT_MS },
+  async () => {
+    const random = createSeededRandom(SEED)
+    for (let round = 0; round < FORMATION_ROUNDS; round++) {
+      await using cluster = await ProcessCluster.prepare(3)
+      const victim = randomInteger(random, 0, 2)
+      const lifeMs = randomInteger(random, 100, 2_000)
+      const starts = cluster.peers.map(async (_, i) => {
+        await pause(randomInteger(random, 0, 600))
+        if (i === victim) {
+          const options = { stdio: 'ignore', timeout: lifeMs, killSignal: 'SIGKILL' } as const
+          const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(i)], options)
+          expect(await once(child, 'exit')).toEqual([null, 'SIGKILL'])
+        }
+        return (await cluster.startNode(i)).ready.clusterId
+      })
+      expect(new Set(await Promise.all(starts)).size).toBe(1)
+      const client = await cluster.connect()
+      await client.execute('create table t (a)')
+      expect(await clusterOf(client).nodes({ timeoutMs: 60_000 })).toMatchObject(
+        [1, 2, 3].map((nodeId) => ({ nodeId, voter: true })),
+      )
+      expect(new Set(await cluster.checksums(client)).size).toBe(1)
+    }
+  },
+)
+
+test(
+  'processes that restart at permuted or new addresses serve again',
+  { timeout: (MOVE_ROUNDS + 1) * ROUND_TIMEOUT_MS },
+  async () => {
+    await using cluster = await ProcessCluster.start()
+    for (let round = 0; round < MOVE_ROUNDS; round++) {
+      await Promise.all(cluster.nodes.map((node) => node.kill()))
+      const host = round % 4 === 1 ? 'localhost' : '127.0.0.1'
+      if (round % 2 === 0) cluster.peers.push(cluster.peers.shift()!)
+      else cluster.peers = (await freeAddresses(3)).map((each) => each.replace('127.0.0.1', host))
+      await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i)))
+      await using client = await cluster.connect({ addresses: cluster.peers })
+      await client.execute(`create table t${round} (a)`)
+      expect(await client.query('select * from sqlite_schema')).toHaveLength(round + 1)
+      expect(new Set(await cluster.checksums(client)).size).toBe(1)
+    }
+  },
+)

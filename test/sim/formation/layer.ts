@@ -1,0 +1,34 @@
+import { Coverage } from '../coverage.ts'
+import { describe } from '../full/cluster/machines.ts'
+import type { Layer } from '../layer.ts'
+import { Trace } from '../trace.ts'
+import { FormationRun } from './run.ts'
+
+const COUNTERS = [
+  'cluster founded',
+  'crash at a disk write',
+  'disk wiped',
+  'disk wiped during the founding',
+  'hosts permuted',
+  'hosts replaced',
+  'majority lost',
+  'partition',
+  'recovered',
+  'server moved',
+  'voter replaced',
+]
+
+export const formationLayer: Layer = {
+  name: 'formation',
+  coverage: [{ seeds: 100, counters: COUNTERS }],
+  floors: { 'cluster founded': 1 },
+  seedLimitMs: 120_000,
+  async run(seed, write) {
+    const trace = new Trace(write)
+    const coverage = new Coverage()
+    const failure = await new FormationRun(seed, trace, coverage)
+      .run()
+      .then(() => undefined, describe)
+    return { seed, failure, hash: trace.hash, counts: coverage.toRecord() }
+  },
+}
