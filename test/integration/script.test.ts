@@ -115,6 +115,7 @@ describe('the command line', () => {
       stdout: 'v\r\ntwo\r\none\r\n',
       stderr: '',
     })
+    expect(quorumlite('sql', ['pragma user_version = 7'])).toMatchObject({ status: 0 })
     expect(quorumlite('sql', ['--json'], 'selec 1; select 2')).toMatchObject({
       status: 1,
       stdout: '',
@@ -131,7 +132,7 @@ describe('the command line', () => {
     })
     expect(databases('drop', 'other', '--json').stdout).toBe('{"drop":["other"]}\n')
     const list =
-      /copied +0 +2 +0\.0 +2048\.0 +cluster's +[0-9a-f]{16}\nmain +2 +2 +0\.0 +2048\.0 +cluster's +[0-9a-f]{16}/
+      /copied +0 +2 +0\.0 +2048\.0 +cluster's +[0-9a-f]{16}\nmain +3 +2 +0\.0 +2048\.0 +cluster's +[0-9a-f]{16}/
     expect(databases('list').stdout).toMatch(list)
     expect(databases('copy', 'main')).toMatchObject({ status: 2 })
     expect(databases('drop', 'other')).toMatchObject({

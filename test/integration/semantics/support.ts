@@ -46,7 +46,7 @@ export function useCluster(options: InlineClusterOptions) {
       ...(await cluster.run(db.query(sql, [], { ...read, values: true }))),
     ],
     /** Runs a script in the shell. Returns one line of JSON for each result; throws what the shell prints as error. */
-    async shell(script: string): Promise<string> {
+    async shell(script: string | Buffer): Promise<string> {
       const terminal = new FakeTerminal({ isTTY: false })
       const { exit } = startShell(cluster, terminal, { database: db.name, mode: 'json' })
       terminal.input.end(script)

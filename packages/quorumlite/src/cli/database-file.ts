@@ -36,7 +36,9 @@ export async function exportToFile(
   const partial = `${file}.tmp`
   await using stream = database.export(options)
   // Requested before the file is created, so that an error leaves no file.
-  const { bytesTotal, nodeId, position } = await stream.head()
+  const { bytesTotal, nodeId, position } = await stream.head().catch((error: unknown) => {
+    throw options.consistency === 'stale' ? error : withRescueHint(error)
+  })
   let ownsName = false
   try {
     await removeFile(partial)
@@ -115,5 +117,16 @@ function cannotWrite(file: string, cause: unknown): QuorumliteError {
   return new QuorumliteError('INVALID_ARGUMENT', `${file} cannot be written: ${message}`, {
     cause,
     hint: 'Name a file in an existing directory with write permission.',
+  })
+}
+
+/** A client that has never seen a leader cannot tell a lost majority from a slow start, and reports a timeout. */
+function withRescueHint(error: unknown): unknown {
+  if (!(error instanceof QuorumliteError)) return error
+  const { code, message } = error
+  if (code !== 'NO_LEADER' && code !== 'TIMEOUT') return error
+  return new QuorumliteError(code, message, {
+    cause: error,
+    hint: 'If a majority of the nodes is down, `quorumlite export --consistency stale` rescues what a remaining node has. That may lack the last writes.',
   })
 }

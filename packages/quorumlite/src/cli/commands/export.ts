@@ -23,7 +23,7 @@ when it is complete and on disk. With --node, a follower can do the work instead
       --db NAME            the database (default: main)
       --replace            replaces an existing file
       --node ID            exports from this node (default: the leader, if it can be reached)
-      --consistency LEVEL  linearizable (default), session or stale
+      --consistency LEVEL  linearizable (default), session, or stale, which needs no majority
 ${CONNECT_HELP}`,
   options: {
     ...CONNECT_OPTIONS,

@@ -5,6 +5,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { CONNECT_HELP, CONNECT_OPTIONS, text, usage, type Command } from '../command.ts'
 import { connectBy } from '../connection.ts'
 import { toJson } from '../output.ts'
+import { decodeLines } from '../utf8-lines.ts'
 
 const SQLITE_MAGIC = 'SQLite format 3\0'
 const FORMAT_VERSION_OFFSETS = [18, 19]
@@ -65,7 +66,7 @@ export async function readImage(file: string): Promise<Uint8Array> {
   }
   const bytes = new Uint8Array(readFileSync(file))
   const isDatabase = Buffer.from(bytes.subarray(0, 16)).toString('latin1') === SQLITE_MAGIC
-  return isDatabase ? toRollbackMode(bytes, file) : runScript(Buffer.from(bytes).toString('utf8'))
+  return isDatabase ? toRollbackMode(bytes, file) : runScript(decodeLines(Buffer.from(bytes), file))
 }
 
 /** Changes the header of a file in WAL mode. The file is complete if its -wal file is empty. */

@@ -1,5 +1,6 @@
 import { splitStatements } from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
+import { QuorumliteError } from '@quorumlite/wire'
 import {
   CONNECT_HELP,
   CONNECT_OPTIONS,
@@ -51,17 +52,17 @@ async function executeStatement(
   const level = consistency(options, 'sql')
   await using client = await connectBy(options, 'sql', text(options, 'db') ?? 'main')
   const { signal } = io
-  if (isQuery(sql)) {
-    const rows = await client.query(sql, undefined, { values: true, consistency: level, signal })
-    const { columns, nodeId, position } = rows
+  const read = { values: true, consistency: level, signal } as const
+  const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
+  if (found) {
+    const { columns, nodeId, position } = found
     if (options['json']) {
-      io.out(toJson({ columns, rows: [...rows], nodeId, index: position.index }))
-    } else if (columns.length > 0) io.out(table(columns, rows))
+      io.out(toJson({ columns, rows: [...found], nodeId, index: position.index }))
+    } else if (columns.length > 0) io.out(table(columns, found))
     return 0
   }
   const result = await client.execute(sql, undefined, { values: true, signal })
-  const { changes, lastInsertRowid, columns, position } = result
-  const rows = [...result.rows] as unknown as (readonly never[])[]
+  const { changes, lastInsertRowid, columns, rows, position } = result
   if (options['json']) {
     io.out(toJson({ changes, lastInsertRowid, columns, rows, index: position.index }))
   } else if (columns.length > 0) io.out(table(columns, rows))
@@ -73,6 +74,11 @@ async function executeStatement(
 function isQuery(sql: string): boolean {
   const [only, ...others] = splitStatements(sql)
   return only !== undefined && others.length === 0 && READING_VERBS.has(only.verb)
+}
+
+/** Only the node knows whether a pragma writes. It refuses a query that does. */
+function unlessRefused(error: unknown): undefined {
+  if (!(error instanceof QuorumliteError) || error.code !== 'STATEMENT_REFUSED') throw error
 }
 
 function openShell(options: OptionValues, io: CommandIo): Promise<number> {

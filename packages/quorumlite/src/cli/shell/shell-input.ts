@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { StringDecoder } from 'node:string_decoder'
 import type { CommandStreams } from '../command.ts'
+import { decodeLines } from '../utf8-lines.ts'
 import type { History } from './history.ts'
 
 export type InputEvent =
@@ -110,15 +110,17 @@ export class ScriptInput implements ShellInput {
 }
 
 async function* linesOf(input: CommandStreams['input']): AsyncGenerator<string, undefined> {
-  const decoder = new StringDecoder('utf8')
+  let number = 1
+  // Lines are split as latin1, in which each byte is one character.
+  const decode = (line: string): string =>
+    decodeLines(Buffer.from(line, 'latin1'), 'the script', number++)
   let rest = ''
   for await (const chunk of input) {
-    rest += typeof chunk === 'string' ? chunk : decoder.write(chunk)
+    rest += Buffer.from(chunk).toString('latin1')
     const lines = rest.split('\n')
     rest = lines.pop() ?? ''
-    for (const line of lines) yield line.endsWith('\r') ? line.slice(0, -1) : line
+    for (const line of lines) yield decode(line.endsWith('\r') ? line.slice(0, -1) : line)
   }
-  rest += decoder.end()
-  if (rest !== '') yield rest
+  if (rest !== '') yield decode(rest)
   return undefined
 }

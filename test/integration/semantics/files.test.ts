@@ -1,0 +1,49 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { readImage } from '../../../packages/quorumlite/src/cli/commands/load.ts'
+import { exportToFile } from '../../../packages/quorumlite/src/cli/database-file.ts'
+import { useCluster } from './support.ts'
+
+const on = useCluster({ seed: 36, nodes: 3 })
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-files-'))
+
+afterAll(() => rmSync(directory, { recursive: true }))
+
+test('`load` and the shell refuse a script that is not UTF-8, with its line', async () => {
+  const insert = "insert into t values ('Zürich');\n"
+  const script = Buffer.concat([
+    Buffer.from(`create table t (v);\n${insert}`),
+    Buffer.from(insert, 'latin1'),
+  ])
+  const file = join(directory, 'latin1.sql')
+  writeFileSync(file, script)
+  await expect(readImage(file)).rejects.toThrow(`line 3 of ${file} is not UTF-8`)
+  await expect(on.shell(script)).rejects.toThrow('line 3 of the script is not UTF-8')
+  expect(await on.rows('select v from t')).toEqual([['Zürich']])
+})
+
+test('an export without a majority points to stale reads, which rescue the data', async () => {
+  const { cluster } = on
+  await on.execute("create table t as select 'to be rescued'")
+  const leader = await cluster.awaitLeader()
+  const lost = cluster.running().filter((i) => i !== leader)
+  for (const i of lost) cluster.crash(i)
+  await cluster.until(() => cluster.leader() === undefined, 'step down')
+  const late = await cluster.connect({ database: on.db.name })
+  const file = join(directory, 'rescued.sqlite')
+  for (const db of [on.db, late]) {
+    await expect(on.run(exportToFile(db, file))).rejects.toMatchObject({
+      hint: expect.stringContaining('--consistency stale'),
+    })
+  }
+  const chunks: Uint8Array[] = []
+  const rescue = async (): Promise<void> => {
+    for await (const chunk of late.export({ consistency: 'stale' })) chunks.push(chunk)
+  }
+  await on.run(rescue())
+  expect(Buffer.concat(chunks).includes('to be rescued')).toBe(true)
+  await on.run(late.close())
+  for (const i of lost) await cluster.startNode(i)
+})
