@@ -13,7 +13,7 @@ export function refusalHint(reason: string): string | undefined {
   if (['begin', 'commit', 'rollback', 'savepoint'].includes(verb)) return TRANSACTION_HINT
   if (verb !== 'pragma') return undefined
   const hint = PRAGMA_HINTS.find(([names]) => names.includes(name))?.[1]
-  return hint ?? 'Check its spelling. docs/pragmas.md lists the pragmas that can be used.'
+  return hint ?? 'docs/pragmas.md lists the pragmas that can be used, and how.'
 }
 
 const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])[] = [

@@ -1,0 +1,13 @@
+PRAGMA foreign_keys = OFF;
+begin;
+create table "new_post" ("id" integer primary key autoincrement, "user_id" integer not null references "user" ("id") on delete cascade, "title" text default 'untitled' not null);
+insert into "new_post" select * from "post";
+drop table "post";
+alter table "new_post" rename to "post";
+create table "new_user" ("id" integer primary key autoincrement, "name" text not null unique);
+insert into "new_user" select * from "user";
+drop table "user";
+alter table "new_user" rename to "user";
+PRAGMA foreign_key_check;
+commit;
+PRAGMA foreign_keys = ON;

@@ -1,0 +1,82 @@
+// Migrations and dumps that other tools have written run unchanged: see generated/README.md.
+import { execFileSync, spawnSync } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { splitStatements } from '@quorumlite/client'
+import { describe, expect, test } from 'vitest'
+import { runScript } from '../../../packages/quorumlite/src/cli/commands/load.ts'
+import { useCluster } from './support.ts'
+
+const on = useCluster({ seed: 35, nodes: 3 })
+const GENERATED = join(import.meta.dirname, 'generated')
+const hasStockShell = spawnSync('sqlite3', ['--version']).status === 0
+
+const ROWS = `insert into user values (1, 'ann'), (2, 'bob');
+  insert into post values (1, 1, 'one; -- two'), (2, 2, 'a' || char(10) || 'b');
+  insert into comment values (1, 1, 2), (2, 2, 1);`
+const JOINED = `select title, owner.name as owner, author.name as author from comment join post on post.id = post_id
+  join user owner on owner.id = user_id join user author on author.id = author_id order by comment.id`
+const COMPARED = [
+  JOINED,
+  'select type, name, sql from sqlite_schema order by name',
+  'select * from sqlite_sequence order by name',
+]
+
+function scriptsOf(folder: string): string[] {
+  return readdirSync(join(GENERATED, folder), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.sql'))
+    .toSorted()
+    .map((name) => readFileSync(join(GENERATED, folder, name), 'utf8'))
+}
+
+async function expectAllRows(): Promise<void> {
+  for (const readFrom of on.nodeIds) {
+    expect(await on.rows(JOINED, { readFrom })).toEqual([
+      ['one; -- two', 'ann', 'bob'],
+      ['a\nb', 'bob', 'ann'],
+    ])
+  }
+  await expect(on.execute('insert into comment values (3, 9, 9)')).rejects.toThrow('FOREIGN KEY')
+}
+
+describe.each<[string, (script: string) => Promise<unknown>]>([
+  ['execute', (script) => on.execute(script)],
+  ['batch', (script) => on.run(on.db.batch(splitStatements(script).map(({ text }) => text)))],
+  ['transaction', (script) => on.run(on.db.transaction((tx) => tx.execute(script)))],
+  ['the shell', (script) => on.shell(script)],
+])('%s', (_, run) => {
+  test.each(['drizzle', 'kysely', 'prisma'])(
+    'loses no row in the migrations of %s',
+    async (tool) => {
+      const [create, rebuild] = scriptsOf(tool) as [string, string]
+      for (const script of [create, ROWS, rebuild]) await run(script)
+      await expectAllRows()
+      await expect(on.execute('update user set name = null')).rejects.toThrow('NOT NULL')
+      if (!hasStockShell) return
+      const wrapped = /^begin;/m.test(rebuild)
+        ? rebuild
+        : `pragma foreign_keys = off; begin;\n${rebuild}\ncommit;`
+      for (const query of COMPARED) {
+        const input = ['pragma foreign_keys = on;', create, ROWS, wrapped, `${query};`].join('\n')
+        const stock = execFileSync('sqlite3', ['-bail', '-json'], { input, encoding: 'utf8' })
+        expect(await on.run(on.db.query(query))).toEqual(JSON.parse(stock))
+      }
+    },
+  )
+
+  test.each(['3.40', '3.53'])('restores a dump of sqlite3 %s', async (version) => {
+    await run(readFileSync(join(GENERATED, `dump/sqlite-${version}.sql`), 'utf8'))
+    await expectAllRows()
+    expect(await on.rows('select seq from sqlite_sequence')).toEqual([[2], [2], [2]])
+  })
+})
+
+test('a dump with a virtual table is refused with a hint to `load`, which restores it', async () => {
+  const dump = readFileSync(join(GENERATED, 'dump/fts5.sql'), 'utf8')
+  await expect(on.execute(dump)).rejects.toMatchObject({
+    code: 'STATEMENT_REFUSED',
+    hint: expect.stringContaining('quorumlite load'),
+  })
+  await on.run(on.client.importDatabase(on.db.name, await runScript(dump)))
+  expect(await on.rows("select * from note('red')")).toEqual([['red apples']])
+})

@@ -1,0 +1,175 @@
+// Runs the table of docs/pragmas.md.
+import { readFileSync } from 'node:fs'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { useCluster } from './support.ts'
+
+const on = useCluster({ seed: 34, nodes: 1 })
+
+const page = readFileSync(new URL('../../../docs/pragmas.md', import.meta.url), 'utf8')
+const TABLE = [...page.matchAll(/^\| (`[^|]*`) \| ([a-z -]+) \| (.*) \|$/gm)].flatMap(
+  ([, names, rule, notes]) =>
+    names!.match(/\w+/g)!.map((name) => ({ name, rule: rule!, notes: notes! })),
+)
+
+/** Runs statements together. Returns the rows of the last one. */
+type Run = (...statements: string[]) => Promise<object[]>
+
+const WAYS: [string, Run][] = [
+  ['execute', async (...all) => (await on.execute(all.join(';'))).rows],
+  ['batch', async (...all) => (await on.run(on.db.batch(all))).at(-1)!.rows],
+  [
+    'transaction',
+    (...all) =>
+      on.run(
+        on.db.transaction(async (tx) =>
+          (await Promise.all(all.map((sql) => tx.query(sql)))).at(-1)!,
+        ),
+      ),
+  ],
+  [
+    'a script with BEGIN',
+    async (...all) => (await on.execute(`begin; ${all.join(';')}; commit`)).rows,
+  ],
+  ['the shell', (...all) => inShell(all)],
+  ['the shell after BEGIN', (...all) => inShell(['begin', ...all, 'commit'])],
+]
+
+async function inShell(statements: string[]): Promise<object[]> {
+  const lines = (await on.shell(statements.join(';\n'))).trim().split('\n')
+  return JSON.parse(lines.at(-1) || '[]') as object[]
+}
+
+const valueOf = async (rows: Promise<object[]>): Promise<unknown> =>
+  Object.values((await rows)[0]!)[0]
+
+const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
+  async setting(run, pragma) {
+    const [initial, changed] = pragma === 'PRAGMA foreign_keys' ? [1, 0] : [0, 1]
+    expect(await valueOf(run(`${pragma} = ${changed}`, pragma))).toBe(changed)
+    expect(await valueOf(run(pragma))).toBe(initial)
+    await run(`${pragma} = ${initial}`)
+    await expect(run(`${pragma} = of`, pragma)).rejects.toThrow(`${pragma} is ON or OFF`)
+  },
+  'for dumps': async (run, pragma) => {
+    expect(await valueOf(run(`${pragma} = on`, pragma))).toBe(0)
+    await expect(run(`${pragma} = on`, 'delete from sqlite_schema')).rejects.toThrow(
+      'may not be modified',
+    )
+  },
+  async stored(run, pragma) {
+    await run(`${pragma} = 7`)
+    expect(await on.rows(pragma)).toEqual([[7]])
+  },
+  runs: (run, pragma) => run(pragma),
+  'read-only': async (run, pragma) => {
+    expect(await run(pragma)).not.toEqual([])
+    await expect(run(`${pragma} = 1`)).rejects.toThrow(`${pragma} cannot be set`)
+  },
+  async fixed(run, pragma) {
+    await run(`${pragma} = '${String(await valueOf(run(pragma)))}'`)
+    await expect(run(`${pragma} = 512`)).rejects.toThrow(`${pragma} cannot be set`)
+  },
+  refused: (run, pragma) =>
+    expect(run(`${pragma} = 1`)).rejects.toThrow(`${pragma} is not allowed`),
+}
+
+beforeEach(() =>
+  on.execute(`create table parent (id integer primary key);
+    create table child (id references parent on delete cascade);
+    insert into parent values (1), (2), (3); insert into child select * from parent`),
+)
+
+test('the table has all pragmas of this SQLite, and the hints of the refused ones', async () => {
+  for (const [name] of await on.rows('pragma pragma_list')) {
+    const rows = TABLE.filter((row) => row.name === name)
+    expect(rows, String(name)).toHaveLength(1)
+    if (rows[0]!.rule !== 'refused') continue
+    await expect(on.execute(`pragma ${String(name)}`)).rejects.toMatchObject({
+      code: 'STATEMENT_REFUSED',
+      hint: rows[0]!.notes,
+    })
+  }
+})
+
+describe.each(WAYS)('through %s', (_, run) => {
+  test.each([...new Set(TABLE.map(({ rule }) => rule))])('the rule "%s" holds', async (rule) => {
+    for (const { name } of TABLE.filter((row) => row.rule === rule))
+      await RULES[rule]!(run, `PRAGMA ${name}`)
+  })
+
+  test('foreign keys are off from OFF to ON, also for a statement that is compiled already', async () => {
+    const next = 'delete from parent order by id limit 1'
+    await run(
+      next,
+      '/* off */ PRAGMA main."foreign_keys"(no)',
+      next,
+      'pragma foreign_keys = on',
+      next,
+    )
+    expect(await on.rows('select id from child')).toEqual([[2]])
+  })
+
+  test('DROP TABLE cascades if foreign keys were never off', async () => {
+    await run('pragma foreign_keys = on', 'drop table parent')
+    expect(await on.rows('select id from child')).toEqual([])
+  })
+
+  test('optimize analyzes', async () => {
+    await run('create index by_id on child (id)', 'pragma optimize = 0x10002')
+    expect(await on.rows('select idx from sqlite_stat1')).toContainEqual(['by_id'])
+  })
+})
+
+test.each(['pragma foreign_keys = off', 'delete from child; pragma recursive_triggers = on'])(
+  'a setting without a statement after it is refused: %s',
+  async (sql) => {
+    await expect(on.execute(sql)).rejects.toThrow('would have no effect')
+    await expect(on.run(on.db.batch(sql.split(';')))).rejects.toThrow('would have no effect')
+    expect(await on.rows('select count(*) from child')).toEqual([[3]])
+  },
+)
+
+test('a query cannot change a setting', async () => {
+  await expect(on.rows('pragma foreign_keys = off')).rejects.toMatchObject({
+    code: 'STATEMENT_REFUSED',
+  })
+})
+
+test('a setting does not reach writes that are sent at the same time, or after its failure', async () => {
+  const orphan = 'insert into child values (9)'
+  const results = await on.run(
+    Promise.allSettled(
+      [
+        orphan,
+        `pragma foreign_keys = off; ${orphan}`,
+        orphan,
+        'pragma foreign_keys = off; wrong',
+        orphan,
+        `explain pragma foreign_keys = off; ${orphan}`,
+      ].map((sql) => on.db.execute(sql)),
+    ),
+  )
+  expect(results.map(({ status }) => status === 'fulfilled')).toEqual([
+    false,
+    true,
+    false,
+    false,
+    false,
+    false,
+  ])
+})
+
+test('defer_foreign_keys allows children before parents, and checks them at the commit', async () => {
+  const early = 'pragma defer_foreign_keys = on; insert into child values (9)'
+  await expect(on.execute(early)).rejects.toMatchObject({ code: 'CONSTRAINT_FOREIGNKEY' })
+  await on.execute(`${early}; insert into parent values (9)`)
+})
+
+test('in the shell, settings last across transactions as in SQLite, and VACUUM still runs', async () => {
+  const shown = await on.shell(`pragma defer_foreign_keys = on;
+    begin; pragma foreign_keys = off; pragma recursive_triggers = on; savepoint s; /* back */ rollback to s; commit; vacuum;
+    pragma defer_foreign_keys; pragma foreign_keys; pragma recursive_triggers`)
+  expect(shown).toBe(
+    '[{"defer_foreign_keys":0}]\n[{"foreign_keys":1}]\n[{"recursive_triggers":1}]\n',
+  )
+})
