@@ -67,6 +67,19 @@ describe.each([
     expect(Object.getPrototypeOf(odd)).toBe(Object.prototype)
   })
 
+  test('explains the plan for the current schema', () => {
+    const plan = local.prepare('EXPLAIN QUERY PLAN SELECT id FROM t WHERE v = 1')
+    expect(plan.get()?.['detail']).toBe('SCAN t')
+    pages.commit('CREATE INDEX by_v ON t (v)')
+    expect(plan.get()?.['detail']).toContain('by_v')
+  })
+
+  test('throws errors with their SQL', () => {
+    expect(() => local.get('SELECT missing')).toThrow(
+      expect.objectContaining({ sql: 'SELECT missing' }),
+    )
+  })
+
   test('reads the rows and columns that are published when the read begins', () => {
     const all = local.prepare('SELECT * FROM t')
     expect(all.all()).toEqual([])
