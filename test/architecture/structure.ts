@@ -12,6 +12,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'startup',
     'formation',
     'server',
+    'server/quotas',
     'replica',
     'replica/snapshot',
     'replica/integrity',

@@ -6,7 +6,7 @@ import { InlineCluster } from '../support/inline-cluster.ts'
 test('an aborted import leaves nothing in the memory of the node', async () => {
   const cluster = await InlineCluster.start({ seed: 5 })
   const client = await cluster.connect()
-  const { uploads } = cluster.node(await cluster.awaitLeader()).server.listener
+  const { uploads } = cluster.node(await cluster.awaitLeader()).server.listener.quotas
   const abort = new AbortController()
   async function* stuck(): AsyncIterable<Uint8Array> {
     yield new Uint8Array(3 << 20)

@@ -50,7 +50,7 @@ function held(): object[] {
       writing: infos.some(({ writing }) => writing),
       sqlRequests: replica.sql.pending,
       transactions: listener.transactions.count,
-      uploads: listener.uploads.bytes,
+      uploads: listener.quotas.uploads.bytes,
     }
   })
 }

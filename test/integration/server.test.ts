@@ -19,7 +19,7 @@ let client: RawClient
 let leader: number
 let clients = 0
 
-const LIMITS = { importBytesMax: 10_000, uploadBytesMax: 15_000, requestTimeoutMs: 1_000 }
+const LIMITS = { importBytesMax: 10_000, uploadBytesMax: 6_000, requestTimeoutMs: 1_000 }
 
 beforeAll(async () => {
   cluster = await InlineCluster.start({ seed: 11, node: { limits: LIMITS } })
@@ -194,16 +194,17 @@ describe('limits', () => {
     expect(await client.codeOf(chunk(1, 9_000, 2_000))).toBe('UNSUPPORTED_DATABASE_FILE')
     expect(await client.codeOf(chunk(1, 5_000, 10))).toBe('INVALID_ARGUMENT')
     expect(await other.codeOf(chunk(1, 0, 7_000))).toBe('TOO_MANY_REQUESTS')
-    expect(await client.codeOf(chunk(1, 0, 100))).toBe('done')
+    expect(await client.codeOf(chunk(1, 0, 0))).toBe('done')
     expect(await other.codeOf(chunk(1, 0, 7_000))).toBe('done')
+    expect(await client.codeOf(chunk(1, 0, 100))).toBe('done')
     for (let upload = 2; upload <= 4; upload++)
       expect(await other.codeOf(chunk(upload, 0, 0))).toBe('done')
     expect(await other.codeOf(chunk(5, 0, 0))).toBe('TOO_MANY_REQUESTS')
-    expect(cluster.node(leader).server.listener.uploads.bytes).toBe(7_100)
+    expect(cluster.node(leader).server.listener.quotas.uploads.bytes).toBe(7_100)
     client.channel.abort(new Error('gone'))
     other.channel.abort(new Error('gone'))
     await cluster.until(
-      () => cluster.node(leader).server.listener.uploads.bytes === 0,
+      () => cluster.node(leader).server.listener.quotas.uploads.bytes === 0,
       'memory given back',
     )
   })

@@ -11,6 +11,11 @@ import {
   type NodeProcessOptions,
 } from '../../packages/quorumlite/dist/cli/demo/node-process.js'
 
+interface StartOptions extends NodeProcessOptions {
+  /** Further options of `quorumlite start`. */
+  readonly args?: readonly string[]
+}
+
 const POLL_MS = 50
 const TIMEOUT_MS = 60_000
 
@@ -38,7 +43,7 @@ export class ProcessCluster implements AsyncDisposable {
   /** Resolves when the nodes have founded a cluster and elected a leader. */
   static async start(
     size = 3,
-    options: (i: number) => NodeProcessOptions = () => ({}),
+    options: (i: number) => StartOptions = () => ({}),
   ): Promise<ProcessCluster> {
     const cluster = await ProcessCluster.prepare(size)
     try {
@@ -68,8 +73,8 @@ export class ProcessCluster implements AsyncDisposable {
     return [...own, '--listen', this.peers[i]!, ...shared]
   }
 
-  async startNode(i: number, options: NodeProcessOptions = {}): Promise<NodeProcess> {
-    const node = await NodeProcess.start(this.argumentsOf(i), options)
+  async startNode(i: number, options: StartOptions = {}): Promise<NodeProcess> {
+    const node = await NodeProcess.start([...this.argumentsOf(i), ...(options.args ?? [])], options)
     this.nodes[i] = node
     return node
   }

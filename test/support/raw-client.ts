@@ -157,7 +157,7 @@ export class RawClient {
     const waiting = this.#waiting.get(id)
     if (!waiting) throw new Error(`an answer to ${id}, which waits for none`)
     waiting.bodies.push(body)
-    if (body.kind === 'rows' && !body.value.last) return
+    if ((body.kind === 'rows' || body.kind === 'exportChunk') && !body.value.last) return
     this.#waiting.delete(id)
     if (body.kind === 'failure') waiting.reject(failureToError(body.value))
     else waiting.resolve(body)

@@ -7,6 +7,7 @@ import {
   ROW_BYTES_MAX,
   STREAM_REQUESTS_MAX,
   UPLOADS_PER_STREAM_MAX,
+  TRANSACTIONS_PER_STREAM_MAX,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 
@@ -32,6 +33,9 @@ export const SESSION_DOUBT_RATIO = 0.8
 
 /** Writes, reads and BEGINs in flight on one connection. The rest is reserved for requests that complete or cancel others. */
 export const CONNECTION_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
+
+/** BEGINs that wait at the leader for one database. The rest of its limit is for transactions that are open or cancelled. */
+export const WAITING_BEGINS_MAX: number = TRANSACTIONS_PER_STREAM_MAX / 2
 
 /** A connection with requests in flight that has received nothing for this long is probed ... */
 export const SILENCE_MS = 400

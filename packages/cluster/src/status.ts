@@ -49,6 +49,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...outOfService(statuses),
       ...shortOfSpace(statuses),
       ...shortOfMemory(statuses),
+      ...nearLimits(statuses),
       ...lowRedundancy(nodes),
     ],
     ...(leader && { leaderId: leader.nodeId }),
@@ -161,6 +162,19 @@ function shortOfMemory(statuses: readonly NodeStatus[]): string[] {
         `of ${wasmLimitBytes} for all databases`,
     ]
   })
+}
+
+const NEAR_LIMIT_RATIO = 3 / 4
+
+function nearLimits(statuses: readonly NodeStatus[]): string[] {
+  return statuses.flatMap(({ nodeId, limits }) =>
+    limits
+      .filter(({ used, max }) => used >= max * NEAR_LIMIT_RATIO)
+      .map(
+        ({ name, used, max }) =>
+          `node ${nodeId} ${used < max ? 'is close to' : 'has reached'} the limit ${name}: ${used} of ${max}`,
+      ),
+  )
 }
 
 function lowRedundancy(nodes: readonly NodeReport[]): string[] {

@@ -2775,8 +2775,11 @@ export namespace quorumlite {
         /** RecordedResult notExecuted. */
         notExecuted?: (boolean|null|undefined);
 
+        /** RecordedResult resultNotKept. */
+        resultNotKept?: (string|null|undefined);
+
         /** RecordedResult outcome. */
-        outcome?: ("ok"|"failure"|"notExecuted");
+        outcome?: ("ok"|"failure"|"notExecuted"|"resultNotKept");
 
         /**
          * Encodes the specified RecordedResult message. Does not implicitly {@link quorumlite.RecordedResult.verify|verify} messages.
@@ -2811,8 +2814,11 @@ export namespace quorumlite {
             /** RecordedResult notExecuted */
             notExecuted?: (boolean|null|undefined);
 
+            /** RecordedResult resultNotKept */
+            resultNotKept?: (string|null|undefined);
+
             /** RecordedResult outcome */
-            outcome?: ("ok"|"failure"|"notExecuted");
+            outcome?: ("ok"|"failure"|"notExecuted"|"resultNotKept");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2823,9 +2829,10 @@ export namespace quorumlite {
           ok?: quorumlite.BatchResult.$Shape|null;
           failure?: quorumlite.Failure.$Shape|null;
           notExecuted?: boolean|null;
+          resultNotKept?: string|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ outcome?: undefined; ok?: null; failure?: null; notExecuted?: null }|{ outcome?: "ok"; ok: quorumlite.BatchResult.$Shape; failure?: null; notExecuted?: null }|{ outcome?: "failure"; ok?: null; failure: quorumlite.Failure.$Shape; notExecuted?: null }|{ outcome?: "notExecuted"; ok?: null; failure?: null; notExecuted: boolean })
+          ({ outcome?: undefined; ok?: null; failure?: null; notExecuted?: null; resultNotKept?: null }|{ outcome?: "ok"; ok: quorumlite.BatchResult.$Shape; failure?: null; notExecuted?: null; resultNotKept?: null }|{ outcome?: "failure"; ok?: null; failure: quorumlite.Failure.$Shape; notExecuted?: null; resultNotKept?: null }|{ outcome?: "notExecuted"; ok?: null; failure?: null; notExecuted: boolean; resultNotKept?: null }|{ outcome?: "resultNotKept"; ok?: null; failure?: null; notExecuted?: null; resultNotKept: string })
         );
     }
 
@@ -3454,6 +3461,9 @@ export namespace quorumlite {
         /** NodeStatus voterTarget. */
         voterTarget: number;
 
+        /** NodeStatus limits. */
+        limits: quorumlite.LimitUsage.$Properties[];
+
         /**
          * Encodes the specified NodeStatus message. Does not implicitly {@link quorumlite.NodeStatus.verify|verify} messages.
          * @param message NodeStatus message or plain object to encode
@@ -3558,6 +3568,9 @@ export namespace quorumlite {
 
             /** NodeStatus voterTarget */
             voterTarget?: (number|null|undefined);
+
+            /** NodeStatus limits */
+            limits?: (readonly quorumlite.LimitUsage.$Properties[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4024,6 +4037,75 @@ export namespace quorumlite {
 
         /** Shape of a SnapshotProgress. */
         type $Shape = quorumlite.SnapshotProgress.$Properties;
+    }
+
+    /**
+     * Properties of a LimitUsage.
+     * @deprecated Use quorumlite.LimitUsage.$Properties instead.
+     */
+    interface ILimitUsage extends quorumlite.LimitUsage.$Properties {
+    }
+
+    /** Represents a LimitUsage. */
+    class LimitUsage {
+
+        /**
+         * Constructs a new LimitUsage.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.LimitUsage.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** LimitUsage name. */
+        name: string;
+
+        /** LimitUsage used. */
+        used: number;
+
+        /** LimitUsage max. */
+        max: number;
+
+        /**
+         * Encodes the specified LimitUsage message. Does not implicitly {@link quorumlite.LimitUsage.verify|verify} messages.
+         * @param message LimitUsage message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.LimitUsage.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a LimitUsage message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.LimitUsage & quorumlite.LimitUsage.$Shape} LimitUsage
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.LimitUsage & quorumlite.LimitUsage.$Shape;
+    }
+
+    namespace LimitUsage {
+
+        /** Properties of a LimitUsage. */
+        interface $Properties {
+
+            /** LimitUsage name */
+            name?: (string|null|undefined);
+
+            /** LimitUsage used */
+            used?: (number|null|undefined);
+
+            /** LimitUsage max */
+            max?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a LimitUsage. */
+        type $Shape = quorumlite.LimitUsage.$Properties;
     }
 
     /**
@@ -4667,6 +4749,12 @@ export namespace quorumlite {
         /** OpenSession ttlMs. */
         ttlMs: number;
 
+        /** OpenSession peer. */
+        peer: string;
+
+        /** OpenSession replacesUnused. */
+        replacesUnused: boolean;
+
         /**
          * Encodes the specified OpenSession message. Does not implicitly {@link quorumlite.OpenSession.verify|verify} messages.
          * @param message OpenSession message or plain object to encode
@@ -4693,6 +4781,12 @@ export namespace quorumlite {
 
             /** OpenSession ttlMs */
             ttlMs?: (number|null|undefined);
+
+            /** OpenSession peer */
+            peer?: (string|null|undefined);
+
+            /** OpenSession replacesUnused */
+            replacesUnused?: (boolean|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5468,6 +5562,9 @@ export namespace quorumlite {
         /** SessionState records. */
         records: quorumlite.SessionRecord.$Properties[];
 
+        /** SessionState peer. */
+        peer: string;
+
         /**
          * Encodes the specified SessionState message. Does not implicitly {@link quorumlite.SessionState.verify|verify} messages.
          * @param message SessionState message or plain object to encode
@@ -5506,6 +5603,9 @@ export namespace quorumlite {
 
             /** SessionState records */
             records?: (readonly quorumlite.SessionRecord.$Properties[]|null|undefined);
+
+            /** SessionState peer */
+            peer?: (string|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

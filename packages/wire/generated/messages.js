@@ -4115,11 +4115,12 @@ export const quorumlite = $root.quorumlite = (() => {
         RecordedResult.prototype.ok = null;
         RecordedResult.prototype.failure = null;
         RecordedResult.prototype.notExecuted = null;
+        RecordedResult.prototype.resultNotKept = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(RecordedResult.prototype, "outcome", {
-            get: $oneOfGetter($oneOfFields = ["ok", "failure", "notExecuted"]),
+            get: $oneOfGetter($oneOfFields = ["ok", "failure", "notExecuted", "resultNotKept"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -4136,6 +4137,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Failure.encode(message.failure, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.notExecuted != null && $Object.hasOwnProperty.call(message, "notExecuted"))
                 writer.uint32(24).bool(message.notExecuted);
+            if (message.resultNotKept != null && $Object.hasOwnProperty.call(message, "resultNotKept"))
+                writer.uint32(34).string(message.resultNotKept);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4188,6 +4191,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.notExecuted = reader.bool();
                         message.outcome = "notExecuted";
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.resultNotKept = reader.stringVerify();
+                        message.outcome = "resultNotKept";
                         continue;
                     }
                 }
@@ -5036,6 +5046,7 @@ export const quorumlite = $root.quorumlite = (() => {
             this.databases = [];
             this.evictedDatabases = [];
             this.peers = [];
+            this.limits = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -5069,6 +5080,7 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeStatus.prototype.memory = null;
         NodeStatus.prototype.integrity = null;
         NodeStatus.prototype.voterTarget = 0;
+        NodeStatus.prototype.limits = $util.emptyArray;
 
         NodeStatus.encode = function (message, writer, _depth) {
             if (!writer)
@@ -5132,6 +5144,9 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.IntegrityStatus.encode(message.integrity, writer.uint32(258).fork(), _depth + 1).ldelim();
             if (message.evictedDatabases != null && message.evictedDatabases.length)
                 writer.uint32(266).uint64s(message.evictedDatabases);
+            if (message.limits != null && message.limits.length)
+                for (let i = 0; i < message.limits.length; ++i)
+                    $root.quorumlite.LimitUsage.encode(message.limits[i], writer.uint32(274).fork(), _depth + 1).ldelim();
             if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
                 writer.uint32(320).uint32(message.voterTarget);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -5395,6 +5410,14 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.voterTarget = value;
                         else
                             delete message.voterTarget;
+                        continue;
+                    }
+                case 34: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.limits && message.limits.length))
+                            message.limits = [];
+                        message.limits.push($root.quorumlite.LimitUsage.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 }
@@ -6186,6 +6209,112 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return SnapshotProgress;
+    })();
+
+    quorumlite.LimitUsage = (function() {
+
+        const LimitUsage = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        LimitUsage.prototype.name = "";
+        LimitUsage.prototype.used = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        LimitUsage.prototype.max = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+        LimitUsage.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(10).string(message.name);
+            if (message.used != null && $Object.hasOwnProperty.call(message, "used") && (typeof message.used === "object" ? message.used.low || message.used.high : message.used !== 0))
+                writer.uint32(16).uint64(message.used);
+            if (message.max != null && $Object.hasOwnProperty.call(message, "max") && (typeof message.max === "object" ? message.max.low || message.max.high : message.max !== 0))
+                writer.uint32(24).uint64(message.max);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        LimitUsage.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.LimitUsage();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.used = value;
+                        else
+                            delete message.used;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.max = value;
+                        else
+                            delete message.max;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return LimitUsage;
     })();
 
     quorumlite.PeerStatus = (function() {
@@ -7142,6 +7271,8 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         OpenSession.prototype.ttlMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        OpenSession.prototype.peer = "";
+        OpenSession.prototype.replacesUnused = false;
 
         OpenSession.encode = function (message, writer, _depth) {
             if (!writer)
@@ -7152,6 +7283,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.ttlMs != null && $Object.hasOwnProperty.call(message, "ttlMs") && (typeof message.ttlMs === "object" ? message.ttlMs.low || message.ttlMs.high : message.ttlMs !== 0))
                 writer.uint32(8).uint64(message.ttlMs);
+            if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== "")
+                writer.uint32(18).string(message.peer);
+            if (message.replacesUnused != null && $Object.hasOwnProperty.call(message, "replacesUnused") && message.replacesUnused !== false)
+                writer.uint32(24).bool(message.replacesUnused);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7192,6 +7327,24 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.ttlMs = value;
                         else
                             delete message.ttlMs;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.peer = value;
+                        else
+                            delete message.peer;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.replacesUnused = value;
+                        else
+                            delete message.replacesUnused;
                         continue;
                     }
                 }
@@ -8368,6 +8521,7 @@ export const quorumlite = $root.quorumlite = (() => {
         SessionState.prototype.lastActiveMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionState.prototype.lowWatermark = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionState.prototype.records = $util.emptyArray;
+        SessionState.prototype.peer = "";
 
         SessionState.encode = function (message, writer, _depth) {
             if (!writer)
@@ -8387,6 +8541,8 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.records != null && message.records.length)
                 for (let i = 0; i < message.records.length; ++i)
                     $root.quorumlite.SessionRecord.encode(message.records[i], writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== "")
+                writer.uint32(50).string(message.peer);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8462,6 +8618,15 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (!(message.records && message.records.length))
                             message.records = [];
                         message.records.push($root.quorumlite.SessionRecord.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.peer = value;
+                        else
+                            delete message.peer;
                         continue;
                     }
                 }

@@ -100,7 +100,7 @@ export const ERROR_CODES = {
   INVALID_ARGUMENT: { retryable: false, hint: 'Correct the argument that the message names.' },
   RESULT_TOO_LARGE: {
     retryable: false,
-    hint: 'Return fewer or smaller rows. The result of a write is stored in the log, so read large results in a query.',
+    hint: 'Return fewer or smaller rows. Read large results with stream().',
   },
   TRANSACTION_TOO_LARGE: { retryable: false, hint: 'Write less in one transaction.' },
 
@@ -176,6 +176,10 @@ export const ERROR_CODES = {
   OUTCOME_UNKNOWN: {
     retryable: false,
     hint: 'The request may or may not have been executed. Ask for its outcome with the handle in `details`.',
+  },
+  RESULT_NOT_KEPT: {
+    retryable: false,
+    hint: 'Do not repeat the write: it is committed. Its first response was lost, so read the rows with a query.',
   },
   SESSION_EXPIRED: {
     retryable: false,

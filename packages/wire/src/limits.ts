@@ -19,8 +19,10 @@ export const FRAME_FIELDS_MAX: number = 1024 * KIB
 
 /** Encoded page records in one log entry. A larger commit is split into fragments of this size. */
 export const ENTRY_PAGES_BYTES_MAX: number = 1 * MIB
-/** The stored result of one request. With a larger one, the request is rolled back with RESULT_TOO_LARGE. */
+/** The result of one write. With a larger one, the request is rolled back with RESULT_TOO_LARGE. */
 export const RECORDED_RESULT_BYTES_MAX: number = 1 * MIB
+/** A larger result is sent to the client, but not stored for a retry. */
+export const KEPT_RESULT_BYTES_MAX: number = 64 * KIB
 /** Longer error messages are truncated. */
 export const FAILURE_MESSAGE_CHARS_MAX = 8192
 /** The data of one log entry. Follows from the limits of pages and results. */
@@ -42,6 +44,8 @@ export const COALESCED_WRITES_MAX: number = OUTSTANDING_REQUESTS_MAX
 export const COALESCED_WRITES_BYTES_MAX: number = 128 * KIB
 /** Requests in flight on one client stream. */
 export const STREAM_REQUESTS_MAX = 1024
+/** Write transactions of one client stream that hold or wait for the writer of one database. */
+export const TRANSACTIONS_PER_STREAM_MAX = 8
 /** One encoded client request with statements and parameters. Larger ones are uploaded in chunks. */
 export const REQUEST_BYTES_MAX: number = 12 * MIB
 /** Parameters of a query, and of a batch or a step that is not uploaded. */

@@ -5,13 +5,17 @@ import { expect, test } from 'vitest'
 import { read } from '../../architecture/sources.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
-import { CLIENT_LIMITS } from './client-limits.ts'
 import { CONNECTION_LIMITS } from './connection-limits.ts'
 import type { LimitCases } from './limit-case.ts'
+import { READ_LIMITS } from './read-limits.ts'
+import { SESSION_LIMITS } from './session-limits.ts'
+import { WRITE_LIMITS } from './write-limits.ts'
 
 const CASES: LimitCases = {
   ...CONNECTION_LIMITS,
-  ...CLIENT_LIMITS,
+  ...SESSION_LIMITS,
+  ...WRITE_LIMITS,
+  ...READ_LIMITS,
 }
 
 /** In virtual time. */

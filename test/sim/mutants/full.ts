@@ -53,8 +53,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'only one of several coalesced writes is recorded': [
     'node/src/replica/state-machine/session-table.ts',
-    'number < first + count; number++) {\n      session.completed.set(number, result)',
-    'number <= first; number++) {\n      session.completed.set(number, result)',
+    'number < first + count; number++) {\n      this.#store(session, number, result)',
+    'number <= first; number++) {\n      this.#store(session, number, result)',
   ],
   'a linearizable read does not wait for its read index': [
     'node/src/replica/reads/read-consistency.ts',
@@ -78,8 +78,9 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a write is acknowledged before it is committed': [
     PROPOSER,
-    'const [first, ...others] = writes\n',
-    `const [first, ...others] = writes
+    'if (!epochs.isCurrent(execution)) return writes.forEach(retry)\n',
+    `if (!epochs.isCurrent(execution)) return writes.forEach(retry)
+    const [first] = writes
     const { appliedIndex } = this.#options.state
     for (const { respond } of first!.waiters.splice(0))
       respond({ kind: 'recorded', index: appliedIndex, result: executed.result })
@@ -87,8 +88,9 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a failed write is answered before the commits that it read are published': [
     PROPOSER,
-    'const [first, ...others] = writes\n',
-    `const [first, ...others] = writes
+    'if (!epochs.isCurrent(execution)) return writes.forEach(retry)\n',
+    `if (!epochs.isCurrent(execution)) return writes.forEach(retry)
+    const [first] = writes
     const { appliedIndex } = this.#options.state
     if (speculation === 0)
       for (const { respond } of first!.waiters.splice(0))
@@ -187,8 +189,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   'speculative commits are not aborted': [EXECUTOR, '    this.store.abort()\n', ''],
   'a transaction begins before earlier commits are published': [
     EXECUTOR,
-    "if (task.kind !== 'execute' || !this.services.pipeline) return this.#speculation.isEmpty",
-    "if (task.kind === 'import' || !this.services.pipeline) return this.#speculation.isEmpty",
+    "task.kind === 'execute' && this.services.pipeline",
+    "task.kind !== 'import' && this.services.pipeline",
   ],
   'connections stay open after the pages that they read are aborted': [
     'sqlite/src/page-store/wasm-page-store.ts',

@@ -32,7 +32,7 @@ function importOf(number: number, bytes: number): PendingWrite {
 
 test('a sequence number is refused if it is below the low watermark or too far above it', () => {
   const { state, admission } = createAdmission()
-  state.sessions.open(3, 60_000, 0)
+  state.sessions.open(3, { ttlMs: 60_000, peer: 'client', replacesUnused: false }, 0)
   state.sessions.complete({ request: key(5, 3, 5), result: new Uint8Array(), count: 0 }, 7, 0)
   const codeOf = (number: number, session?: number): string | undefined =>
     admission.sequenceRefusal(key(number, session))?.code

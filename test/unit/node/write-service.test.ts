@@ -96,7 +96,10 @@ describe('a write', () => {
   })
 
   test('is executed again if its entry is rejected because of another write in it', () => {
-    foreign({ kind: 'openSession', value: { ttlMs: 60_000 } })
+    foreign({
+      kind: 'openSession',
+      value: { ttlMs: 60_000, peer: 'client', replacesUnused: false },
+    })
     const other = { session: applied, sequenceNumber: 1, lowWatermark: 0 }
     const expired: string[] = []
     const answers = submit(1)
@@ -154,7 +157,10 @@ describe('a write', () => {
   })
 
   test('based on a rejected one is executed again in a new epoch', () => {
-    foreign({ kind: 'openSession', value: { ttlMs: 60_000 } })
+    foreign({
+      kind: 'openSession',
+      value: { ttlMs: 60_000, peer: 'client', replacesUnused: false },
+    })
     const other = applied
     const expired: string[] = []
     writes.submit(

@@ -139,7 +139,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
       ordinal: uint32,
       pages: bytes,
     }),
-    openSession,
+    openSession: fc.record({ ttlMs: natural, peer: fc.string(), replacesUnused: fc.boolean() }),
     keepSessions,
     closeSession,
     notExecuted: fc.record({ request }),
@@ -182,6 +182,7 @@ export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
   sessions: list(
     fc.record({
       id: natural,
+      peer: fc.string(),
       ttlMs: natural,
       lastActiveMs: natural,
       lowWatermark: natural,
@@ -385,6 +386,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
         }),
       ),
       sessions: natural,
+      limits: list(fc.record({ name: fc.string(), used: natural, max: natural })),
       uptimeMs: natural,
       version: text,
       checkpointIndex: natural,

@@ -21,6 +21,7 @@ import type { OpenTransaction, Transaction } from './transaction.ts'
  * - the error of its statement (SQL_ERROR, CONSTRAINT_UNIQUE, STATEMENT_REFUSED and others): nothing was changed;
  * - NOT_EXECUTED: it was not executed within its time limit, and never will be;
  * - ABORTED or CLOSED: `outcome` of the `WriteError` is `executed`, `not-executed` or `unknown`;
+ * - RESULT_NOT_KEPT: it was executed, but the response was lost, and the result was too large to be stored;
  * - OUTCOME_UNKNOWN: it may have been executed, and no leader could be asked. `ask()` of the error asks again.
  *
  * Concurrent writes may be executed in another order than that of their calls.

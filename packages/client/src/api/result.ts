@@ -37,7 +37,8 @@ export interface ExecuteManyResult {
 }
 
 export type WriteOutcome =
-  | { readonly kind: 'executed'; readonly results: readonly ExecuteResult[] }
+  /** `results` is undefined if they were too large to be kept. */
+  | { readonly kind: 'executed'; readonly results: readonly ExecuteResult[] | undefined }
   /** It was executed, failed, and changed nothing. */
   | { readonly kind: 'failed'; readonly error: Error }
   /** It was not executed, and never will be. */

@@ -16,7 +16,7 @@ export interface WriteErrorDetails extends ErrorDetails {
 
 /**
  * A write that failed for another reason than its statement: NOT_EXECUTED, ABORTED, CLOSED, OUTCOME_UNKNOWN, or a result that
- * cannot be decoded. `outcome` states whether it was executed.
+ * was not kept or cannot be decoded. `outcome` states whether it was executed.
  */
 export class WriteError extends QuorumliteError {
   declare readonly details: WriteErrorDetails

@@ -59,6 +59,8 @@ export function toWriteOutcome(result: RecordedResult, position: LogPosition): W
   switch (result.kind) {
     case 'notExecuted':
       return { kind: 'not-executed' }
+    case 'resultNotKept':
+      return { kind: 'executed', results: undefined }
     case 'failure':
       return { kind: 'failed', error: failureToError(result.value) }
     case 'ok': {

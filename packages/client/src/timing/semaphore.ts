@@ -10,6 +10,10 @@ export class Semaphore {
     this.#permits = permits
   }
 
+  get isIdle(): boolean {
+    return this.#running === 0
+  }
+
   /** Runs `work` once a permit is free. @throws the deadline's reason if it ends before that */
   async run<T>(work: () => Promise<T>, deadline: Deadline): Promise<T> {
     if (this.#running < this.#permits) this.#running++

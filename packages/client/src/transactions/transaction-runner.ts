@@ -8,8 +8,10 @@ import type { MajorityWatch } from '../connections/majority-watch.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Router } from '../connections/router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
+import { WAITING_BEGINS_MAX } from '../limits.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import { Deadline } from '../timing/deadline.ts'
+import { Semaphore } from '../timing/semaphore.ts'
 import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
 import { ExplicitTransaction } from './explicit-transaction.ts'
@@ -37,6 +39,8 @@ export interface TransactionDefaults {
 /** Opens interactive transactions, and runs those that are functions. */
 export class TransactionRunner {
   readonly #options: TransactionRunnerOptions
+  /** By database, while BEGINs wait for its writer. */
+  readonly #begins = new Map<string, Semaphore>()
 
   constructor(options: TransactionRunnerOptions) {
     this.#options = options
@@ -155,9 +159,14 @@ export class TransactionRunner {
       })
       return { connection, begun }
     }
-    return value.readOnly
-      ? reads.tryNodes(readFrom, deadline, send)
-      : router.withLeader(deadline, send)
+    if (value.readOnly) return reads.tryNodes(readFrom, deadline, send)
+    const begins = this.#begins.get(value.database) ?? new Semaphore(WAITING_BEGINS_MAX)
+    this.#begins.set(value.database, begins)
+    try {
+      return await begins.run(() => router.withLeader(deadline, send), deadline)
+    } finally {
+      if (begins.isIdle) this.#begins.delete(value.database)
+    }
   }
 }
 

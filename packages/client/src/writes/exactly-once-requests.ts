@@ -268,6 +268,10 @@ function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
       return { position, results: result.value.results }
     case 'failure':
       throw failureToError(result.value)
+    case 'resultNotKept': {
+      const message = `the write was executed, but its result was not kept (limit ${result.limit})`
+      throw new WriteError('RESULT_NOT_KEPT', 'executed', message)
+    }
     case 'notExecuted': {
       const message = 'the cluster has recorded that the request was not executed'
       throw new WriteError('NOT_EXECUTED', 'not-executed', message)

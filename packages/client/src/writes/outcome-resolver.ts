@@ -73,7 +73,7 @@ export class OutcomeResolver {
     const { kind } = outcome.result
     if (kind === 'notExecuted') throw endedWrite(reason, 'not-executed', cause)
     if (TIME_LIMIT_CODES.has(reason.code)) return outcome
-    throw endedWrite(reason, kind === 'ok' ? 'executed' : 'not-executed', cause)
+    throw endedWrite(reason, kind === 'failure' ? 'not-executed' : 'executed', cause)
   }
 
   /** The outcome of a write of any session, which may be another client's. */

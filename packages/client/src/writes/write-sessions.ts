@@ -114,6 +114,8 @@ export class WriteSessions {
   /** Sequence numbers of all sessions that are not released. */
   #incompleteCount = 0
   #isOpening = false
+  /** Why the leader did not open the session that is being requested. */
+  #refusal: QuorumliteError | undefined
 
   constructor({ router, clock, lifetime, timeoutMs }: WriteSessionsOptions) {
     this.#router = router
@@ -147,7 +149,9 @@ export class WriteSessions {
       }
       const unsubscribe = deadline.onEnd(() => {
         this.#waiters.delete(waiter)
-        const cause = this.#isFull ? tooManyIncomplete() : this.#router.connectionErrors
+        const cause = this.#isFull
+          ? tooManyIncomplete()
+          : (this.#refusal ?? this.#router.connectionErrors)
         reject(withCause(deadline.reason!, cause))
       })
       this.#waiters.add(waiter)
@@ -238,6 +242,7 @@ export class WriteSessions {
       this.#waiters.clear()
     } finally {
       this.#isOpening = false
+      this.#refusal = undefined
     }
     this.#serveWaiters()
   }
@@ -247,7 +252,12 @@ export class WriteSessions {
     const sentAtMs = this.#clock.nowMs()
     try {
       const body = { kind: 'openSession' as const, value: { ttlMs: SESSION_TTL_MS } }
-      const opened = await this.#router.requestLeader(body, 'sessionOpened', deadline)
+      const opened = await this.#router.withLeader(deadline, (connection) =>
+        connection.request(body, 'sessionOpened', deadline).catch((error: QuorumliteError) => {
+          if (error.code === 'TOO_MANY_REQUESTS') this.#refusal = error
+          throw error
+        }),
+      )
       const session = new Session(opened.session, opened.ttlMs, sentAtMs)
       this.#sessions.add(session)
       this.#scheduleRenewal(session)

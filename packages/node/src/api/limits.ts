@@ -6,7 +6,7 @@ import {
 } from '@quorumlite/wire'
 import { assert } from '@quorumlite/runtime'
 
-/** All limits of a node. */
+/** All limits of a node. docs/limits.md says what happens to a client beyond them. */
 export interface NodeLimits {
   /** Requests that a session may have in flight. `packages/wire/src/limits.ts` has the limit of the driver. */
   readonly outstandingRequestsMax: number
@@ -52,7 +52,7 @@ export interface NodeLimits {
   readonly evictIdleMs: number
   /** Size of an imported database file. It becomes one transaction. */
   readonly importBytesMax: number
-  /** Bytes of files that are being uploaded to this node, on all client streams. */
+  /** Bytes of uploads to this node besides the oldest, until their writes are answered. Default: an eighth of `memoryBytesMax`. */
   readonly uploadBytesMax: number
   /** Files that are being uploaded on one client stream. */
   readonly uploadsPerStreamMax: number
@@ -60,6 +60,28 @@ export interface NodeLimits {
   readonly pendingBytesMax: number
   /** Open sessions of the cluster. */
   readonly sessionsMax: number
+  /** Open sessions of one peer id. */
+  readonly sessionsPerClientMax: number
+  /** Results that the cluster stores for retries. Above it, a session may have only a few. */
+  readonly storedResultsMax: number
+  /** Bytes of these results, including writes in flight: in total, and of one peer id. Further results are not kept. */
+  readonly storedResultBytesMax: number
+  readonly storedResultBytesPerClientMax: number
+  /** Bytes of requests above 16 KiB that are not answered: on this node, and on one client stream. */
+  readonly requestBytesMax: number
+  readonly requestBytesPerStreamMax: number
+  /** Bytes of responses that clients have not read: on this node, and on one client stream. */
+  readonly unreadBytesMax: number
+  readonly unreadBytesPerStreamMax: number
+  /** A stream is closed if its client leaves responses unread for this time. */
+  readonly unreadTimeoutMs: number
+  /** Read-only transactions, row streams and exports: on this node, and on one client stream. */
+  readonly openReadsMax: number
+  readonly openReadsPerStreamMax: number
+  /** A write transaction is rolled back if it is idle for this time while another client waits for its database. */
+  readonly contendedTransactionIdleMs: number
+  /** Memory of one reader thread, for sorting and caches. Default: a quarter of `memoryBytesMax`. */
+  readonly readerMemoryBytesMax: number
   /** Sessions that one request may keep alive. */
   readonly keptSessionsMax: number
   /** How long a leadership transfer waits for writes in flight. */
@@ -87,7 +109,7 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   trailingEntries: 8_192,
   trailingBytes: 64 << 20,
   diskReserveBytes: 256 << 20,
-  memoryBytesMax: WASM_BYTES_MAX,
+  ...memoryLimits(WASM_BYTES_MAX),
   diskCheckMs: 1_000,
   keptEntriesMax: 131_072,
   snapshotBytesPerSecond: 128 << 20,
@@ -95,18 +117,46 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   checkpointPagesPerBatch: 64,
   evictIdleMs: 60_000,
   importBytesMax: TRANSACTION_BYTES_MAX,
-  uploadBytesMax: 2 * TRANSACTION_BYTES_MAX,
   uploadsPerStreamMax: UPLOADS_PER_STREAM_MAX,
   pendingBytesMax: 2 * TRANSACTION_BYTES_MAX,
   sessionsMax: 65_536,
+  sessionsPerClientMax: 128,
+  storedResultsMax: 262_144,
+  storedResultBytesMax: 32 << 20,
+  storedResultBytesPerClientMax: 4 << 20,
+  requestBytesMax: 128 << 20,
+  requestBytesPerStreamMax: 64 << 20,
+  unreadBytesMax: 128 << 20,
+  unreadBytesPerStreamMax: 32 << 20,
+  unreadTimeoutMs: 30_000,
+  openReadsMax: 128,
+  openReadsPerStreamMax: 64,
+  contendedTransactionIdleMs: 1_500,
   keptSessionsMax: 1_024,
   transferDrainMs: 1_000,
   joinExpiryMs: 3_600_000,
   requestTimeoutMs: 10_000,
 })
 
+/** Adds the defaults of the limits that are not given. */
+export function resolveNodeLimits(given: Partial<NodeLimits> = {}): NodeLimits {
+  const { memoryBytesMax = WASM_BYTES_MAX } = given
+  return checked({ ...DEFAULT_NODE_LIMITS, ...memoryLimits(memoryBytesMax), ...given })
+}
+
+/** A node with less memory for databases also uses less for other purposes. */
+function memoryLimits(
+  memoryBytesMax: number,
+): Pick<NodeLimits, 'memoryBytesMax' | 'uploadBytesMax' | 'readerMemoryBytesMax'> {
+  return {
+    memoryBytesMax,
+    uploadBytesMax: Math.floor(memoryBytesMax / 8),
+    readerMemoryBytesMax: Math.max(2 * WASM_BYTES_MIN, Math.floor(memoryBytesMax / 4)),
+  }
+}
+
 /** Checks that the limits fit together. */
-export function checked(limits: NodeLimits): NodeLimits {
+function checked(limits: NodeLimits): NodeLimits {
   assert(
     limits.pendingWritesMax >= limits.outstandingRequestsMax,
     'the queue has space for all requests of one session',
@@ -121,7 +171,6 @@ export function checked(limits: NodeLimits): NodeLimits {
     'fragments leave space for other entries',
   )
   assert(limits.partsInFlightMax > 0, 'at least one fragment may be in flight')
-  assert(limits.uploadBytesMax >= limits.importBytesMax, 'an import fits into the uploads')
   assert(
     limits.pendingBytesMax > limits.importBytesMax,
     'other writes are accepted beside an import',

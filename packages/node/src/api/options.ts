@@ -5,7 +5,7 @@ import {
   type ResolvedAddressOptions,
 } from './address-options.ts'
 import type { NodeEventListener } from './events.ts'
-import { DEFAULT_NODE_LIMITS, checked, type NodeLimits } from './limits.ts'
+import { resolveNodeLimits, type NodeLimits } from './limits.ts'
 
 /** Intervals of the Raft protocol, in milliseconds. */
 export interface RaftTiming {
@@ -103,7 +103,7 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
     secret: options.secret,
     readerThreads,
     timing,
-    limits: checked({ ...DEFAULT_NODE_LIMITS, ...options.limits }),
+    limits: resolveNodeLimits(options.limits),
     pipeline: true,
   }
 }

@@ -62,6 +62,8 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
         snapshot: snapshots.sending(peer.id),
       })),
     sessions: state.sessions.count,
+    // The server adds them.
+    limits: [],
     uptimeMs: Math.floor(sources.clock.nowMs() - sources.startMs),
     version: PRODUCT_VERSION,
     checkpointIndex: storage.checkpoint?.index ?? 0,

@@ -1,5 +1,6 @@
 import type { ClientRequest } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
+import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { Responder } from './responder.ts'
 
 type Body = Extract<
@@ -10,6 +11,7 @@ type Body = Extract<
 /** Reports the status of the cluster, and changes its members. `remotePeer` is the peer id that the connection has proved. */
 export function handleAdminRequest(
   replica: Replica,
+  quotas: ClientQuotas,
   remotePeer: string,
   body: Body,
   responder: Responder,
@@ -20,7 +22,10 @@ export function handleAdminRequest(
     )
     return
   }
-  const respond = (): void => responder.send({ kind: 'status', value: replica.status(body.value) })
+  const respond = (): void => {
+    const limits = body.value.withoutDatabases ? [] : quotas.usage()
+    responder.send({ kind: 'status', value: { ...replica.status(body.value), limits } })
+  }
   // Many clients send this request at the same time when the leader is lost: it must be cheap.
   if (body.value.withoutDatabases) replica.leaderWaiters.wait(body.value, respond)
   else replica.memory.refresh(respond)

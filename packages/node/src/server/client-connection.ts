@@ -4,23 +4,30 @@ import {
   STREAM_REQUESTS_MAX,
   decodeClientRequest,
   ownFrame,
+  limitExceeded,
   type ClientRequest,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import { handleAdminRequest } from './admin-handler.ts'
+import type { ClientQuotas } from './quotas/client-quotas.ts'
+import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
 import { requestCountOf } from './request-validation.ts'
 import { type Responder, ResponseStream } from './responder.ts'
 import { TransactionHandler } from './transaction-handler.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
-import { Uploads, type UploadBudget } from './uploads.ts'
 import { WriteHandler } from './write-handler.ts'
 
+/** Of requests up to this size, only the number is limited. */
+const SMALL_REQUEST_BYTES = 16 * 1024
+
 export interface ClientConnectionOptions {
+  /** Unique on this node. */
+  readonly id: number
   readonly channel: Channel
   readonly replica: Replica
   readonly transactions: TransactionRegistry
-  readonly uploadBudget: UploadBudget
+  readonly quotas: ClientQuotas
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
 }
@@ -29,6 +36,7 @@ export interface ClientConnectionOptions {
 export class ClientConnection {
   readonly #channel: Channel
   readonly #replica: Replica
+  readonly #quotas: ClientQuotas
   readonly #responses: ResponseStream
   readonly #uploads: Uploads
   readonly #writes: WriteHandler
@@ -36,19 +44,34 @@ export class ClientConnection {
   readonly #transactions: TransactionHandler
 
   constructor({
+    id,
     channel,
     replica,
     transactions,
-    uploadBudget,
+    quotas,
     isInProcess,
   }: ClientConnectionOptions) {
     this.#channel = channel
     this.#replica = replica
-    this.#responses = new ResponseStream(channel, isInProcess)
-    this.#uploads = new Uploads(uploadBudget, replica.limits)
-    this.#writes = new WriteHandler(replica, this.#uploads)
-    this.#reads = new ReadHandler(replica)
-    this.#transactions = new TransactionHandler(replica, transactions, this.#uploads)
+    this.#quotas = quotas
+    this.#responses = new ResponseStream({
+      id,
+      channel,
+      isInProcess,
+      clock: replica.clock,
+      unreadBytes: quotas.unreadBytes,
+      unreadTimeoutMs: replica.limits.unreadTimeoutMs,
+    })
+    this.#uploads = new Uploads(quotas.uploads, replica.limits)
+    this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, channel.remotePeer)
+    this.#reads = new ReadHandler(replica, quotas)
+    this.#transactions = new TransactionHandler(
+      replica,
+      transactions,
+      this.#uploads,
+      quotas.openReads,
+      id,
+    )
     channel.onFrame((frame) => this.#onFrame(frame))
     void channel.closed.then(() => this.#onClosed())
   }
@@ -72,11 +95,22 @@ export class ClientConnection {
       return this.#channel.abort(cause as Error)
     }
     try {
+      if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
       this.#dispatch(request, responder)
     } catch (cause) {
       responder.fail(cause)
     }
     this.#replica.wake()
+  }
+
+  #admitLarge({ body }: ClientRequest, bytes: number, responder: Responder): void {
+    // Uploads have their own quota.
+    if (body.kind === 'importChunk') return
+    // The requests that fill the quota may wait for this transaction.
+    if (body.kind === 'step' && this.#transactions.isIdleWriter(body.value.transaction)) return
+    const { requestBytes } = this.#quotas
+    requestBytes.acquire(this.#responses.id, bytes)
+    responder.whenAnswered(() => requestBytes.release(this.#responses.id, bytes))
   }
 
   #dispatch({ id, group, timeoutMs, body }: ClientRequest, responder: Responder): void {
@@ -90,7 +124,9 @@ export class ClientConnection {
       case 'closeSession':
       case 'write':
       case 'outcome':
+        return this.#writes.handle(body, responder)
       case 'importChunk':
+        this.#transactions.touch()
         return this.#writes.handle(body, responder)
       case 'query':
       case 'export':
@@ -110,7 +146,13 @@ export class ClientConnection {
       case 'changeRole':
       case 'removeNode':
       case 'transferLeadership':
-        return handleAdminRequest(this.#replica, this.#channel.remotePeer, body, responder)
+        return handleAdminRequest(
+          this.#replica,
+          this.#quotas,
+          this.#channel.remotePeer,
+          body,
+          responder,
+        )
     }
   }
 
@@ -133,7 +175,7 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
 
 function tooManyRequests(): QuorumliteError {
   const message = `${STREAM_REQUESTS_MAX} requests are in flight on this stream`
-  return new QuorumliteError('TOO_MANY_REQUESTS', message)
+  return limitExceeded('TOO_MANY_REQUESTS', 'requestsPerStreamMax', message)
 }
 
 function unknownGroup(group: number): QuorumliteError {

@@ -1,5 +1,7 @@
 import { SequentialIdMap, type ClientRequest, type GrantCreditRequest } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
+import type { ClientQuotas } from './quotas/client-quotas.ts'
+import { QuerySlots } from './quotas/query-slots.ts'
 import type { Responder } from './responder.ts'
 import { ResultStream, type StreamedRead } from './result-stream.ts'
 
@@ -8,11 +10,14 @@ type Body = StreamedRead | Extract<ClientRequest['body'], { kind: 'waitFor' | 'l
 /** Reads of one client stream. */
 export class ReadHandler {
   readonly #replica: Replica
+  readonly #quotas: ClientQuotas
+  readonly #slots = new QuerySlots()
   /** Queries and exports, by request id. */
   readonly #streams = new SequentialIdMap<ResultStream>()
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, quotas: ClientQuotas) {
     this.#replica = replica
+    this.#quotas = quotas
   }
 
   handle(requestId: number, body: Body, timeoutMs: number, responder: Responder): void {
@@ -49,7 +54,14 @@ export class ReadHandler {
 
   #stream(requestId: number, read: StreamedRead, timeoutMs: number, responder: Responder): void {
     const onEnd = (): void => void this.#streams.delete(requestId)
-    const stream = new ResultStream(this.#replica, read, responder, onEnd)
+    const stream = new ResultStream(
+      this.#replica,
+      this.#quotas,
+      this.#slots,
+      read,
+      responder,
+      onEnd,
+    )
     this.#streams.set(requestId, stream)
     const fail = (error: unknown): void => stream.fail(error)
     try {

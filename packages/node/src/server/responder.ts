@@ -4,9 +4,12 @@ import {
   encodeClientResponse,
   errorToFailure,
   malformed,
+  limitExceeded,
   type ClientResponse,
 } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
+import { assert, type Clock } from '@quorumlite/runtime'
+import type { WriteOrigin } from '../replica/writes/write-operation.ts'
+import type { Quota } from './quotas/quota.ts'
 
 export type ResponseBody = ClientResponse['body']
 export type ChunkBody = Extract<ResponseBody, { kind: 'rows' | 'exportChunk' }>
@@ -17,49 +20,70 @@ export class Responder {
   readonly count: number
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
-  readonly #stream: ResponseStream
+  readonly stream: ResponseStream
   readonly #id: number
 
   constructor(stream: ResponseStream, id: number, count: number) {
     this.count = count
     this.isInProcess = stream.isInProcess
-    this.#stream = stream
+    this.stream = stream
     this.#id = id
   }
 
   send(body: ResponseBody): void {
-    void this.#stream.send(this.#id, this.count, body, true)
+    void this.stream.send(this.#id, this.count, body, true)
   }
 
   /** Returns a promise to wait for before the next chunk; undefined if the stream accepts more. */
   sendChunk(body: ChunkBody): Promise<void> | undefined {
-    return this.#stream.send(this.#id, this.count, body, body.value.last)
+    return this.stream.send(this.#id, this.count, body, body.value.last)
   }
 
   fail(error: unknown): void {
     const value = errorToFailure(error)
     for (let id = this.#id; id < this.#id + this.count; id++) {
-      void this.#stream.send(id, 1, { kind: 'failure', value }, true)
+      void this.stream.send(id, 1, { kind: 'failure', value }, true)
     }
+  }
+
+  /** Calls `then` after the last response, also if the stream is closed by then. */
+  whenAnswered(then: () => void): void {
+    this.stream.whenAnswered(this.#id + this.count - 1, then)
   }
 
   /** Responds to one of the coalesced writes. */
   at(position: number): Responder {
-    return new Responder(this.#stream, this.#id + position, 1)
+    return new Responder(this.stream, this.#id + position, 1)
   }
 }
 
-/** The responses on one client stream. */
-export class ResponseStream {
+export interface ResponseStreamOptions {
+  /** Unique on this node. */
+  readonly id: number
+  readonly channel: Channel
   readonly isInProcess: boolean
-  readonly #channel: Channel
-  /** Requests without their last response. */
-  readonly #inFlight = new SequentialIdMap<true>()
-  #drained: Promise<void> | undefined
+  readonly clock: Clock
+  readonly unreadBytes: Quota
+  readonly unreadTimeoutMs: number
+}
 
-  constructor(channel: Channel, isInProcess: boolean) {
-    this.#channel = channel
-    this.isInProcess = isInProcess
+const NO_LISTENERS: readonly (() => void)[] = []
+
+/** The responses on one client stream. */
+export class ResponseStream implements WriteOrigin {
+  readonly id: number
+  readonly isInProcess: boolean
+  readonly #options: ResponseStreamOptions
+  /** Requests without their last response, and what is called after it. */
+  readonly #inFlight = new SequentialIdMap<readonly (() => void)[]>()
+  #drained: Promise<void> | undefined
+  /** Sent since the channel is above its high-water mark. */
+  #unreadBytes = 0
+
+  constructor(options: ResponseStreamOptions) {
+    this.id = options.id
+    this.isInProcess = options.isInProcess
+    this.#options = options
   }
 
   get requestsInFlight(): number {
@@ -71,7 +95,7 @@ export class ResponseStream {
     for (let next = id; next < id + count; next++) {
       if (this.#inFlight.has(next)) throw malformed(`request id ${next} is in use`)
     }
-    for (let next = id; next < id + count; next++) this.#inFlight.set(next, true)
+    for (let next = id; next < id + count; next++) this.#inFlight.set(next, NO_LISTENERS)
     return new Responder(this, id, count)
   }
 
@@ -79,21 +103,47 @@ export class ResponseStream {
   send(id: number, count: number, body: ResponseBody, isLast: boolean): Promise<void> | undefined {
     if (!this.#inFlight.has(id)) assert(false, `request ${id} has one last response`)
     const frame = encodeClientResponse({ id, body })
-    if (isLast) for (let next = id; next < id + count; next++) this.#inFlight.delete(next)
-    if (this.#channel.send(frame)) return undefined
-    this.#drained ??= this.#waitUntilDrained()
+    if (!this.#options.channel.send(frame)) {
+      this.#unreadBytes += frame.length
+      this.#options.unreadBytes.add(this.id, frame.length)
+      this.#drained ??= this.#waitUntilDrained()
+    }
+    if (isLast) for (let next = id; next < id + count; next++) this.#end(next)
     return this.#drained
   }
 
+  whenAnswered(id: number, then: () => void): void {
+    const listeners = this.#inFlight.get(id)
+    if (listeners) this.#inFlight.set(id, [...listeners, then])
+    else then()
+  }
+
+  whenDrained(then: () => void): void {
+    if (this.#drained) void this.#drained.then(then)
+    else then()
+  }
+
+  #end(id: number): void {
+    const listeners = this.#inFlight.get(id) ?? NO_LISTENERS
+    this.#inFlight.delete(id)
+    for (const listener of listeners) listener()
+  }
+
   async #waitUntilDrained(): Promise<void> {
-    this.#channel.pause()
-    try {
-      await this.#channel.drained()
-    } catch {
-      // The channel is closed.
-      return
-    }
+    const { channel, clock, unreadBytes, unreadTimeoutMs } = this.#options
+    channel.pause()
+    const timer = clock.setTimer(unreadTimeoutMs, () => {
+      const message = `the client has left responses unread for ${unreadTimeoutMs} ms`
+      channel.abort(limitExceeded('TIMEOUT', 'unreadTimeoutMs', message))
+    })
+    const isOpen = await channel.drained().then(
+      () => true,
+      () => false,
+    )
+    timer.cancel()
+    unreadBytes.release(this.id, this.#unreadBytes)
+    this.#unreadBytes = 0
     this.#drained = undefined
-    this.#channel.resume()
+    if (isOpen) channel.resume()
   }
 }

@@ -10,11 +10,13 @@ import {
   type Rows,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
+import type { ClientQuotas } from './quotas/client-quotas.ts'
+import type { QuerySlots } from './quotas/query-slots.ts'
 import { requireDatabase } from './request-validation.ts'
 import type { ChunkBody, Responder } from './responder.ts'
 
-/** Chunks that are sent ahead if the client grants no credit. Bounds the memory that a slow stream takes. */
-const DEFAULT_WINDOW = 8
+/** Chunks that the SQL worker produces before they are sent, whatever credit the client grants. Bounds the memory of a read. */
+const CHUNKS_AHEAD_MAX = 4
 
 export type StreamedRead = Extract<ClientRequest['body'], { kind: 'query' | 'export' }>
 
@@ -27,37 +29,59 @@ interface ResultOrigin {
 /** The result of a query or an export, sent in chunks as the client grants credit for them. */
 export class ResultStream {
   readonly #replica: Replica
+  readonly #quotas: ClientQuotas
+  readonly #slots: QuerySlots
   readonly #read: StreamedRead
   readonly #responder: Responder
   readonly #onEnd: () => void
-  /** At the SQL worker. Undefined while the read waits for its consistency level. */
+  /** At the SQL worker. Undefined while the read waits for its consistency level or a slot. */
   #requestId: number | undefined
+  /** Set if the query needs a slot. */
+  #startInSlot: (() => void) | undefined
   #isCancelled = false
+  #hasFailed = false
+  /** The SQL worker may produce another chunk when the client has granted credit for it and an earlier one was sent. */
+  #credit: number
+  #freeChunks = CHUNKS_AHEAD_MAX
   /** Chunks for which the client may still grant credit. */
   #unacknowledged = 0
   #bytesSent = 0
-  #queue: ChunkBody[] = []
+  readonly #queue: ChunkBody[] = []
   #isSending = false
   #origin: ResultOrigin | undefined
 
-  constructor(replica: Replica, read: StreamedRead, responder: Responder, onEnd: () => void) {
+  constructor(
+    replica: Replica,
+    quotas: ClientQuotas,
+    slots: QuerySlots,
+    read: StreamedRead,
+    responder: Responder,
+    onEnd: () => void,
+  ) {
     this.#replica = replica
+    this.#quotas = quotas
+    this.#slots = slots
     this.#read = read
     this.#responder = responder
     this.#onEnd = onEnd
+    this.#credit = this.#clientGrantsCredit
+      ? Math.min(read.value.window, CHUNK_CREDIT_MAX)
+      : Infinity
   }
 
-  /** Throws QuorumliteError ABORTED, DATABASE_NOT_FOUND. */
+  /** Throws QuorumliteError ABORTED, DATABASE_NOT_FOUND, TOO_MANY_REQUESTS. */
   run(): void {
-    if (this.#isCancelled) throw new QuorumliteError('ABORTED', 'the read was cancelled')
+    if (this.#isCancelled) throw cancelled()
     const database = requireDatabase(this.#replica.state, this.#read.value.database)
     if (this.#read.kind === 'query') this.#query(database, this.#read.value.statement)
     else this.#export(database)
   }
 
   fail(error: unknown): void {
+    if (this.#hasFailed) return
+    this.#hasFailed = true
     this.#onEnd()
-    this.#queue = []
+    while (this.#queue.length > 0) this.#dequeue()
     this.#responder.fail(error)
   }
 
@@ -66,20 +90,42 @@ export class ResultStream {
     if (!this.#clientGrantsCredit) return
     const count = Math.min(chunks, this.#unacknowledged)
     this.#unacknowledged -= count
-    if (count > 0) this.#continue(count)
+    this.#credit += count
+    this.#continue()
   }
 
   cancel(): void {
     this.#isCancelled = true
     if (this.#requestId !== undefined) this.#replica.sql.cancel(this.#requestId)
+    else if (this.#startInSlot && this.#slots.withdraw(this.#startInSlot)) this.fail(cancelled())
   }
 
   #query(database: number, statement: Uint8Array): void {
-    const { points, sql } = this.#replica
-    const rows = points.query(database, statement)
+    const rows = this.#replica.points.query(database, statement)
     if (rows)
       return this.#sendRows({ ...rows, last: true, unfinished: false, ...this.#getOrigin() })
-    const command = { kind: 'query' as const, database, statement, credit: this.#windowMax }
+    if (this.#clientGrantsCredit) {
+      this.#countAsOpen()
+      return this.#queryWorker(database, statement)
+    }
+    this.#startInSlot = () => {
+      this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(this.#slots.release))
+      this.#queryWorker(database, statement)
+    }
+    this.#slots.acquire(this.#startInSlot)
+  }
+
+  /** The application decides when such a read ends, and may wait for another one first: so it is refused instead of delayed. */
+  #countAsOpen(): void {
+    const { openReads } = this.#quotas
+    const { id } = this.#responder.stream
+    openReads.acquire(id, 1)
+    this.#responder.whenAnswered(() => openReads.release(id, 1))
+  }
+
+  #queryWorker(database: number, statement: Uint8Array): void {
+    const { points, sql } = this.#replica
+    const command = { kind: 'query' as const, database, statement, credit: this.#takeCredit() }
     this.#requestId = sql.ask(command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
@@ -90,7 +136,8 @@ export class ResultStream {
   }
 
   #export(database: number): void {
-    const command = { kind: 'export' as const, database, credit: this.#windowMax }
+    this.#countAsOpen()
+    const command = { kind: 'export' as const, database, credit: this.#takeCredit() }
     this.#requestId = this.#replica.sql.ask(command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'exportChunk') return
@@ -117,14 +164,20 @@ export class ResultStream {
     return this.#read.value.window > 0
   }
 
-  get #windowMax(): number {
-    const { window } = this.#read.value
-    return this.#clientGrantsCredit ? Math.min(window, CHUNK_CREDIT_MAX) : DEFAULT_WINDOW
-  }
-
   /** A row that is too large for one frame is sent in several chunks. */
   #sendRows(rows: Rows): void {
+    if (this.#hasFailed) return
     const chunks = rowChunkCount(rows.cells.length)
+    // A read that has begun is bounded by its credit, except for large rows.
+    const isBounded = this.#bytesSent > 0 && chunks === 1
+    const refusal = isBounded
+      ? undefined
+      : this.#quotas.unreadBytes.refusal(this.#responder.stream.id)
+    if (refusal) {
+      this.cancel()
+      return this.fail(refusal)
+    }
+    this.#bytesSent += rows.cells.length
     if (chunks === 1) return this.#send({ kind: 'rows', value: rows })
     const part = { ...rows, rowCount: 0, last: false, unfinished: true }
     for (let i = 1; i < chunks; i++) {
@@ -143,24 +196,50 @@ export class ResultStream {
       return
     }
     this.#queue.push(chunk)
+    this.#quotas.unreadBytes.add(this.#responder.stream.id, bytesOf(chunk))
     if (!this.#isSending) void this.#sendQueued()
   }
 
   async #sendQueued(): Promise<void> {
     this.#isSending = true
-    for (let chunk = this.#queue.shift(); chunk; chunk = this.#queue.shift()) {
+    while (this.#queue.length > 0) {
+      const chunk = this.#dequeue()
       if (chunk.value.last) this.#onEnd()
       if (this.#clientGrantsCredit) this.#unacknowledged++
       const drained = this.#responder.sendChunk(chunk)
       if (drained) await drained
-      if (!this.#clientGrantsCredit) this.#continue(1)
+      this.#freeChunks++
+      this.#continue()
     }
     this.#isSending = false
   }
 
-  /** Lets the SQL worker send `count` more chunks. */
-  #continue(count: number): void {
-    const requestId = this.#requestId
-    if (requestId !== undefined) this.#replica.sql.send({ kind: 'grantCredit', requestId, count })
+  #dequeue(): ChunkBody {
+    const chunk = this.#queue.shift()!
+    this.#quotas.unreadBytes.release(this.#responder.stream.id, bytesOf(chunk))
+    return chunk
   }
+
+  /** Returns how many more chunks the SQL worker may produce. */
+  #takeCredit(): number {
+    const count = Math.min(this.#credit, this.#freeChunks)
+    this.#credit -= count
+    this.#freeChunks -= count
+    return count
+  }
+
+  #continue(): void {
+    const requestId = this.#requestId
+    if (requestId === undefined) return
+    const count = this.#takeCredit()
+    if (count > 0) this.#replica.sql.send({ kind: 'grantCredit', requestId, count })
+  }
+}
+
+function bytesOf({ kind, value }: ChunkBody): number {
+  return (kind === 'rows' ? value.cells : value.data).length
+}
+
+function cancelled(): QuorumliteError {
+  return new QuorumliteError('ABORTED', 'the read was cancelled')
 }

@@ -10,8 +10,8 @@ import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
+import { ClientQuotas } from './quotas/client-quotas.ts'
 import { TransactionRegistry } from './transaction-registry.ts'
-import { UploadBudget } from './uploads.ts'
 
 export interface StreamListenerOptions {
   readonly transport: Transport
@@ -22,15 +22,16 @@ export interface StreamListenerOptions {
 /** Accepts the streams that clients and other nodes open to this node. */
 export class StreamListener {
   readonly transactions: TransactionRegistry = new TransactionRegistry()
-  readonly uploads: UploadBudget
+  readonly quotas: ClientQuotas
   readonly #options: StreamListenerOptions
   readonly #connections = new Set<ClientConnection>()
+  #nextStreamId = 1
   #closed: Error | undefined
 
   constructor(options: StreamListenerOptions) {
     this.#options = options
-    const { limits, sql } = options.replica
-    this.uploads = new UploadBudget(limits.uploadBytesMax)
+    const { sql } = options.replica
+    this.quotas = new ClientQuotas(options.replica)
     sql.on('transactionEnded', ({ transaction, failure }) =>
       this.transactions.end(transaction, failureToError(failure)),
     )
@@ -54,8 +55,15 @@ export class StreamListener {
   serve(channel: Channel, isInProcess: boolean): void {
     if (this.#closed) return channel.abort(this.#closed)
     const { replica } = this.#options
-    const { transactions, uploads: uploadBudget } = this
-    const options = { channel, replica, transactions, uploadBudget, isInProcess }
+    const { transactions, quotas } = this
+    const options = {
+      id: this.#nextStreamId++,
+      channel,
+      replica,
+      transactions,
+      quotas,
+      isInProcess,
+    }
     const connection = new ClientConnection(options)
     this.#connections.add(connection)
     void channel.closed.then(() => this.#connections.delete(connection))

@@ -1,6 +1,8 @@
 import {
   QuorumliteError,
   failureToError,
+  TRANSACTIONS_PER_STREAM_MAX,
+  limitExceeded,
   type BeginRequest,
   type ClientRequest,
   type CommitRequest,
@@ -8,10 +10,11 @@ import {
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import type { Quota } from './quotas/quota.ts'
+import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireDatabase } from './request-validation.ts'
 import type { Responder } from './responder.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
-import type { Uploads } from './uploads.ts'
 import { respondWith } from './write-handler.ts'
 
 type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' | 'rollback' }>
@@ -19,7 +22,12 @@ type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' |
 interface OpenTransaction {
   readonly database: number
   readonly readOnly: boolean
+  /** Statements that are not answered. */
+  steps: number
 }
+
+/** Statements of a transaction in flight. The driver sends one at a time. */
+export const STEPS_PER_TRANSACTION_MAX = 4
 
 /** Errors of ended transactions that are kept for one stream until the client asks for them. */
 const ENDED_MAX = 256
@@ -32,15 +40,25 @@ export class TransactionHandler {
   readonly #replica: Replica
   readonly #registry: TransactionRegistry
   readonly #uploads: Uploads
+  readonly #openReads: Quota
+  readonly #stream: number
   readonly #open = new Map<number, OpenTransaction>()
   /** Why the SQL worker ended a transaction, for the next request about it. */
   readonly #ended = new Map<number, QuorumliteError>()
   #closed = false
 
-  constructor(replica: Replica, registry: TransactionRegistry, uploads: Uploads) {
+  constructor(
+    replica: Replica,
+    registry: TransactionRegistry,
+    uploads: Uploads,
+    openReads: Quota,
+    stream: number,
+  ) {
     this.#replica = replica
     this.#registry = registry
     this.#uploads = uploads
+    this.#openReads = openReads
+    this.#stream = stream
   }
 
   handle(body: Body, timeoutMs: number, responder: Responder): void {
@@ -56,13 +74,25 @@ export class TransactionHandler {
     }
   }
 
+  /** Whether this is a write transaction in which no statement runs. */
+  isIdleWriter(transaction: number): boolean {
+    const open = this.#open.get(transaction)
+    return open !== undefined && !open.readOnly && open.steps === 0
+  }
+
+  /** A chunk was uploaded. It may be part of the next statement of a transaction, which is then not idle. */
+  touch(): void {
+    for (const [transaction, { readOnly }] of this.#open) {
+      if (!readOnly) this.#replica.sql.send({ kind: 'touchTransaction', transaction })
+    }
+  }
+
   close(): void {
     this.#closed = true
     for (const transaction of this.#open.keys()) {
-      this.#registry.close(transaction)
+      this.#forget(transaction)
       this.#replica.sql.ask({ kind: 'rollback', transaction }, () => undefined)
     }
-    this.#open.clear()
   }
 
   #begin(request: BeginRequest, timeoutMs: number, responder: Responder): void {
@@ -80,14 +110,16 @@ export class TransactionHandler {
     responder: Responder,
   ): void {
     // The stream may have closed while a read-only transaction waited for its consistency level.
-    if (this.#closed) return
+    if (this.#closed) throw new QuorumliteError('CLOSED', 'the stream was closed')
     const { state, sql, reads, nodeId, clock, limits } = this.#replica
     const database = requireDatabase(state, name)
+    if (readOnly) this.#openReads.acquire(this.#stream, 1)
+    else this.#checkWriters(database)
     const transaction = this.#registry.open((error) => this.#onEnded(transaction, error))
-    this.#open.set(transaction, { database, readOnly })
+    this.#open.set(transaction, { database, readOnly, steps: 0 })
     let timedOut = false
     const requestId: number = sql.ask(
-      { kind: 'begin', transaction, database, readOnly },
+      { kind: 'begin', transaction, database, readOnly, stream: this.#stream },
       (report) => {
         timer.cancel()
         if (report.kind === 'begun') {
@@ -107,11 +139,27 @@ export class TransactionHandler {
     })
   }
 
+  #checkWriters(database: number): void {
+    let count = 0
+    for (const open of this.#open.values())
+      if (open.database === database && !open.readOnly) count++
+    if (count < TRANSACTIONS_PER_STREAM_MAX) return
+    const message = `${count} transactions of this client hold or wait for the database`
+    throw limitExceeded('TOO_MANY_REQUESTS', 'transactionsPerStreamMax', message)
+  }
+
   #step({ transaction, statement }: StepRequest, responder: Responder): void {
-    this.#assertOpen(transaction)
-    const encoded = 'upload' in statement ? this.#uploads.take(statement.upload) : statement
+    const open = this.#requireOpen(transaction)
+    if (open.steps >= STEPS_PER_TRANSACTION_MAX) {
+      const message = `${open.steps} statements of the transaction are not answered`
+      throw limitExceeded('TOO_MANY_REQUESTS', 'stepsPerTransactionMax', message)
+    }
+    const encoded =
+      'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
     const command = { kind: 'step' as const, transaction, statement: encoded }
+    open.steps++
     this.#replica.sql.ask(command, (report) => {
+      open.steps--
       if (report.kind === 'stepped') {
         return responder.send({ kind: 'stepResult', value: report.result })
       }
@@ -151,20 +199,22 @@ export class TransactionHandler {
   }
 
   #onEnded(transaction: number, error: QuorumliteError): void {
-    this.#open.delete(transaction)
+    this.#forget(transaction)
     this.#ended.set(transaction, error)
     if (this.#ended.size <= ENDED_MAX) return
     const [oldest] = this.#ended.keys()
     if (oldest !== undefined) this.#ended.delete(oldest)
   }
 
-  #assertOpen(transaction: number): void {
-    if (this.#open.has(transaction)) return
+  #requireOpen(transaction: number): OpenTransaction {
+    const open = this.#open.get(transaction)
+    if (open) return open
     const error = this.#ended.get(transaction)
     throw error ?? new QuorumliteError('TRANSACTION_LOST', `transaction ${transaction} is not open`)
   }
 
   #forget(transaction: number): void {
+    if (this.#open.get(transaction)?.readOnly) this.#openReads.release(this.#stream, 1)
     this.#open.delete(transaction)
     this.#registry.close(transaction)
   }

@@ -11,9 +11,10 @@ import {
 import type { Replica } from '../replica/replica.ts'
 import type { Respond } from '../replica/writes/pending-writes.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import type { SessionQuota } from './quotas/session-quota.ts'
+import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
 import type { Responder } from './responder.ts'
-import type { Uploads } from './uploads.ts'
 
 type Body = Extract<
   ClientRequest['body'],
@@ -30,10 +31,15 @@ const SESSION_TTL_MS_DEFAULT = 10 * 60_000
 export class WriteHandler {
   readonly #replica: Replica
   readonly #uploads: Uploads
+  readonly #sessions: SessionQuota
+  readonly #peer: string
 
-  constructor(replica: Replica, uploads: Uploads) {
+  /** `peer`: the peer id of the client. */
+  constructor(replica: Replica, uploads: Uploads, sessions: SessionQuota, peer: string) {
     this.#replica = replica
     this.#uploads = uploads
+    this.#sessions = sessions
+    this.#peer = peer
   }
 
   handle(body: Body, responder: Responder): void {
@@ -56,7 +62,7 @@ export class WriteHandler {
 
   #write({ request, operation }: WriteRequest, responder: Responder): void {
     // Takes an upload immediately: the client may reuse its number after the response.
-    const validated = this.#toOperation(operation)
+    const validated = this.#toOperation(operation, responder)
     const submit = (): void => this.#submit(request, validated, responder)
     if (operation.kind !== 'import' || !operation.value.create) return submit()
     const { database } = operation.value
@@ -69,12 +75,17 @@ export class WriteHandler {
       .catch((cause: unknown) => responder.fail(cause))
   }
 
-  #toOperation(operation: WriteRequest['operation']): WriteOperation {
+  #toOperation(operation: WriteRequest['operation'], responder: Responder): WriteOperation {
+    const origin = responder.stream
     switch (operation.kind) {
       case 'execute':
-        return { kind: 'execute', writes: operation.value }
+        return { kind: 'execute', writes: operation.value, origin }
       case 'executeUploaded':
-        return { kind: 'execute', writes: decodeBatch(this.#uploads.take(operation.value.upload)) }
+        return {
+          kind: 'execute',
+          writes: decodeBatch(this.#uploads.take(operation.value.upload, responder)),
+          origin,
+        }
       case 'createDatabase': {
         const { name, ifNotExists } = operation.value
         checkDatabaseName(name)
@@ -91,7 +102,7 @@ export class WriteHandler {
         return { kind: 'dropDatabase', ...operation.value }
       case 'import': {
         const { database, upload } = operation.value
-        return { kind: 'import', database, file: this.#uploads.take(upload) }
+        return { kind: 'import', database, file: this.#uploads.take(upload, responder), origin }
       }
     }
   }
@@ -102,14 +113,10 @@ export class WriteHandler {
   }
 
   #openSession(requestedTtlMs: number, responder: Responder): void {
-    const { state, limits, writes, reads } = this.#replica
+    const { reads } = this.#replica
     const wanted = requestedTtlMs === 0 ? SESSION_TTL_MS_DEFAULT : requestedTtlMs
     const ttlMs = Math.min(SESSION_TTL_MS_MAX, Math.max(SESSION_TTL_MS_MIN, wanted))
-    const { count } = state.sessions
-    if (count >= limits.sessionsMax) {
-      throw new QuorumliteError('TOO_MANY_REQUESTS', `${count} sessions are open`)
-    }
-    writes.proposeInternal({ kind: 'openSession', value: { ttlMs } }).then(
+    this.#sessions.open(this.#peer, ttlMs).then(
       (session) => {
         const position = reads.positionAt(session)
         responder.send({ kind: 'sessionOpened', value: { session, ttlMs, position } })

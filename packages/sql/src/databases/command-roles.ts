@@ -50,6 +50,8 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'rollback':
     case 'grantCredit':
     case 'cancel':
+    case 'resumeStream':
+    case 'touchTransaction':
     case 'pinDatabases':
     case 'readPinnedPages':
     case 'unpinDatabases':

@@ -51,6 +51,8 @@ const ROWIDS_HINT =
 const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
+const QUERY_MEMORY_HINT =
+  'Sort or group fewer rows, add an index, or give queries more memory (limit readerMemoryBytesMax).'
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 
@@ -196,6 +198,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
       }
       return because(source.capacity?.fullError()) ?? refuse('DATABASE_FULL')
     case SQLITE_NOMEM:
+      if (source.readOnly) return refuse('SQL_ERROR', QUERY_MEMORY_HINT)
       return because(source.capacity?.noMemoryError()) ?? refuse('SQL_ERROR')
     default:
       if (error.message === SCHEMA_WRITE) return refuse('STATEMENT_REFUSED', SCHEMA_WRITE_HINT)

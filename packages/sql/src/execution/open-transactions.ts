@@ -1,10 +1,11 @@
 import type { Timer } from '@quorumlite/runtime'
 import {
-  QuorumliteError,
   decodeStatement,
   errorToFailure,
+  limitExceeded,
   type Failure,
   type Statement,
+  type QuorumliteError,
 } from '@quorumlite/wire'
 import type { StepCommand } from '../protocol/request-messages.ts'
 import type { SendReaderReport } from '../protocol/reader-thread-messages.ts'
@@ -17,6 +18,8 @@ export interface OpenTransaction {
   readonly transaction: number
   step(requestId: number, statement: Statement): void
   commit(requestId: number): void
+  /** Starts the idle time again, if the transaction has a limit for it. */
+  touch?(): void
   /** Rolls back without a report. */
   rollback(): void
 }
@@ -58,6 +61,10 @@ export class OpenTransactions {
     open.step(requestId, decoded)
   }
 
+  touch(transaction: number): void {
+    this.#open.get(transaction)?.touch?.()
+  }
+
   commit(requestId: number, transaction: number): void {
     const open = this.#open.get(transaction)
     if (open) open.commit(requestId)
@@ -76,26 +83,33 @@ export class OpenTransactions {
   }
 }
 
+/** How often an idle transaction checks whether another client waits. */
+const CONTENTION_CHECK_MS = 100
+
 /** Ends an interactive transaction that is idle or open for too long. */
 export class TransactionDeadline {
   readonly #scheduler: Scheduler
   readonly #limits: SqlLimits
+  readonly #isContended: () => boolean
   readonly #onTimeout: (error: QuorumliteError) => void
   readonly #endsAtMs: number
   #idleSinceMs: number
   #timer: Timer
+  #isCancelled = false
 
   constructor(
     scheduler: Scheduler,
     limits: SqlLimits,
+    isContended: () => boolean,
     onTimeout: (error: QuorumliteError) => void,
   ) {
     this.#scheduler = scheduler
     this.#limits = limits
+    this.#isContended = isContended
     this.#onTimeout = onTimeout
     this.#idleSinceMs = scheduler.clock.nowMs()
     this.#endsAtMs = this.#idleSinceMs + limits.transactionTotalMs
-    this.#timer = scheduler.setTimer(limits.transactionIdleMs, () => this.#check())
+    this.#timer = this.#schedule()
   }
 
   /** The transaction was used: its idle time starts again. */
@@ -104,23 +118,40 @@ export class TransactionDeadline {
   }
 
   cancel(): void {
+    this.#isCancelled = true
     this.#timer.cancel()
   }
 
+  #schedule(): Timer {
+    const scheduler = this.#scheduler
+    const { transactionIdleMs, contendedTransactionIdleMs } = this.#limits
+    const nowMs = scheduler.clock.nowMs()
+    const contendedAtMs = Math.max(
+      this.#idleSinceMs + contendedTransactionIdleMs,
+      nowMs + CONTENTION_CHECK_MS,
+    )
+    const atMs = Math.min(contendedAtMs, this.#idleSinceMs + transactionIdleMs, this.#endsAtMs)
+    // Messages are read first: the next statement may have arrived while this thread was busy.
+    return scheduler.setTimer(atMs - nowMs, () => scheduler.defer(() => this.#check()))
+  }
+
   #check(): void {
-    const { transactionIdleMs, transactionTotalMs } = this.#limits
+    if (this.#isCancelled) return
+    const { transactionIdleMs, contendedTransactionIdleMs } = this.#limits
     const nowMs = this.#scheduler.clock.nowMs()
-    const nextMs = Math.min(this.#idleSinceMs + transactionIdleMs, this.#endsAtMs)
-    if (nowMs < nextMs) {
-      this.#timer = this.#scheduler.setTimer(nextMs - nowMs, () => this.#check())
-    } else if (nowMs >= this.#endsAtMs) {
-      this.#onTimeout(timeout(`it was open for ${transactionTotalMs} ms`))
+    if (nowMs >= this.#endsAtMs) {
+      this.#timeOut('transactionTotalMs', 'it was open')
+    } else if (nowMs >= this.#idleSinceMs + transactionIdleMs) {
+      this.#timeOut('transactionIdleMs', 'it was idle')
+    } else if (nowMs >= this.#idleSinceMs + contendedTransactionIdleMs && this.#isContended()) {
+      this.#timeOut('contendedTransactionIdleMs', 'another client waits, and it was idle')
     } else {
-      this.#onTimeout(timeout(`it was idle for ${transactionIdleMs} ms`))
+      this.#timer = this.#schedule()
     }
   }
-}
 
-function timeout(why: string): QuorumliteError {
-  return new QuorumliteError('TRANSACTION_TIMEOUT', `the transaction was rolled back: ${why}`)
+  #timeOut(limit: keyof SqlLimits, why: string): void {
+    const message = `the transaction was rolled back: ${why} for ${this.#limits[limit]} ms`
+    this.#onTimeout(limitExceeded('TRANSACTION_TIMEOUT', limit, message))
+  }
 }

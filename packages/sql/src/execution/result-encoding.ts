@@ -1,11 +1,12 @@
 import {
   COLUMNS_MAX,
-  QuorumliteError,
   encodeIntegerCell,
   encodeRecordedResult,
   encodeStatementResult,
+  limitExceeded,
   type Failure,
   type StatementResult,
+  type QuorumliteError,
 } from '@quorumlite/wire'
 
 const NO_BYTES = new Uint8Array(0)
@@ -33,7 +34,7 @@ export class ResultBudget {
 
   exceeded(): QuorumliteError {
     const message = `the result is larger than ${this.#bytesMax} bytes`
-    return new QuorumliteError('RESULT_TOO_LARGE', message)
+    return limitExceeded('RESULT_TOO_LARGE', 'resultBytesMax', message)
   }
 }
 

@@ -40,11 +40,13 @@ export interface SqlLimits {
   /** What a query returns in one time slice. */
   readonly sliceRowsMax: number
   readonly sliceBytes: number
-  /** Commits that wait for their quorum. Writer queues pause above it. */
+  /** Commits that wait for their quorum. Writer queues pause above it, because the next write would wait behind them. */
   readonly speculativeBytesMax: number
   /** An interactive write transaction blocks other writes: its idle time and its total time. */
   readonly transactionIdleMs: number
   readonly transactionTotalMs: number
+  /** Its idle time while a request of another client stream waits for the writer. */
+  readonly contendedTransactionIdleMs: number
   /** The age of a query or a read-only transaction, whose snapshot keeps old pages in memory. */
   readonly snapshotAgeMaxMs: number
   /** An export takes as long as its reader. Usually `snapshotBytesMax` ends it first. */
@@ -92,9 +94,10 @@ export const DEFAULT_SQL_LIMITS: SqlLimits = checkedSqlLimits({
   sliceMs: 10,
   sliceRowsMax: 1_024,
   sliceBytes: ROWS_CHUNK_BYTES,
-  speculativeBytesMax: 64 * MIB,
+  speculativeBytesMax: 8 * MIB,
   transactionIdleMs: 5_000,
   transactionTotalMs: 30_000,
+  contendedTransactionIdleMs: 1_500,
   snapshotAgeMaxMs: 60_000,
   exportAgeMaxMs: 3_600_000,
   snapshotBytesMax: 512 * MIB,

@@ -34,6 +34,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(command.session ?? 0)
         writer.count(command.count)
         writer.bytes(command.statements)
+        writer.number(command.stream ?? 0)
         return true
       case 'publishCommit':
         writer.u8(Tag.publishCommit)
@@ -77,6 +78,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           session: reader.number(),
           count: reader.count(),
           statements: reader.bytes(),
+          stream: reader.number() || undefined,
         }
       case Tag.publishCommit:
         return { kind: 'publishCommit', database: reader.number(), speculation: reader.number() }

@@ -13,6 +13,8 @@ export type RequestCommand =
   | ExportCommand
   | GrantCreditCommand
   | CancelCommand
+  | ResumeStreamCommand
+  | TouchTransactionCommand
 
 export type RequestReport =
   | Executed
@@ -39,8 +41,14 @@ export interface Execution {
   readonly speculation: number
 }
 
+/** A command that may wait for the writer of a database. */
+export interface FromStream {
+  /** The id of the client stream, from 1. Streams take turns at the writer. */
+  readonly stream?: number | undefined
+}
+
 /** One write, or coalesced writes. Answer: `executed`, `refused`, or `writesSplit`. */
-export interface ExecuteCommand {
+export interface ExecuteCommand extends FromStream {
   readonly kind: 'execute'
   readonly requestId: number
   readonly database: number
@@ -76,7 +84,7 @@ export interface ExecutedAnswer {
 }
 
 /** Replaces the content of a database by that of an SQLite file. Answer: as for `execute`. */
-export interface ImportCommand {
+export interface ImportCommand extends FromStream {
   readonly kind: 'import'
   readonly requestId: number
   readonly database: number
@@ -86,7 +94,7 @@ export interface ImportCommand {
   readonly failure?: Failure | undefined
 }
 /** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; or `refused`. */
-export interface BeginCommand {
+export interface BeginCommand extends FromStream {
   readonly kind: 'begin'
   readonly requestId: number
   readonly transaction: number
@@ -144,6 +152,20 @@ export interface GrantCreditCommand {
 export interface CancelCommand {
   readonly kind: 'cancel'
   readonly requestId: number
+}
+/**
+ * After a result above `KEPT_RESULT_BYTES_MAX`, the writer runs nothing more of that stream until this command, or until
+ * speculative commits are aborted. No answer.
+ */
+export interface ResumeStreamCommand {
+  readonly kind: 'resumeStream'
+  readonly database: number
+  readonly stream: number
+}
+/** The idle time of a transaction starts again. No answer. */
+export interface TouchTransactionCommand {
+  readonly kind: 'touchTransaction'
+  readonly transaction: number
 }
 
 /** The request has changed nothing. The code says why, for example NOT_LEADER or TRANSACTION_LOST. */

@@ -1,5 +1,5 @@
 import type { Connection } from '@quorumlite/sqlite'
-import { QuorumliteError } from '@quorumlite/wire'
+import { limitExceeded } from '@quorumlite/wire'
 import { connectOrRefuse } from '../execution/errors.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { ReadableStore } from './snapshot-registry.ts'
@@ -30,7 +30,7 @@ export class ConnectionPool {
     const { readersMax } = this.#limits
     if (this.#acquired >= readersMax) {
       const message = `${readersMax} reads of this database are running`
-      throw new QuorumliteError('TOO_MANY_REQUESTS', message)
+      throw limitExceeded('TOO_MANY_REQUESTS', 'readersMax', message)
     }
     const connection =
       (fresh ? undefined : this.#takeIdle()) ??

@@ -1,6 +1,6 @@
 import type { Connection, ConnectOptions, PageStore, StoreInfo } from '@quorumlite/sqlite'
 import type { Timer } from '@quorumlite/runtime'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
+import { PAGE_BYTES, QuorumliteError, limitExceeded } from '@quorumlite/wire'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
@@ -161,10 +161,10 @@ export function outOfMemory(): QuorumliteError {
 
 function tooOld(ageMaxMs: number): QuorumliteError {
   const message = `the snapshot was closed: it was open for ${ageMaxMs} ms`
-  return new QuorumliteError('SNAPSHOT_TOO_OLD', message)
+  return limitExceeded('SNAPSHOT_TOO_OLD', 'snapshotAgeMaxMs', message)
 }
 
 function tooExpensive(): QuorumliteError {
   const message = 'the snapshot was closed: too much has changed since it was opened'
-  return new QuorumliteError('SNAPSHOT_TOO_OLD', message)
+  return limitExceeded('SNAPSHOT_TOO_OLD', 'snapshotBytesMax', message)
 }

@@ -19,6 +19,10 @@ export interface SqlOptions {
     readonly fragmentBytesMax: number
     /** A database that was not used for so long may be evicted. */
     readonly evictIdleMs: number
+    /** Idle time of a write transaction while another client waits. */
+    readonly contendedTransactionIdleMs: number
+    /** Page caches and sorting of one reader thread. */
+    readonly readerMemoryBytesMax: number
   }
 }
 

@@ -254,7 +254,7 @@ export class SqlService {
         return this.#withDatabase(command, (database) => {
           const { requestId, transaction, readOnly } = command
           if (readOnly) return this.#reads.begin(requestId, transaction, database)
-          database.writer.enqueue({ kind: 'begin', requestId, transaction })
+          database.writer.enqueue(command)
         })
       case 'step':
         if (this.#threads?.forward(command)) return
@@ -278,6 +278,10 @@ export class SqlService {
       case 'cancel':
         if (this.#threads?.forward(command)) return
         return this.#cancel(command.requestId)
+      case 'resumeStream':
+        return databases.find(command.database)?.writer.resumeStream(command.stream)
+      case 'touchTransaction':
+        return this.#transactions.touch(command.transaction)
       case 'publishCommit':
         return databases.get(command.database).writer.publish(command.speculation)
       case 'applyCommit':

@@ -79,13 +79,14 @@ export class SqlSupervisor {
     const { options, clock, startReader, storeListener } = this.#options
     const { pipeline, readerThreads: threadsMax } = options
     const { memoryBytesMax, fragmentBytesMax, evictIdleMs } = options.limits
+    const { contendedTransactionIdleMs, readerMemoryBytesMax } = options.limits
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
       port: this.#port,
       engine,
       clock,
       pipeline,
-      limits: { fragmentBytesMax, evictIdleMs },
+      limits: { fragmentBytesMax, evictIdleMs, contendedTransactionIdleMs, readerMemoryBytesMax },
       readerThreads: startReader && threadsMax > 0 ? { threadsMax, start: startReader } : undefined,
       storeListener: this.#hostPort
         ? connectHostThread(this.#hostPort, engine, (database) => this.loadDatabase(database))

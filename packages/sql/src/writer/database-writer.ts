@@ -2,6 +2,7 @@ import type { PageStore } from '@quorumlite/sqlite'
 import {
   decodeWrites,
   encodeResultList,
+  KEPT_RESULT_BYTES_MAX,
   type Failure,
   type Statement,
   type StatementBatch,
@@ -75,7 +76,11 @@ export class DatabaseWriter implements TransactionHost {
 
   /** Requests run or wait. */
   get isBusy(): boolean {
-    return this.#isRunning || this.#transaction !== undefined || this.#queue.first !== undefined
+    return this.#isRunning || this.#transaction !== undefined || !this.#queue.isEmpty
+  }
+
+  get isContended(): boolean {
+    return this.#queue.isContended
   }
 
   /** No request and no commit is incomplete. */
@@ -89,7 +94,7 @@ export class DatabaseWriter implements TransactionHost {
     else this.run()
   }
 
-  execute({ requestId, session = 0, ...encoded }: ExecuteCommand): void {
+  execute({ requestId, session = 0, stream, ...encoded }: ExecuteCommand): void {
     let writes: StatementBatch[]
     try {
       writes = decodeWrites(encoded)
@@ -100,7 +105,12 @@ export class DatabaseWriter implements TransactionHost {
         failure: toStatementFailure(error, {}),
       })
     }
-    this.enqueue({ kind: 'execute', requestId, session, writes })
+    this.enqueue({ kind: 'execute', requestId, session, writes, stream })
+  }
+
+  resumeStream(stream: number): void {
+    this.#queue.resume(stream)
+    this.#runAtSliceEnd()
   }
 
   /** Closes the connection if the database is idle. Returns whether it did. */
@@ -121,6 +131,9 @@ export class DatabaseWriter implements TransactionHost {
   run(): void {
     this.#refusePaused()
     while (!this.#held && !this.#closed) {
+      const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
+      if (isFull || this.#transaction) return this.#queue.endTurn()
+      this.#queue.startTurn()
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
@@ -182,6 +195,7 @@ export class DatabaseWriter implements TransactionHost {
   abort(epoch: number): void {
     this.#held = true
     this.#epoch = epoch
+    this.#queue.resumeAll()
     this.#endTransaction(failure('TRANSACTION_LOST', 'an earlier commit was aborted'))
     this.store.abort()
     this.#speculation.reset()
@@ -257,11 +271,10 @@ export class DatabaseWriter implements TransactionHost {
   }
 
   #mayRun(task: WriterTask): boolean {
-    if (this.services.leadership.term === 0 || this.#transaction) return false
+    if (this.services.leadership.term === 0) return false
     // A transaction must not show rows that can still be aborted. An import can only be aborted
     // alone.
-    if (task.kind !== 'execute' || !this.services.pipeline) return this.#speculation.isEmpty
-    return this.#speculation.bytes < this.services.limits.speculativeBytesMax
+    return (task.kind === 'execute' && this.services.pipeline) || this.#speculation.isEmpty
   }
 
   /** Refuses the task and returns false if there is no memory for a connection. */
@@ -371,6 +384,7 @@ export class DatabaseWriter implements TransactionHost {
       task.runsAgain = true
       this.#queue.putBack(task)
     } else {
+      if (outcome.result.length > KEPT_RESULT_BYTES_MAX) this.#queue.suspend(task.stream)
       this.reportExecuted(task.requestId, outcome)
     }
     if (!outcome.wasStopped) return
@@ -389,6 +403,7 @@ export class DatabaseWriter implements TransactionHost {
   }
 
   #runNextSlice(): void {
+    this.#queue.endTurn()
     this.#held = true
     this.services.scheduler.defer(() => {
       this.#held = false

@@ -1,5 +1,12 @@
 import type { PageStore } from '@quorumlite/sqlite'
-import { PAGE_BYTES, QuorumliteError, databaseFull, memoryLow, sizeOf } from '@quorumlite/wire'
+import {
+  PAGE_BYTES,
+  databaseFull,
+  memoryLow,
+  sizeOf,
+  limitExceeded,
+  type QuorumliteError,
+} from '@quorumlite/wire'
 import type { CapacityErrors } from '../execution/errors.ts'
 import { heapCapacity, type HeapCapacity } from '../execution/heap-usage.ts'
 import type { WriterServices } from './writer-services.ts'
@@ -98,8 +105,9 @@ export class GrowthLimits implements CapacityErrors {
         this.#growthPages,
       )
     }
-    throw new QuorumliteError(
+    throw limitExceeded(
       'TRANSACTION_TOO_LARGE',
+      'transactionBytesMax',
       `${what}, more than the ${sizeOf(transactionPagesMax)} of one transaction`,
       {
         hint: 'Free pages are used again without it. To make the file smaller, copy the rows into a new database.',
@@ -126,8 +134,9 @@ export class GrowthLimits implements CapacityErrors {
 
 function transactionTooLarge(pagesMax: number): QuorumliteError {
   const mib = Math.floor((pagesMax * PAGE_BYTES) / (1024 * 1024))
-  return new QuorumliteError(
+  return limitExceeded(
     'TRANSACTION_TOO_LARGE',
+    'transactionBytesMax',
     `the transaction would write more than ${pagesMax} pages (${mib} MiB)`,
     { hint: 'Write less in one transaction: several smaller ones, for example by ranges of keys.' },
   )

@@ -19,6 +19,8 @@ import type { WriterServices } from './writer-services.ts'
 export interface TransactionHost {
   readonly services: WriterServices
   readonly growth: GrowthLimits
+  /** A request of another client stream waits for the writer. */
+  readonly isContended: boolean
   /** The transaction has ended: the next request may use the writer. */
   onTransactionEnd(): void
   reportExecuted(requestId: number, outcome: WriteOutcome): void
@@ -39,8 +41,11 @@ export class WriteTransaction implements OpenTransaction {
     this.#runner = new StatementRunner(writer, 'interactive')
     writer.begin()
     const { scheduler, limits, transactions } = host.services
-    this.#deadline = new TransactionDeadline(scheduler, limits, (error) =>
-      transactions.end(this, error),
+    this.#deadline = new TransactionDeadline(
+      scheduler,
+      limits,
+      () => host.isContended,
+      (error) => transactions.end(this, error),
     )
     transactions.add(this)
   }
@@ -49,7 +54,6 @@ export class WriteTransaction implements OpenTransaction {
   step(requestId: number, statement: Statement): void {
     const { services, growth } = this.#host
     const { stepResultBytesMax } = services.limits
-    this.#deadline.touch()
     growth.refresh()
     try {
       const budget = new ResultBudget(stepResultBytesMax)
@@ -65,6 +69,11 @@ export class WriteTransaction implements OpenTransaction {
       // After the end, so that the node knows its reason when the next request arrives.
       services.report({ kind: 'refused', requestId, failure })
     }
+    this.touch()
+  }
+
+  touch(): void {
+    this.#deadline.touch()
   }
 
   commit(requestId: number): void {

@@ -1,4 +1,5 @@
 import type { Failure, StatementBatch } from '@quorumlite/wire'
+import type { FromStream } from '../protocol/request-messages.ts'
 
 /** A request that waits for the writer of a database. */
 export type WriterTask = (
@@ -20,19 +21,38 @@ export type WriterTask = (
       readonly failure?: Failure | undefined
     }
   | { readonly kind: 'begin'; readonly requestId: number; readonly transaction: number }
-) & {
-  /** It failed because memory was low, and runs once more. */
-  runsAgain?: boolean
-}
+) &
+  FromStream & {
+    /** It failed because memory was low, and runs once more. */
+    runsAgain?: boolean
+  }
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
 
 const COMPACT_AT = 1024
 
-/** A FIFO queue from which cancelled tasks can be removed. */
+/** A write with more bytes of parameters takes long to replicate. */
+const SHORT_WRITE_BYTES_MAX = 1024 * 1024
+
+/** The requests that wait for one writer. They run in order of arrival until the writer has to pause; then client streams take turns. */
 export class WriterQueue {
   #tasks: WriterTask[] = []
   #head = 0
+  /** The tasks of streams whose client has to read a large result first. */
+  readonly #suspended = new Map<number | undefined, WriterTask[]>()
+  /** Of the task that ran last. */
+  #lastStream: number | undefined
+  #wasLastLong = false
+  #isTurnOver = false
+
+  get isEmpty(): boolean {
+    return this.first === undefined && this.#suspended.size === 0
+  }
+
+  /** Whether a task waits that is not from the stream whose task ran last. */
+  get isContended(): boolean {
+    return this.#tasks.some(({ stream }, at) => at >= this.#head && stream !== this.#lastStream)
+  }
 
   get first(): WriterTask | undefined {
     return this.#tasks[this.#head]
@@ -70,34 +90,80 @@ export class WriterQueue {
       requestId: task.requestId + position,
       session: task.session,
       writes: [write],
+      stream: task.stream,
     }))
     this.#tasks.splice(this.#tasks.indexOf(task, this.#head), 1, ...tasks)
   }
 
   push(task: WriterTask): void {
-    this.#tasks.push(task)
+    const tasks = this.#suspended.get(task.stream) ?? this.#tasks
+    tasks.push(task)
+  }
+
+  /** The writer pauses because of the task that ran last. */
+  endTurn(): void {
+    this.#isTurnOver = true
+  }
+
+  /**
+   * After `endTurn`, the stream that caused the pause goes behind the others. After a long task, all short ones go first: they wait
+   * for one long task, however many clients send such. Tasks that arrive later queue behind the long ones, which cannot starve.
+   */
+  startTurn(): void {
+    if (!this.#isTurnOver) return
+    this.#isTurnOver = false
+    const ranks: [WriterTask[], WriterTask[], WriterTask[]] = [[], [], []]
+    for (const task of this.#tasks.slice(this.#head)) {
+      if (this.#wasLastLong && !isLong(task)) ranks[0].push(task)
+      else ranks[task.stream === this.#lastStream ? 2 : 1].push(task)
+    }
+    this.#restart(ranks.flat())
+  }
+
+  /** Holds back the tasks of a stream until `resume`. */
+  suspend(stream: number | undefined): void {
+    if (stream === undefined) return
+    const waiting = this.drain()
+    this.#suspended.set(stream, [])
+    for (const task of waiting) this.push(task)
+  }
+
+  resume(stream: number | undefined): void {
+    this.#tasks.push(...(this.#suspended.get(stream) ?? []))
+    this.#suspended.delete(stream)
+  }
+
+  resumeAll(): void {
+    for (const stream of this.#suspended.keys()) this.resume(stream)
   }
 
   putBack(task: WriterTask): void {
-    this.#restart([task, ...this.drain()])
+    this.#tasks.splice(this.#head, 0, task)
   }
 
   shift(count: number = 1): void {
     this.#head += count
+    const last = this.#tasks[this.#head - 1]!
+    this.#lastStream = last.stream
+    this.#wasLastLong = isLong(last)
     if (this.#head === this.#tasks.length) this.#restart([])
     else if (this.#head >= COMPACT_AT) this.#restart(this.#tasks.slice(this.#head))
   }
 
   /** Removes the first task that `matches` and returns it. */
   remove(matches: (task: WriterTask) => boolean): WriterTask | undefined {
-    const at = this.#tasks.findIndex((task, index) => index >= this.#head && matches(task))
-    if (at < 0) return undefined
-    const [task] = this.#tasks.splice(at, 1)
-    return task
+    if (this.isEmpty) return undefined
+    this.#restart(this.#tasks.slice(this.#head))
+    for (const tasks of [this.#tasks, ...this.#suspended.values()]) {
+      const at = tasks.findIndex(matches)
+      if (at >= 0) return tasks.splice(at, 1)[0]
+    }
+    return undefined
   }
 
   drain(): WriterTask[] {
     const waiting = this.#tasks.slice(this.#head)
+    for (const tasks of this.#suspended.values()) waiting.push(...tasks.splice(0))
     this.#restart([])
     return waiting
   }
@@ -106,4 +172,12 @@ export class WriterQueue {
     this.#tasks = tasks
     this.#head = 0
   }
+}
+
+/** Whether the task is expected to block the writer. Coalesced writes are small together. */
+function isLong(task: WriterTask): boolean {
+  if (task.kind !== 'execute') return true
+  let bytes = 0
+  for (const { parameters } of task.writes[0]!.statements) bytes += parameters.cells.length
+  return bytes > SHORT_WRITE_BYTES_MAX
 }

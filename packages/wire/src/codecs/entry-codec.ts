@@ -68,8 +68,10 @@ export function readRequestKey(key: Maybe<pb.RequestKey.$Properties>): RequestKe
   }
 }
 
-export const readOpenSession = (value: pb.OpenSession.$Properties): OpenSession => ({
+const readOpenSession = (value: pb.OpenSession.$Properties): OpenSession => ({
   ttlMs: readNumber(value.ttlMs),
+  peer: readText(value.peer),
+  replacesUnused: readFlag(value.replacesUnused),
 })
 export const readKeepSessions = (value: pb.KeepSessions.$Properties): KeepSessions => ({
   sessions: readPlainList(value.sessions),

@@ -25,7 +25,7 @@ import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.t
 /** The result shares its memory with nothing, so that it may be sent to another thread as it is. */
 export function encodeRecordedResult(result: RecordedResult): Uint8Array {
   if (result.kind === 'ok') return encodeOk(result.value)
-  return encodeMessage(pb.RecordedResult, writeUnsuccessful(result), UNSUCCESSFUL_BYTES).slice()
+  return encodeMessage(pb.RecordedResult, writeWithoutRows(result), WITHOUT_ROWS_BYTES).slice()
 }
 
 /** Byte fields are views of `bytes`. */
@@ -40,6 +40,8 @@ export function decodeRecordedResult(bytes: Uint8Array): RecordedResult {
       return { kind: 'failure', value: readFailure(result.failure) }
     case 'notExecuted':
       return { kind: 'notExecuted' }
+    case 'resultNotKept':
+      return { kind: 'resultNotKept', limit: readText(result.resultNotKept) }
     default:
       throw malformed('the outcome of a recorded result is missing')
   }
@@ -132,13 +134,14 @@ function decodeOk(bytes: Uint8Array): RecordedResult | undefined {
   return reader.isComplete ? { kind: 'ok', value: { results } } : undefined
 }
 
-type Unsuccessful = Exclude<RecordedResult, { kind: 'ok' }>
+type WithoutRows = Exclude<RecordedResult, { kind: 'ok' }>
 
-function writeUnsuccessful(result: Unsuccessful): pb.RecordedResult.$Properties {
+function writeWithoutRows(result: WithoutRows): pb.RecordedResult.$Properties {
+  if (result.kind === 'resultNotKept') return { resultNotKept: result.limit }
   return result.kind === 'failure' ? { failure: result.value } : { notExecuted: true }
 }
 
-const UNSUCCESSFUL_BYTES = 256
+const WITHOUT_ROWS_BYTES = 256
 
 /** Of encoded RecordedResults, for coalesced writes. */
 export function encodeResultList(results: readonly Uint8Array[]): Uint8Array {

@@ -107,6 +107,7 @@ export function readDatabaseState(state: pb.DatabaseState.$Properties): Database
 function readSessionState(state: pb.SessionState.$Properties): SessionState {
   return {
     id: readNumber(state.id),
+    peer: readText(state.peer),
     ttlMs: readNumber(state.ttlMs),
     lastActiveMs: readNumber(state.lastActiveMs),
     lowWatermark: readNumber(state.lowWatermark),
@@ -126,7 +127,7 @@ const RECORD_BYTES = 24
 function stateCapacity(state: ReplicatedState): number {
   let bytes = MEMBER_BYTES * (1 + state.members.length) + DATABASE_BYTES * state.databases.length
   for (const session of state.sessions) {
-    bytes += SESSION_BYTES
+    bytes += SESSION_BYTES + session.peer.length
     for (const record of session.records) bytes += RECORD_BYTES + record.result.length
   }
   return bytes

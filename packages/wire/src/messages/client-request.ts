@@ -23,7 +23,7 @@ export interface ClientRequest {
 export type ClientRequestBody = OneOf<ClientRequestBodies>
 
 export interface ClientRequestBodies {
-  readonly openSession: OpenSession
+  readonly openSession: Pick<OpenSession, 'ttlMs'>
   readonly keepSessions: KeepSessions
   readonly closeSession: CloseSession
   readonly write: WriteRequest

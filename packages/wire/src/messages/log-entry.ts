@@ -78,6 +78,10 @@ export interface Fragment {
 
 export interface OpenSession {
   readonly ttlMs: number
+  /** The peer id of the client. */
+  readonly peer: string
+  /** Ends the oldest session that has never written, if there is one. */
+  readonly replacesUnused: boolean
 }
 
 export interface KeepSessions {

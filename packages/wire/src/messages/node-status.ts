@@ -29,6 +29,8 @@ export interface NodeStatus {
   /** On the leader: the progress of each peer. */
   readonly peers: readonly PeerStatus[]
   readonly sessions: number
+  /** How much is used of the limits that clients share. Empty with `withoutDatabases`. */
+  readonly limits: readonly LimitUsage[]
   readonly uptimeMs: number
   readonly version: string
   readonly checkpointIndex: number
@@ -131,4 +133,12 @@ export interface SnapshotProgress {
   readonly elapsedMs: number
   /** How often the transfer was resumed. */
   readonly resumed: number
+}
+
+export interface LimitUsage {
+  /** As in docs/limits.md. */
+  readonly name: string
+  /** In the unit of the limit. For a limit of each client or stream: by the one that uses most. */
+  readonly used: number
+  readonly max: number
 }

@@ -42,6 +42,8 @@ export interface DatabaseState {
 
 export interface SessionState {
   readonly id: number
+  /** The peer id of the client that opened it. */
+  readonly peer: string
   readonly ttlMs: number
   readonly lastActiveMs: number
   readonly lowWatermark: number

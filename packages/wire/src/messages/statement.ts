@@ -48,3 +48,5 @@ export type RecordedResult =
   | { readonly kind: 'ok'; readonly value: BatchResult }
   | { readonly kind: 'failure'; readonly value: Failure }
   | { readonly kind: 'notExecuted' }
+  /** The write was committed. `limit` names the limit because of which its result is not stored. */
+  | { readonly kind: 'resultNotKept'; readonly limit: string }

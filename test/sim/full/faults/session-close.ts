@@ -27,8 +27,13 @@ export function closeSessionDuringWrite(
     writes.submit(key, WRITE, () => undefined)
     writes.proposeInternal({ kind: 'closeSession', value: { session } }).catch(() => undefined)
   }
-  writes.proposeInternal({ kind: 'openSession', value: { ttlMs: 10_000 } }).then(
-    (session) => setTimer(onOpen(), () => writeAndClose(session)),
-    () => undefined,
-  )
+  writes
+    .proposeInternal({
+      kind: 'openSession',
+      value: { ttlMs: 10_000, peer: 'client', replacesUnused: false },
+    })
+    .then(
+      (session) => setTimer(onOpen(), () => writeAndClose(session)),
+      () => undefined,
+    )
 }

@@ -119,6 +119,7 @@ export class FakeCluster {
       evictedDatabases: [],
       peers: [],
       sessions: log.sessions.size,
+      limits: [],
       uptimeMs: 1,
       version: '0.1.0',
       checkpointIndex: 0,

@@ -120,7 +120,7 @@ export function beginLeading(): void {
       blankChecksum: '0'.repeat(16),
     },
   })
-  foreign({ kind: 'openSession', value: { ttlMs: 60_000 } })
+  foreign({ kind: 'openSession', value: { ttlMs: 60_000, peer: 'client', replacesUnused: false } })
   session = applied
   foreign({
     kind: 'createDatabase',

@@ -74,7 +74,7 @@ export function create(name: string): number {
 }
 
 export function openSession(): number {
-  append({ kind: 'openSession', value: { ttlMs: TTL_MS } })
+  append({ kind: 'openSession', value: { ttlMs: TTL_MS, peer: 'client', replacesUnused: false } })
   return index
 }
 

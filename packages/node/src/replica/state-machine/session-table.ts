@@ -4,6 +4,7 @@ import {
   type RequestOutcome,
   type KeepSessions,
   type SessionState,
+  type OpenSession,
 } from '@quorumlite/wire'
 
 export interface CompletedRequest {
@@ -49,8 +50,16 @@ export type RequestLookup =
   | { readonly kind: 'belowWatermark' }
   | { readonly kind: 'unknownSession' }
 
+/** What the sessions of one client hold. */
+export interface ClientUsage {
+  readonly peer: string
+  sessions: number
+  resultBytes: number
+}
+
 interface Session {
   readonly id: number
+  readonly client: ClientUsage
   readonly ttlMs: number
   lastActiveMs: number
   /** The client has received the results of all requests below this sequence number. */
@@ -68,6 +77,11 @@ const UNKNOWN_SESSION: RequestLookup = { kind: 'unknownSession' }
  */
 export class SessionTable {
   readonly #sessions = new Map<number, Session>()
+  readonly #clients = new Map<string, ClientUsage>()
+  /** Sessions that have never written, oldest first. No outcome is lost when they end. */
+  readonly #unused = new Set<number>()
+  #resultCount = 0
+  #resultBytes = 0
   /** No session expires before the log clock reaches this. */
   #nextExpiryMs = Infinity
 
@@ -75,12 +89,32 @@ export class SessionTable {
     return this.#sessions.size
   }
 
+  get unusedCount(): number {
+    return this.#unused.size
+  }
+
+  get resultCount(): number {
+    return this.#resultCount
+  }
+
+  get resultBytes(): number {
+    return this.#resultBytes
+  }
+
+  /** By peer id. */
+  get clients(): ReadonlyMap<string, Readonly<ClientUsage>> {
+    return this.#clients
+  }
+
+  clientOf(id: number): Readonly<ClientUsage> | undefined {
+    return this.#sessions.get(id)?.client
+  }
+
   /** `id`: the index of the entry that opens the session. */
-  open(id: number, ttlMs: number, logClockMs: number): void {
-    const completed = new SequentialIdMap<CompletedRequest | CoalescedResult>()
-    const session = { id, ttlMs, lastActiveMs: logClockMs, lowWatermark: 1, completed }
-    this.#sessions.set(id, session)
-    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, logClockMs + ttlMs)
+  open(id: number, { ttlMs, peer, replacesUnused }: OpenSession, logClockMs: number): void {
+    const [replaced] = replacesUnused ? this.#unused : []
+    if (replaced !== undefined) this.close(replaced)
+    this.#add({ id, peer, ttlMs, lastActiveMs: logClockMs, lowWatermark: 1, records: [] })
   }
 
   keep({ sessions, lowWatermarks }: KeepSessions, logClockMs: number): void {
@@ -93,6 +127,11 @@ export class SessionTable {
   }
 
   close(id: number): void {
+    const session = this.#sessions.get(id)
+    if (!session) return
+    for (const [number] of session.completed.entries()) this.#delete(session, number)
+    if (--session.client.sessions === 0) this.#clients.delete(session.client.peer)
+    this.#unused.delete(id)
     this.#sessions.delete(id)
   }
 
@@ -143,7 +182,8 @@ export class SessionTable {
     // An entry that answers several requests may have raised the watermark above one of them.
     if (!session || sequenceNumber + Math.max(count, 1) <= session.lowWatermark) return
     session.lastActiveMs = logClockMs
-    if (count === 0) session.completed.set(sequenceNumber, { sequenceNumber, index, result })
+    if (session.lowWatermark === 1) this.#unused.delete(session.id)
+    if (count === 0) this.#store(session, sequenceNumber, { sequenceNumber, index, result })
     else this.#completeCoalesced(session, new CoalescedResult(sequenceNumber, count, index, result))
     this.#raiseWatermark(session, request.lowWatermark)
   }
@@ -154,7 +194,7 @@ export class SessionTable {
     let next = Infinity
     for (const session of this.#sessions.values()) {
       const expiresMs = session.lastActiveMs + session.ttlMs
-      if (expiresMs <= logClockMs) this.#sessions.delete(session.id)
+      if (expiresMs <= logClockMs) this.close(session.id)
       else next = Math.min(next, expiresMs)
     }
     this.#nextExpiryMs = next
@@ -163,6 +203,7 @@ export class SessionTable {
   encode(): SessionState[] {
     return [...this.#sessions.values()].map((session) => ({
       id: session.id,
+      peer: session.client.peer,
       ttlMs: session.ttlMs,
       lastActiveMs: session.lastActiveMs,
       lowWatermark: session.lowWatermark,
@@ -172,39 +213,59 @@ export class SessionTable {
 
   static decode(states: readonly SessionState[]): SessionTable {
     const sessions = new SessionTable()
-    for (const state of states) {
-      const completed = new SequentialIdMap<CompletedRequest | CoalescedResult>()
-      for (const record of state.records) completed.set(record.sequenceNumber, record)
-      sessions.#sessions.set(state.id, {
-        id: state.id,
-        ttlMs: state.ttlMs,
-        lastActiveMs: state.lastActiveMs,
-        lowWatermark: state.lowWatermark,
-        completed,
-      })
-      sessions.#nextExpiryMs = Math.min(sessions.#nextExpiryMs, state.lastActiveMs + state.ttlMs)
-    }
+    for (const state of states) sessions.#add(state)
     return sessions
+  }
+
+  #add({ id, peer, ttlMs, lastActiveMs, lowWatermark, records }: SessionState): void {
+    const client = this.#clients.get(peer) ?? { peer, sessions: 0, resultBytes: 0 }
+    this.#clients.set(peer, client)
+    client.sessions++
+    const completed = new SequentialIdMap<CompletedRequest | CoalescedResult>()
+    const session = { id, client, ttlMs, lastActiveMs, lowWatermark, completed }
+    this.#sessions.set(id, session)
+    for (const record of records) this.#store(session, record.sequenceNumber, record)
+    if (lowWatermark === 1 && records.length === 0) this.#unused.add(id)
+    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, lastActiveMs + ttlMs)
+  }
+
+  #store(session: Session, number: number, result: CompletedRequest | CoalescedResult): void {
+    session.completed.set(number, result)
+    this.#account(session, 1, bytesOf(result, number))
+  }
+
+  #delete(session: Session, number: number): void {
+    const result = session.completed.get(number)
+    if (!result) return
+    session.completed.delete(number)
+    this.#account(session, -1, -bytesOf(result, number))
+  }
+
+  #account({ client }: Session, count: number, bytes: number): void {
+    this.#resultCount += count
+    this.#resultBytes += bytes
+    client.resultBytes += bytes
   }
 
   #completeCoalesced(session: Session, result: CoalescedResult): void {
     const { first, count } = result
     for (let number = Math.max(first, session.lowWatermark); number < first + count; number++) {
-      session.completed.set(number, result)
+      this.#store(session, number, result)
     }
   }
 
   #raiseWatermark(session: Session, lowWatermark: number): void {
     const { completed } = session
     if (lowWatermark <= session.lowWatermark) return
+    if (session.lowWatermark === 1) this.#unused.delete(session.id)
     // A client may send any watermark. The work is bounded by the number of records, not by that value.
     if (lowWatermark - session.lowWatermark > completed.size) {
       for (const [number] of completed.entries()) {
-        if (number < lowWatermark) completed.delete(number)
+        if (number < lowWatermark) this.#delete(session, number)
       }
     } else {
       for (let number = session.lowWatermark; number < lowWatermark; number++) {
-        completed.delete(number)
+        this.#delete(session, number)
       }
     }
     session.lowWatermark = lowWatermark
@@ -213,4 +274,10 @@ export class SessionTable {
 
 function requestOf(result: CompletedRequest | CoalescedResult, number: number): CompletedRequest {
   return result instanceof CoalescedResult ? result.at(number) : result
+}
+
+/** Coalesced writes share their bytes, which are freed with the last of them. */
+function bytesOf(stored: CompletedRequest | CoalescedResult, number: number): number {
+  const isShared = stored instanceof CoalescedResult && number < stored.first + stored.count - 1
+  return isShared ? 0 : stored.result.length
 }

@@ -182,7 +182,7 @@ export class StateMachine {
       case 'fragment':
         return this.#addFragment(entry, payload.body.value)
       case 'openSession':
-        this.sessions.open(entry.index, payload.body.value.ttlMs, this.logClockMs)
+        this.sessions.open(entry.index, payload.body.value, this.logClockMs)
         return NONE
       case 'keepSessions':
         this.sessions.keep(payload.body.value, this.logClockMs)

@@ -1,4 +1,9 @@
-import { QuorumliteError, encodeEntryPayload, type EntryPayload } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  encodeEntryPayload,
+  KEPT_RESULT_BYTES_MAX,
+  type EntryPayload,
+} from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
 import type { Executed, Execution, SqlClient } from '@quorumlite/sql'
 import type { NodeLimits } from '../../api/limits.ts'
@@ -6,6 +11,7 @@ import type { Proposal, Proposals } from '../raft/proposals.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 import { encodeCommit, FragmentedProposal, type CommitEntry } from './commit-entries.ts'
 import { sessionExpired, type PendingWrite, type PendingWrites } from './pending-writes.ts'
+import { ResultRetention } from './result-retention.ts'
 import type { WriterEpochs } from './writer-epochs.ts'
 
 export interface CommitProposerOptions {
@@ -15,7 +21,7 @@ export interface CommitProposerOptions {
   readonly proposals: Proposals
   readonly sql: SqlClient
   readonly clock: Clock
-  readonly limits: Pick<NodeLimits, 'partsInFlightMax'>
+  readonly limits: NodeLimits
   /** Starts a turn of the Ready loop. */
   readonly wake: () => void
 }
@@ -27,11 +33,13 @@ export type Retry = (write: PendingWrite) => void
 export class CommitProposer {
   readonly #options: CommitProposerOptions
   readonly #logClock: LogClock
+  readonly #retention: ResultRetention
   #nextCommitId = 1
 
   constructor(options: CommitProposerOptions) {
     this.#options = options
     this.#logClock = new LogClock(options.clock)
+    this.#retention = new ResultRetention(options.state, options.limits)
   }
 
   /** Whether every proposal is applied. */
@@ -47,6 +55,7 @@ export class CommitProposer {
   /** Drops what is not applied. Entries in the log may still be committed, but this node does not respond to them. */
   endTerm(): void {
     this.#options.proposals.clear()
+    this.#retention.releaseAll()
   }
 
   /** Proposes the commit of writes that ran in one transaction. */
@@ -59,18 +68,28 @@ export class CommitProposer {
     }
     const execution: Execution = { database, term, epoch, speculation }
     if (!epochs.isCurrent(execution)) return writes.forEach(retry)
-    const [first, ...others] = writes
+    const results = [executed, ...executed.others].map(({ result }) => result)
+    const answers = writes.map((write, i) =>
+      write.answer(this.#retention.retain(write, results[i]!)),
+    )
     const commit: CommitEntry = {
-      ...first!.answer(executed.result),
-      others: others.map((write, i) => write.answer(executed.others[i]!.result)),
+      ...answers[0]!,
+      others: answers.slice(1),
       database,
       term,
       baseSequence: epochs.nextBase(database, isFragmented || pages.length > 0),
       logClockMs: this.#logClock.nowMs(),
     }
     const payload = isFragmented ? this.#fragment(commit, execution) : encodeCommit(commit, pages)
-    const onApplied: Proposal['onApplied'] = (_entry, result) => {
-      for (const write of writes) this.#onApplied(write, result, retry)
+    const onApplied: Proposal['onApplied'] = ({ index }, applied) => {
+      writes.forEach((write, i) => {
+        const result = results[i]!
+        this.#retention.release(write)
+        const isOnlyHere = applied.kind !== 'rejected' && answers[i]!.result !== result
+        if (isOnlyHere && pending.has(write)) pending.completeWith(write, index, result)
+        else this.#onApplied(write, applied, retry)
+        if (result.length > KEPT_RESULT_BYTES_MAX) this.#resumeStream(write, database)
+      })
     }
     // Commits of a database build on each other: they keep their order.
     this.#options.proposals.enqueue({ payload, orderingKey: database, execution, onApplied })
@@ -100,6 +119,14 @@ export class CommitProposer {
   ): void {
     const payload = encodeEntryPayload({ logClockMs: this.#logClock.nowMs(), body })
     this.#options.proposals.enqueue({ payload, ...listener })
+  }
+
+  /** After a large result the writer suspends its stream, so that results are not produced faster than the client reads them. */
+  #resumeStream({ operation }: PendingWrite, database: number): void {
+    const origin = operation.kind === 'execute' ? operation.origin : undefined
+    origin?.whenDrained(() =>
+      this.#options.sql.send({ kind: 'resumeStream', database, stream: origin.id }),
+    )
   }
 
   #fragment(commit: CommitEntry, execution: Execution): FragmentedProposal {

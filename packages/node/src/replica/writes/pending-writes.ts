@@ -2,6 +2,7 @@ import {
   SequentialIdMap,
   QuorumliteError,
   splitWrites,
+  decodeResultList,
   type RequestOutcome,
   type RequestKey,
 } from '@quorumlite/wire'
@@ -143,6 +144,15 @@ export class PendingWrites {
     }
   }
 
+  /** The entry at `index` has recorded the outcome without the result, which only this leader has. */
+  completeWith(write: PendingWrite, index: number, result: Uint8Array): void {
+    this.#remove(write)
+    for (const { respond, position } of write.waiters) {
+      const own = position === undefined ? result : decodeResultList(result, write.count)[position]!
+      respond({ kind: 'recorded', index, result: own })
+    }
+  }
+
   fail(write: PendingWrite, error: QuorumliteError): void {
     this.#remove(write)
     for (const { respond } of write.waiters) respond({ kind: 'failure', error })
@@ -169,7 +179,7 @@ export class PendingWrites {
     return splitWrites(operation.writes).map((writes, position) => {
       const single = new PendingWrite(
         { ...request, sequenceNumber: request.sequenceNumber + position },
-        { kind: 'execute', writes },
+        { ...operation, writes },
         waiters.flatMap((waiter) => waiterOfOne(waiter, position)),
       )
       this.add(single)

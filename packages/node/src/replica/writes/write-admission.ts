@@ -1,4 +1,4 @@
-import { QuorumliteError, type RequestKey } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded, type RequestKey } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -7,6 +7,9 @@ import type { WriteOperation } from './write-operation.ts'
 
 /** Operations that end something or free disk space. They are accepted when the disk is nearly full. */
 const ACCEPTED_ON_LOW_DISK: ReadonlySet<string> = new Set(['outcome', 'commit', 'dropDatabase'])
+
+/** Results that a session may have while the cluster stores too many. Its oldest write is always accepted. */
+const REDUCED_WINDOW = 4
 
 /** Decides whether the leader accepts a write: by its sequence number, by disk space and by the size of the queue. */
 export class WriteAdmission {
@@ -51,10 +54,17 @@ export class WriteAdmission {
     if (obsolete) return obsolete
     const { session, sequenceNumber } = request
     const lowWatermark = this.#state.sessions.lowWatermark(session)
+    const { resultCount } = this.#state.sessions
+    const unacknowledged = sequenceNumber - Math.max(lowWatermark, request.lowWatermark)
+    if (resultCount >= this.#limits.storedResultsMax && unacknowledged >= REDUCED_WINDOW) {
+      const message = `the cluster stores ${resultCount} results that clients have not acknowledged`
+      return limitExceeded('TOO_MANY_REQUESTS', 'storedResultsMax', message)
+    }
     // The watermark in the log lags behind the client's by the requests in flight: hence twice the number that a client may have.
     if (sequenceNumber < lowWatermark + 2 * this.#limits.outstandingRequestsMax) return undefined
-    return new QuorumliteError(
+    return limitExceeded(
       'TOO_MANY_REQUESTS',
+      'outstandingRequestsMax',
       `request ${sequenceNumber} of session ${session} is too far above its low watermark ${lowWatermark}`,
     )
   }
@@ -76,6 +86,10 @@ export class WriteAdmission {
     const fits = pendingBytes === 0 || pendingBytes + bytes <= pendingBytesMax
     if (size < pendingWritesMax && fits) return undefined
     const message = `${size} writes of ${pendingBytes} bytes are waiting at this leader`
-    return new QuorumliteError('TOO_MANY_REQUESTS', message)
+    return limitExceeded(
+      'TOO_MANY_REQUESTS',
+      fits ? 'pendingWritesMax' : 'pendingBytesMax',
+      message,
+    )
   }
 }

@@ -1,10 +1,23 @@
 import type { EncodedWrites } from '@quorumlite/wire'
 
+/** The client stream on which a write arrived. Streams take turns at the writer of a database. */
+export interface WriteOrigin {
+  /** Unique on this node. */
+  readonly id: number
+  /** Calls `then` when the stream accepts more responses, or is closed. */
+  whenDrained(then: () => void): void
+}
+
 /** What a request with a sequence number asks for. */
 export type WriteOperation =
   /** One transaction of statements, or coalesced writes: a transaction for each statement. */
-  | { readonly kind: 'execute'; readonly writes: EncodedWrites }
-  | { readonly kind: 'import'; readonly database: string; readonly file: Uint8Array }
+  | { readonly kind: 'execute'; readonly writes: EncodedWrites; readonly origin?: WriteOrigin }
+  | {
+      readonly kind: 'import'
+      readonly database: string
+      readonly file: Uint8Array
+      readonly origin?: WriteOrigin
+    }
   | { readonly kind: 'createDatabase'; readonly name: string; readonly ifNotExists: boolean }
   | { readonly kind: 'dropDatabase'; readonly name: string; readonly ifExists: boolean }
   | {

@@ -59,6 +59,10 @@ export class WriteService {
     return this.#options.epochs.term
   }
 
+  get pendingBytes(): number {
+    return this.#options.pending.bytes
+  }
+
   get pendingCount(): number {
     return this.#options.pending.size
   }
@@ -175,7 +179,7 @@ export class WriteService {
     }
     for (const [position, writes] of splitWrites(operation.writes).entries()) {
       const single = { ...request, sequenceNumber: request.sequenceNumber + position }
-      this.submit(single, { kind: 'execute', writes }, (outcome) => respond(outcome, position))
+      this.submit(single, { ...operation, writes }, (outcome) => respond(outcome, position))
     }
     return true
   }
@@ -207,11 +211,17 @@ export class WriteService {
           session: write.request.session,
           count,
           statements,
+          stream: operation.origin?.id,
         }))
       }
       case 'import': {
         const { database, file } = operation
-        return this.#runIn(database, write, (id) => ({ kind: 'import', database: id, file }))
+        return this.#runIn(database, write, (id) => ({
+          kind: 'import',
+          database: id,
+          file,
+          stream: operation.origin?.id,
+        }))
       }
       case 'commit':
         return this.#execute(write, { kind: 'commit', transaction: operation.transaction })

@@ -5,12 +5,7 @@ import {
   decodeFrequentRequest,
   encodeFrequentRequest,
 } from './frequent-requests-codec.ts'
-import {
-  readCloseSession,
-  readKeepSessions,
-  readOpenSession,
-  readRequestKey,
-} from '../entry-codec.ts'
+import { readCloseSession, readKeepSessions, readRequestKey } from '../entry-codec.ts'
 import { readPosition } from '../position-codec.ts'
 import { decodeBatch } from '../statement-codec.ts'
 import { malformed } from '../../errors.ts'
@@ -152,7 +147,7 @@ const BODIES: {
     value: NonNullable<pb.ClientRequest.$Properties[Kind]>,
   ) => ClientRequestBodies[Kind]
 } = {
-  openSession: readOpenSession,
+  openSession: (value) => ({ ttlMs: readNumber(value.ttlMs) }),
   keepSessions: readKeepSessions,
   closeSession: readCloseSession,
   write: (value) => ({

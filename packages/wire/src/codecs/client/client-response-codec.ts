@@ -144,6 +144,11 @@ function readNodeStatus(status: pb.NodeStatus.$Properties): NodeStatus {
     evictedDatabases: readPlainList(status.evictedDatabases),
     peers: readList(status.peers, readPeerStatus),
     sessions: readNumber(status.sessions),
+    limits: readList(status.limits, ({ name, used, max }) => ({
+      name: readText(name),
+      used: readNumber(used),
+      max: readNumber(max),
+    })),
     uptimeMs: readNumber(status.uptimeMs),
     version: readText(status.version),
     checkpointIndex: readNumber(status.checkpointIndex),

@@ -1,0 +1,152 @@
+import { QuorumliteError, limitExceeded, type ImportChunk, type LimitUsage } from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+
+/** Smaller chunks share a buffer: each buffer costs some hundred bytes besides its content. */
+const BLOCK_BYTES_MIN = 16 * 1024
+
+/** The bytes of one upload. */
+class Upload {
+  bytes = 0
+  readonly #blocks: Uint8Array[] = []
+  /** The unused end of the last block. */
+  #free = new Uint8Array(0)
+
+  append(data: Uint8Array): void {
+    for (let rest = data; rest.length > 0;) {
+      if (this.#free.length === 0) {
+        this.#free = new Uint8Array(Math.max(rest.length, BLOCK_BYTES_MIN))
+        this.#blocks.push(this.#free)
+      }
+      const part = rest.subarray(0, this.#free.length)
+      this.#free.set(part)
+      this.#free = this.#free.subarray(part.length)
+      rest = rest.subarray(part.length)
+    }
+    this.bytes += data.length
+  }
+
+  /** Moves the content into one buffer. */
+  join(): Uint8Array {
+    const whole = new Uint8Array(this.bytes)
+    let offset = 0
+    for (const block of this.#blocks.splice(0)) {
+      whole.set(block.subarray(0, this.bytes - offset), offset)
+      offset += block.length
+    }
+    return whole
+  }
+}
+
+/**
+ * Bounds the memory of a set of uploads. The oldest one is not counted and never refused: otherwise uploads that do not fit
+ * together could all fail and start again forever.
+ */
+export class UploadQuota {
+  readonly #limit: string
+  readonly #bytesMax: number
+  /** Oldest first. */
+  readonly #uploads = new Set<Upload>()
+  #bytes = 0
+
+  /** `limit` is the name of `bytesMax`. */
+  constructor(limit: string, bytesMax: number) {
+    this.#limit = limit
+    this.#bytesMax = bytesMax
+  }
+
+  /** Including the oldest upload. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** @throws QuorumliteError TOO_MANY_REQUESTS if the upload may not grow by `bytes` */
+  check(upload: Upload, bytes: number): void {
+    const [oldest = upload] = this.#uploads
+    if (upload === oldest || this.#bytes - oldest.bytes + bytes <= this.#bytesMax) return
+    throw limitExceeded(
+      'TOO_MANY_REQUESTS',
+      this.#limit,
+      `uploads in progress take ${this.#bytes} bytes`,
+    )
+  }
+
+  add(upload: Upload, bytes: number): void {
+    this.#uploads.add(upload)
+    this.#bytes += bytes
+  }
+
+  release(upload: Upload): void {
+    if (this.#uploads.delete(upload)) this.#bytes -= upload.bytes
+  }
+
+  usage(): LimitUsage {
+    const [oldest] = this.#uploads
+    return { name: this.#limit, used: this.#bytes - (oldest?.bytes ?? 0), max: this.#bytesMax }
+  }
+}
+
+/** Files and large requests that a client uploads on one stream, in consecutive chunks. They are kept until they are taken. */
+export class Uploads {
+  readonly #quotas: readonly UploadQuota[]
+  readonly #limits: NodeLimits
+  readonly #uploads = new Map<number, Upload>()
+
+  constructor(nodeQuota: UploadQuota, limits: NodeLimits) {
+    this.#quotas = [
+      new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesMax / 2),
+      nodeQuota,
+    ]
+    this.#limits = limits
+  }
+
+  /** A chunk at offset 0 replaces what was uploaded under the same number. @throws QuorumliteError if a limit is exceeded */
+  append({ upload: id, offset, data }: ImportChunk): void {
+    if (offset === 0) this.#discard(id)
+    const upload = this.#uploads.get(id) ?? this.#begin(id)
+    if (offset !== upload.bytes) {
+      throw new QuorumliteError('INVALID_ARGUMENT', `chunk at ${offset}, expected ${upload.bytes}`)
+    }
+    const { importBytesMax } = this.#limits
+    if (upload.bytes + data.length > importBytesMax) {
+      const message = `the file is larger than ${importBytesMax} bytes`
+      throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message)
+    }
+    if (data.length === 0) return
+    for (const quota of this.#quotas) quota.check(upload, data.length)
+    upload.append(data)
+    for (const quota of this.#quotas) quota.add(upload, data.length)
+  }
+
+  /** Removes and returns the whole upload. It counts until `request` is answered. @throws QuorumliteError INVALID_ARGUMENT */
+  take(id: number, request: { whenAnswered(then: () => void): void }): Uint8Array {
+    const upload = this.#uploads.get(id)
+    if (!upload) throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is not on this stream`)
+    this.#uploads.delete(id)
+    request.whenAnswered(() => this.#release(upload))
+    return upload.join()
+  }
+
+  close(): void {
+    for (const id of this.#uploads.keys()) this.#discard(id)
+  }
+
+  #discard(id: number): void {
+    const upload = this.#uploads.get(id)
+    this.#uploads.delete(id)
+    if (upload) this.#release(upload)
+  }
+
+  #release(upload: Upload): void {
+    for (const quota of this.#quotas) quota.release(upload)
+  }
+
+  #begin(id: number): Upload {
+    if (this.#uploads.size >= this.#limits.uploadsPerStreamMax) {
+      const message = `${this.#uploads.size} uploads are in progress on this stream`
+      throw limitExceeded('TOO_MANY_REQUESTS', 'uploadsPerStreamMax', message)
+    }
+    const upload = new Upload()
+    this.#uploads.set(id, upload)
+    return upload
+  }
+}

@@ -1,0 +1,58 @@
+// Steps that several limit cases share.
+
+import { clusterOf } from '@quorumlite/cluster'
+import { encodeStatement, type ClientRequestBody, type ClientResponseBody } from '@quorumlite/wire'
+import { expect } from 'vitest'
+import { DEFAULT_NODE_LIMITS, type NodeLimits } from '../../../packages/node/src/api/limits.ts'
+import { statement, type RawClient } from '../../support/raw-client.ts'
+import type { LimitCase, Scene } from './limit-case.ts'
+
+/** The default of a limit of the node, and a cluster in which it has another value. */
+export function lowered(name: keyof NodeLimits, value: number): Omit<LimitCase, 'exceed'> {
+  return { value: DEFAULT_NODE_LIMITS[name], cluster: { node: { limits: { [name]: value } } } }
+}
+
+/** Sends all requests at once. Rejects with the first error. */
+export function flood(
+  { cluster }: Scene,
+  raw: RawClient,
+  count: number,
+  request: () => ClientRequestBody,
+): Promise<ClientResponseBody[]> {
+  return cluster.run(Promise.all(Array.from({ length: count }, () => raw.send(request()).answer)))
+}
+
+/** Lets virtual time pass. */
+export function wait({ cluster }: Pick<Scene, 'cluster'>, ms: number): Promise<void> {
+  return cluster.run(new Promise((resolve) => cluster.clock.setTimer(ms, resolve)))
+}
+
+export async function expectProblem({ cluster, client }: Scene, limit: string): Promise<void> {
+  const { problems } = await cluster.run(clusterOf(client).status())
+  expect(problems).toContainEqual(expect.stringContaining(`the limit ${limit}:`))
+}
+
+/** At the leader. */
+export async function usageOf(
+  { cluster, client }: Pick<Scene, 'cluster' | 'client'>,
+  limit: string,
+): Promise<number> {
+  const { nodes } = await cluster.run(clusterOf(client).status())
+  const { limits } = nodes.find(({ status }) => status?.role === 'leader')!.status!
+  return limits.find(({ name }) => name === limit)!.used
+}
+
+export function begin(readOnly: boolean): ClientRequestBody {
+  return {
+    kind: 'begin',
+    value: { database: 'main', readOnly, consistency: 'linearizable', stalenessMaxMs: 0 },
+  }
+}
+
+export function step(transaction: number, sql: string): ClientRequestBody {
+  return { kind: 'step', value: { transaction, statement: encodeStatement(statement(sql)) } }
+}
+
+export function chunk(upload: number, bytes: number, offset = 0): ClientRequestBody {
+  return { kind: 'importChunk', value: { upload, offset, data: new Uint8Array(bytes) } }
+}

@@ -1,0 +1,78 @@
+// Client streams take turns at the writer of a database.
+
+import type { Client } from '@quorumlite/client'
+import { encodeStatement } from '@quorumlite/wire'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+import { RawClient, statement } from '../../support/raw-client.ts'
+import { wait } from './scene-steps.ts'
+
+let cluster: InlineCluster
+let client: Client
+let holder: RawClient
+let transaction: number
+
+beforeEach(async () => {
+  cluster = await InlineCluster.start({ seed: 1 })
+  client = await cluster.connect()
+  await cluster.run(client.execute('create table t(who, v)'))
+  holder = await RawClient.open(cluster, cluster.leader()!, 'holder')
+  transaction = await holder.begin()
+})
+
+afterEach(() => cluster.close())
+
+/** Queues a write behind the others, frees the writer, and returns how many of the others ran before it. */
+async function positionBehind(
+  others: Promise<unknown>[],
+  write: () => Promise<unknown>,
+): Promise<number> {
+  await wait({ cluster }, 300)
+  const written = write()
+  await wait({ cluster }, 100)
+  await holder.ask({ kind: 'rollback', value: { transaction } })
+  await cluster.run(Promise.all([written, ...others]))
+  const rows = await cluster.run(client.query('select who from t order by rowid'))
+  return rows.findIndex(({ who }) => who === 'last')
+}
+
+const LAST = "insert into t values ('last', 0)"
+
+test('a small write passes the large values of several clients', async () => {
+  const others = [await cluster.connect(), await cluster.connect(), await cluster.connect()]
+  const large = others.map((other) =>
+    other.execute("insert into t values ('', length(?))", [new Uint8Array(2 << 20)]),
+  )
+  expect(await positionBehind(large, () => client.execute(LAST))).toBe(0)
+})
+
+test('a write waits for one large commit of a client that has queued several', async () => {
+  const other = await cluster.connect()
+  const large = [1, 2].map(() =>
+    other.batch(['select 1', "insert into t values ('', hex(zeroblob(9 << 19)))"]),
+  )
+  expect(await positionBehind(large, () => client.execute(LAST))).toBe(1)
+})
+
+test('a transaction waits for one of the many that another client has begun', async () => {
+  const other = await cluster.connect()
+  const many = Array.from({ length: 100 }, () =>
+    other.transaction((tx) => tx.execute("insert into t values ('', 0)")),
+  )
+  expect(await positionBehind(many, () => client.transaction((tx) => tx.execute(LAST)))).toBe(1)
+})
+
+test('a transaction is not idle while its statement is uploaded, here byte by byte', async () => {
+  const waiting = client.execute(LAST)
+  for (const [offset, byte] of encodeStatement(statement(LAST)).entries()) {
+    await holder.ask({
+      kind: 'importChunk',
+      value: { upload: 1, offset, data: Uint8Array.of(byte) },
+    })
+    await wait({ cluster }, 100)
+  }
+  expect(
+    await holder.codeOf({ kind: 'step', value: { transaction, statement: { upload: 1 } } }),
+  ).toBe('stepResult')
+  await cluster.run(waiting)
+})

@@ -1,0 +1,139 @@
+import { clusterOf } from '@quorumlite/cluster'
+import {
+  DATABASE_PAGES_DEFAULT,
+  PAGE_BYTES,
+  TRANSACTIONS_PER_STREAM_MAX,
+  TRANSACTION_BYTES_MAX,
+} from '@quorumlite/wire'
+import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
+import { STEPS_PER_TRANSACTION_MAX } from '../../../packages/node/src/server/transaction-handler.ts'
+import { DEFAULT_SQL_LIMITS as SQL } from '../../../packages/sql/src/execution/sql-limits.ts'
+import { write } from '../../support/raw-client.ts'
+import type { LimitCases, Scene } from './limit-case.ts'
+import { begin, chunk, expectProblem, flood, lowered, step, wait } from './scene-steps.ts'
+
+export const WRITE_LIMITS: LimitCases = {
+  outstandingRequestsMax: {
+    value: NODE.outstandingRequestsMax,
+    exceed: (scene) => floodWrites(scene, 2 * NODE.outstandingRequestsMax + 1, 0),
+  },
+  pendingWritesMax: {
+    ...lowered('pendingWritesMax', 256),
+    exceed: (scene) => floodWrites(scene, 257, 0),
+  },
+  pendingBytesMax: {
+    value: NODE.pendingBytesMax,
+    cluster: { node: { limits: { pendingBytesMax: 10_000, importBytesMax: 1 } } },
+    exceed: (scene) => floodWrites(scene, 3, 4000),
+  },
+  requestBytesPerStreamMax: {
+    ...lowered('requestBytesPerStreamMax', 50_000),
+    exceed: (scene) => floodWrites(scene, 4, 20_000),
+  },
+  requestBytesMax: {
+    ...lowered('requestBytesMax', 1 << 20),
+    exceed: (scene) => floodWrites(scene, 4, 1_000_000),
+  },
+
+  transactionsPerStreamMax: {
+    value: TRANSACTIONS_PER_STREAM_MAX,
+    exceed: async (scene) => flood(scene, await scene.openRaw(), 900, () => begin(false)),
+  },
+  stepsPerTransactionMax: {
+    value: STEPS_PER_TRANSACTION_MAX,
+    async exceed(scene) {
+      const raw = await scene.openRaw()
+      const transaction = await raw.begin()
+      await flood(scene, raw, 50, () => step(transaction, 'select 1'))
+    },
+  },
+  contendedTransactionIdleMs: {
+    value: NODE.contendedTransactionIdleMs,
+    async exceed({ cluster, client }) {
+      const forgotten = Array.from({ length: 10 }, () => client.begin({ timeoutMs: 60_000 }))
+      const [first] = await cluster.run(Promise.all(forgotten))
+      await cluster.run(first!.execute('select 1'))
+    },
+  },
+  transactionIdleMs: {
+    value: SQL.transactionIdleMs,
+    exceed: (scene) => holdOwnDatabase(scene, SQL.transactionIdleMs + 100),
+  },
+  transactionTotalMs: {
+    value: SQL.transactionTotalMs,
+    exceed: (scene) => holdOwnDatabase(scene, SQL.transactionIdleMs - 100),
+  },
+
+  uploadsPerStreamMax: {
+    value: NODE.uploadsPerStreamMax,
+    async exceed({ openRaw }) {
+      const raw = await openRaw()
+      for (let id = 0; id <= NODE.uploadsPerStreamMax; id++) await raw.ask(chunk(id, 1))
+    },
+  },
+  importBytesMax: {
+    ...lowered('importBytesMax', 1000),
+    exceed: ({ cluster, client }) =>
+      cluster.run(client.importDatabase('file', new Uint8Array(1001))),
+  },
+  uploadBytesPerStreamMax: {
+    ...lowered('uploadBytesMax', 1000),
+    value: NODE.uploadBytesMax / 2,
+    async exceed({ openRaw }) {
+      const raw = await openRaw()
+      for (const id of [1, 2]) await raw.ask(chunk(id, 501))
+    },
+  },
+  uploadBytesMax: {
+    ...lowered('uploadBytesMax', 1000),
+    async exceed(scene) {
+      for (const bytes of [5000, 900]) await (await scene.openRaw()).codeOf(chunk(1, bytes))
+      await expectProblem(scene, 'uploadBytesMax')
+      await (await scene.openRaw()).ask(chunk(1, 101))
+    },
+  },
+
+  transactionBytesMax: { value: TRANSACTION_BYTES_MAX, exceed: (scene) => insertMib(scene, 257) },
+  memoryBytesMax: {
+    ...lowered('memoryBytesMax', 48 << 20),
+    async exceed(scene) {
+      for (let i = 0; i < 48; i++) await insertMib(scene, 1)
+    },
+  },
+  databaseBytesMax: {
+    value: DATABASE_PAGES_DEFAULT * PAGE_BYTES,
+    async exceed(scene) {
+      await scene.cluster.run(clusterOf(scene.client).setSizeLimit(1 << 20))
+      await insertMib(scene, 1)
+    },
+  },
+}
+
+/** The writes wait behind a transaction, so that all are pending at once. */
+async function floodWrites(scene: Scene, count: number, bytes: number): Promise<void> {
+  const raw = await scene.openRaw()
+  await raw.openSession()
+  const transaction = await raw.begin()
+  try {
+    await flood(scene, raw, count, () => write(raw.key(), `select 1${' '.repeat(bytes)}`))
+  } finally {
+    await raw.ask({ kind: 'rollback', value: { transaction } })
+  }
+}
+
+/** Runs a statement after each pause, in a transaction for which no other client waits. */
+async function holdOwnDatabase(scene: Scene, pauseMs: number): Promise<void> {
+  await scene.cluster.run(scene.client.createDatabase('own'))
+  const raw = await scene.openRaw()
+  const transaction = await raw.begin('own')
+  for (let i = 0; i < 10; i++) {
+    await wait(scene, pauseMs)
+    await raw.ask(step(transaction, 'select 1'))
+  }
+}
+
+function insertMib({ cluster, client }: Scene, mib: number): Promise<unknown> {
+  return cluster.run(
+    client.batch(Array.from({ length: mib }, () => 'insert into t values (zeroblob(1 << 20))')),
+  )
+}
