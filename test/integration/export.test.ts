@@ -1,12 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
-  existsSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
+  statSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,6 +23,7 @@ import {
   test,
 } from 'vitest'
 import { exportToFile } from '../../packages/quorumlite/src/cli/database-file.ts'
+import { failFileWrites } from '../support/full-disk.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { ChunkCounter } from '../support/chunk-counter.ts'
 
@@ -236,12 +237,30 @@ describe('a file', () => {
     expect(readFileSync(file, 'utf8')).toBe('precious')
   })
 
-  test.skipIf(!existsSync('/dev/full'))('is deleted if there is no space', async () => {
-    symlinkSync('/dev/full', `${file}.tmp`)
+  test('is deleted if there is no space', async () => {
+    await failFileWrites()
     const error = await failureOf(exportToFile(database('one', 'two'), file))
     expect(error).toMatchObject({ code: 'DISK_FULL' })
     expect((error as Error).message).toContain(file)
     expect(readdirSync(directory)).toEqual([])
+  })
+
+  test('is private, and is not written through a link at its temporary name', async () => {
+    const victim = join(directory, 'victim')
+    writeFileSync(victim, 'precious')
+    symlinkSync(victim, `${file}.tmp`)
+    await exportToFile(database('one'), file)
+    expect(readFileSync(victim, 'utf8')).toBe('precious')
+    expect(statSync(file).mode & 0o777).toBe(0o600)
+  })
+
+  test('that appears meanwhile is not replaced without the option', async () => {
+    const onProgress = (): void => writeFileSync(file, 'precious')
+    await expect(exportToFile(database('one'), file, { onProgress })).rejects.toThrow(
+      `${file} exists`,
+    )
+    expect(readFileSync(file, 'utf8')).toBe('precious')
+    expect(readdirSync(directory)).toEqual(['backup.db'])
   })
 
   test('in a missing directory fails with an error that names it', async () => {

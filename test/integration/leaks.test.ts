@@ -1,13 +1,14 @@
 // Clients repeat the same mistakes many times. Each one gets a clear error. Afterwards, the nodes
 // must not hold any additional memory, pin, connection, statement, request or upload.
 
-import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { encodeStatement, NO_PARAMETERS } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { exportToFile } from '../../packages/quorumlite/src/cli/database-file.ts'
+import { failFileWrites } from '../support/full-disk.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient } from '../support/raw-client.ts'
 
@@ -203,11 +204,11 @@ describe('a statement that fails', () => {
 })
 
 describe('an export', () => {
-  test.skipIf(!existsSync('/dev/full'))('to a full disk fails with a clear error', async () => {
+  test('to a full disk fails with a clear error', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorumlite-leaks-'))
     const file = join(directory, 'x.db')
+    await failFileWrites()
     await expectNothingLeft(async () => {
-      symlinkSync('/dev/full', `${file}.tmp`)
       expect(await codeOf(exportToFile(client, file, { window: 1 }))).toBe('DISK_FULL')
       expect(readdirSync(directory)).toEqual([])
     })

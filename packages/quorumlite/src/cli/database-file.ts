@@ -1,5 +1,5 @@
 import { constants, existsSync } from 'node:fs'
-import { lstat, open, rename, rm, stat, type FileHandle } from 'node:fs/promises'
+import { link, lstat, open, rename, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -18,7 +18,7 @@ export interface ExportedFile {
 }
 
 /**
- * Exports a database to a file. It is written as `FILE.tmp`, and renamed when it is complete and on disk. After an error the
+ * Exports a database to a file with mode 0600. It is written as `FILE.tmp`, and renamed when it is complete and on disk. After an error the
  * temporary file is removed.
  *
  * @throws QuorumliteError DISK_FULL; INVALID_ARGUMENT if the file cannot be written; the errors of `Database.export`
@@ -28,11 +28,7 @@ export async function exportToFile(
   file: string,
   options: ExportFileOptions = {},
 ): Promise<ExportedFile> {
-  if (!options.replace && existsSync(file)) {
-    throw new QuorumliteError('INVALID_ARGUMENT', `${file} exists`, {
-      hint: 'Choose another name, or give --replace.',
-    })
-  }
+  if (!options.replace && existsSync(file)) throw fileExists(file)
   const partial = `${file}.tmp`
   await using stream = database.export(options)
   // Requested before the file is created, so that an error leaves no file.
@@ -41,8 +37,10 @@ export async function exportToFile(
   })
   let ownsName = false
   try {
-    await removeFile(partial)
-    const output = await open(partial, 'w')
+    // An export that still runs continues with a file without a name, and fails at its end.
+    await rm(partial, { force: true })
+    // An exclusive open follows no symbolic link.
+    const output = await open(partial, 'wx', 0o600)
     try {
       let bytes = 0
       for await (const chunk of stream) {
@@ -56,7 +54,7 @@ export async function exportToFile(
       await output.close()
     }
     if (!ownsName) throw replacedByOther(file)
-    await rename(partial, file)
+    await (options.replace ? rename : renameExclusively)(partial, file)
     await syncDirectory(dirname(file))
   } catch (cause) {
     if (ownsName) await rm(partial, { force: true })
@@ -65,19 +63,30 @@ export async function exportToFile(
   return { bytes: bytesTotal, nodeId, index: position.index }
 }
 
-/**
- * The file is from an export that was killed, or from one that is running. Removing it keeps the two from writing to the same
- * file: the other export continues with a file without a name, and fails at its end.
- */
-async function removeFile(partial: string): Promise<void> {
-  const found = await lstat(partial).catch(() => undefined)
-  if (found?.isFile()) await rm(partial, { force: true })
+/** Unlike `rename`, fails if the name exists. */
+async function renameExclusively(partial: string, file: string): Promise<void> {
+  try {
+    await link(partial, file)
+  } catch {
+    // The name exists, or the file system has no hard links: then an empty file reserves the name.
+    await writeFile(file, '', { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
+      throw cause.code === 'EEXIST' ? fileExists(file) : cause
+    })
+    return rename(partial, file)
+  }
+  await rm(partial, { force: true })
 }
 
 async function hasName(output: FileHandle, name: string): Promise<boolean> {
   const own = await output.stat()
-  const named = await stat(name).catch(() => undefined)
+  const named = await lstat(name).catch(() => undefined)
   return named?.ino === own.ino && named.dev === own.dev
+}
+
+function fileExists(file: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', `${file} exists`, {
+    hint: 'Choose another name, or give --replace.',
+  })
 }
 
 function replacedByOther(file: string): QuorumliteError {

@@ -2,6 +2,7 @@ import { PRODUCT_VERSION } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { parse, type Command, type CommandIo } from './command.ts'
 import { toJson } from './output.ts'
+import { printableLines } from './shell/rendering/display-width.ts'
 
 /** A command whose module is loaded only when it runs. */
 interface CommandEntry {
@@ -134,8 +135,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => interrupted.abort())
 }
 process.exitCode = await main(process.argv.slice(2), {
-  out: (line) => process.stdout.write(`${line}\n`),
-  err: (line) => process.stderr.write(`${line}\n`),
+  // Rows, names and error messages come from other clients and nodes.
+  out: (line) => process.stdout.write(`${printableLines(line)}\n`),
+  err: (line) => process.stderr.write(`${printableLines(line)}\n`),
   progress: process.stderr.isTTY ? (line) => process.stderr.write(`\r\x1b[K${line}`) : undefined,
   signal: interrupted.signal,
   streams: { input: process.stdin, output: process.stdout },

@@ -1,4 +1,5 @@
 import type { SqlValue } from '@quorumlite/wire'
+import { printable } from './shell/rendering/display-width.ts'
 
 /** Encodes bigints as numbers if they are exact, otherwise as text, and blobs as {"$blob": hex}. */
 export function toJson(value: unknown): string {
@@ -13,11 +14,12 @@ export function toJson(value: unknown): string {
 export function showValue(value: SqlValue): string {
   if (value === null) return 'NULL'
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
-  return String(value)
+  return printable(String(value))
 }
 
-/** A text table with aligned columns. */
-export function table(columns: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
+/** A text table with aligned columns. Control characters are escaped. */
+export function table(names: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
+  const columns = names.map(printable)
   const cells = rows.map((row) => row.map(showValue))
   const widths = columns.map((column, i) =>
     cells.reduce((width, row) => Math.max(width, (row[i] ?? '').length), column.length),

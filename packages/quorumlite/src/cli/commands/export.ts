@@ -18,7 +18,7 @@ export const exportCommand: Command = {
   help: `Usage: quorumlite export --connect ADDRESS... --secret FILE [--db NAME] [--replace] FILE
 
 Writes a snapshot of database NAME to an SQLite file. Writers are not blocked. The file is written as FILE.tmp, and renamed
-when it is complete and on disk. With --node, a follower can do the work instead of the leader.
+when it is complete and on disk. Only its owner may read it. With --node, a follower can do the work instead of the leader.
 
       --db NAME            the database (default: main)
       --replace            replaces an existing file

@@ -18,7 +18,7 @@ export const loadCommand: Command = {
 
 Replaces the content of database NAME, in one write, by that of an SQLite file (4096-byte pages, UTF-8) or an SQL script. A
 script is run locally first, to create such a file. The database is created if it does not exist. One that has tables is
-replaced only with --replace.
+replaced only with --replace. An empty file is refused.
 
       --db NAME            the database
       --replace            deletes existing content
@@ -113,6 +113,16 @@ export async function runScript(script: string): Promise<Uint8Array> {
   }
   if (!connection.autocommit) {
     throw new QuorumliteError('SQL_ERROR', 'the script ends inside a transaction')
+  }
+  // A failed backup leaves such a file, and loading it would delete everything.
+  if (!connection.cached('SELECT 1 FROM sqlite_schema').get()) {
+    throw new QuorumliteError(
+      'UNSUPPORTED_DATABASE_FILE',
+      'the file is empty, or a script that creates nothing',
+      {
+        hint: 'Check the program that wrote it. To empty a database, drop it and create it again.',
+      },
+    )
   }
   store.publish(store.speculativeCount)
   using pin = store.pin()

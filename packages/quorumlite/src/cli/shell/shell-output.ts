@@ -1,5 +1,6 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
+import { printableLines } from './rendering/display-width.ts'
 
 /** The shell's output, with backpressure. */
 export class ShellOutput {
@@ -28,7 +29,9 @@ export class ShellOutput {
 
   /** @throws QuorumliteError CLOSED */
   async write(text: string): Promise<void> {
-    if (text !== '' && !this.isClosed && !this.#stream.write(text)) {
+    // A file or a pipe gets CSV and schemas unchanged.
+    const shown = this.#stream.isTTY ? printableLines(text.replaceAll('\r\n', '\n')) : text
+    if (text !== '' && !this.isClosed && !this.#stream.write(shown)) {
       await new Promise<void>((resolve) => (this.#onDrained = resolve))
     }
     if (this.#failure) {

@@ -30,6 +30,15 @@ export function printable(text: string): string {
   return text.replace(CONTROLS, (control) => ESCAPES[control] ?? hexEscape(control))
 }
 
+/** As `printable`, but keeps line feeds and tabs. The escapes are those of JSON, so that JSON keeps its meaning. */
+export function printableLines(text: string): string {
+  return text.replace(CONTROLS, (control) =>
+    '\n\t'.includes(control)
+      ? control
+      : `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}
+
 function graphemeWidth(grapheme: string): number {
   if (WIDE.test(grapheme)) return 2
   return INVISIBLE.test(grapheme) ? 0 : 1

@@ -1,0 +1,63 @@
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ShellOutput } from '../../../packages/quorumlite/src/cli/shell/shell-output.ts'
+import { ProcessCluster } from '../../support/process-cluster.ts'
+
+const CLI = fileURLToPath(new URL('../../../packages/quorumlite/dist/cli/main.js', import.meta.url))
+const HOSTILE = 'evil\x1b[2J\x9b\r\u202e'
+
+let cluster: ProcessCluster
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(1)
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+function quorumlite(...args: string[]): string {
+  const connection = ['--connect', cluster.addresses[0]!, '--secret', cluster.secretFile]
+  const { stdout, stderr } = spawnSync(process.execPath, [CLI, ...args, ...connection], {
+    encoding: 'utf8',
+  })
+  return stdout + stderr
+}
+
+function expectEscaped(output: string): void {
+  expect(output).toContain('evil\\u')
+  expect(output).toMatch(/^[\n -~]*$/)
+}
+
+test('control characters in rows, column names and errors are escaped', () => {
+  expectEscaped(quorumlite('sql', `select '${HOSTILE}'`))
+  expectEscaped(quorumlite('sql', `select * from "${HOSTILE}"`))
+})
+
+test('escaped JSON has the original values', () => {
+  const json = quorumlite('sql', '--json', `select '${HOSTILE}'`)
+  expectEscaped(json)
+  expect(JSON.parse(json)).toMatchObject({ rows: [[HOSTILE]] })
+})
+
+test('the shell escapes all output to a terminal, and none to a pipe', async () => {
+  const [terminal, pipe] = [Object.assign(new PassThrough(), { isTTY: true }), new PassThrough()]
+  for (const stream of [terminal, pipe]) await new ShellOutput(stream).write(HOSTILE)
+  expectEscaped(String(terminal.read()))
+  expect(String(pipe.read())).toBe(HOSTILE)
+})
+
+test('load --replace refuses a file without content, and the database keeps its own', async () => {
+  const client = await cluster.connect()
+  await client.execute('create table precious as select 1')
+  const file = join(cluster.directory, 'backup')
+  for (const content of ['', '-- a failed dump\nBEGIN; ROLLBACK;\n']) {
+    writeFileSync(file, content)
+    expect(quorumlite('load', '--db', 'main', '--replace', file)).toContain(
+      'UNSUPPORTED_DATABASE_FILE',
+    )
+  }
+  expect(await client.query('select * from precious')).toHaveLength(1)
+})
