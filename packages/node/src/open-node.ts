@@ -20,7 +20,7 @@ import type { DirectoryVerification, VerifyOptions } from './startup/verify-dire
  * the node answers requests: its pages are loaded and its log is replayed. `whenReady` also waits for a leader.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor bootstrap),
- *   STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED, UNAVAILABLE, ABORTED
+ *   LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED, UNAVAILABLE, ABORTED
  * @example
  * await using node = await openNode({ dataDir: './data', bootstrap: true })
  * console.log(node.info.addresses)

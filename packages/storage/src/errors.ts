@@ -63,7 +63,12 @@ export function openFailed(location: string, error: unknown): QuorumliteError {
       hint: 'Give the user that runs the node read and write permission for its data directory.',
     })
   }
-  if (code === 'ENOTDIR' || code === 'EEXIST' || code === 'EROFS') {
+  if (
+    code === 'ENOTDIR' ||
+    code === 'EEXIST' ||
+    code === 'EROFS' ||
+    /read-only file system/i.test(message)
+  ) {
     return new QuorumliteError('INVALID_ARGUMENT', `cannot open ${location}: ${message}`, {
       cause,
       hint: 'The data directory has to be a writable directory.',

@@ -8,7 +8,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 /**
  * The file's bytes, or undefined if there is none.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if others than its owner and its group may read or write it.
+ * @throws QuorumliteError INVALID_ARGUMENT if it cannot be read, or if others than its owner and its group may read or write it.
  */
 export async function readPrivateFile(file: string): Promise<Uint8Array | undefined> {
   try {
@@ -28,7 +28,15 @@ export async function readPrivateFile(file: string): Promise<Uint8Array | undefi
     return await readFile(file)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
+    if (error instanceof QuorumliteError) throw error
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `cannot read ${file}: ${(error as Error).message}`,
+      {
+        cause: error,
+        hint: 'It has to be a file that the user of this process may read.',
+      },
+    )
   }
 }
 
@@ -40,8 +48,8 @@ export async function readPrivateFile(file: string): Promise<Uint8Array | undefi
 export async function createPrivateFile(file: string, bytes: Uint8Array): Promise<boolean> {
   const directory = path.dirname(file)
   const temporary = path.join(directory, `.${path.basename(file)}.${randomUUID()}`)
-  const handle = await open(temporary, 'wx', 0o600).catch((cause: unknown) => {
-    throw new QuorumliteError('INVALID_ARGUMENT', `cannot create ${file}`, {
+  const handle = await open(temporary, 'wx', 0o600).catch((cause: Error) => {
+    throw new QuorumliteError('INVALID_ARGUMENT', `cannot create ${file}: ${cause.message}`, {
       cause,
       hint: `Let this process write to ${directory}, which has to exist.`,
     })

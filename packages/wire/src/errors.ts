@@ -218,6 +218,10 @@ export const ERROR_CODES = {
     hint: 'Another version of quorumlite wrote this. Run that one, or one that can read it. Nothing is corrupt.',
   },
   STORAGE_LOCKED: { retryable: false, hint: 'Another process has this data directory open.' },
+  LISTEN_FAILED: {
+    retryable: false,
+    hint: 'Use an address of this machine and a free port, or stop the process that has the port. Ports below 1024 may need privileges.',
+  },
   NODE_FAILED: {
     retryable: true,
     hint: 'The node stopped after a failure, which is in its log. Another node may respond.',

@@ -15,7 +15,7 @@ export interface HealthServer {
 /**
  * Answers `/live`, `/ready` and `/leader` over HTTP with status 200 or 503, and the health as JSON.
  *
- * @throws QuorumliteError INVALID_ARGUMENT; UNAVAILABLE if the address cannot be listened on
+ * @throws QuorumliteError INVALID_ARGUMENT; LISTEN_FAILED if the address cannot be listened on
  */
 export async function serveHealth(address: string, read: () => NodeHealth): Promise<HealthServer> {
   const tcp = toHostPort(toMultiaddr(address))
@@ -29,8 +29,12 @@ export async function serveHealth(address: string, read: () => NodeHealth): Prom
     else response.writeHead(health[check] ? 200 : 503, headers).end(`${JSON.stringify(health)}\n`)
   })
   server.maxConnections = CONNECTIONS_MAX
-  await once(server.listen(tcp), 'listening').catch((cause: unknown) => {
-    throw new QuorumliteError('UNAVAILABLE', `cannot answer health checks on ${address}`, { cause })
+  await once(server.listen(tcp), 'listening').catch((cause: Error) => {
+    throw new QuorumliteError(
+      'LISTEN_FAILED',
+      `cannot answer health checks on ${address}: ${cause.message}`,
+      { cause },
+    )
   })
   // A connection that cannot be accepted fails its check. It must not end the process.
   server.on('error', () => undefined)

@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSecretFile, loadSecret } from '@quorumlite/transport'
@@ -11,8 +10,7 @@ export const STORAGE_DIRECTORY = 'storage'
 export const KEY_FILE = 'node.key'
 
 /** Creates the directory if necessary. Opens and locks the storage in it. */
-export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
-  await mkdir(dataDir, { recursive: true, mode: 0o700 })
+export function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
   return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY) })
 }
 

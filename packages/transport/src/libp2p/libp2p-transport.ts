@@ -5,6 +5,7 @@ import './polyfill.ts'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { systemClock } from '@quorumlite/runtime'
+import { toHostPort } from '../address.ts'
 import { createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
 import { toDialError } from './libp2p-errors.ts'
@@ -39,7 +40,7 @@ export interface Libp2pTransportOptions {
 /**
  * Starts a transport.
  *
- * @throws QuorumliteError INVALID_ARGUMENT for an address that cannot be listened on, UNAVAILABLE for one in use.
+ * @throws QuorumliteError INVALID_ARGUMENT for a malformed address, LISTEN_FAILED for one that is in use or of another machine.
  * @example
  * const identity = await loadOrCreateIdentity('/var/lib/service/node.key')
  * await using transport = await openLibp2pTransport({ identity, listen: ['/ip4/127.0.0.1/tcp/4001'] })
@@ -50,14 +51,22 @@ export async function openLibp2pTransport(
 ): Promise<Transport> {
   const identity = options.identity ?? (await createIdentity())
   const listen = [...(options.listen ?? [])]
-  for (const address of listen) parseAddress(address)
+  const announce = [...(options.announce ?? [])]
+  // libp2p parses announced addresses later, in a timer, where an error would end the process.
+  for (const address of [...listen, ...announce]) {
+    parseAddress(address)
+    if (!toHostPort(address))
+      throw new QuorumliteError('INVALID_ARGUMENT', `${address} has no host and TCP port`)
+  }
   const { strangerLimits } = options
   const strangers = strangerLimits && new StrangerConnections(strangerLimits, systemClock)
   let node: Libp2p
   try {
-    node = await startLibp2p(identity, listen, [...(options.announce ?? [])], strangers)
+    node = await startLibp2p(identity, listen, announce, strangers)
   } catch (error) {
-    throw new QuorumliteError('UNAVAILABLE', `cannot listen on ${listen.join(', ')}`, {
+    // The message of libp2p has the error of the system between advice on its own options and a stack.
+    const reason = /listen (E[A-Z]+: .*)/.exec(String(error))?.[1] ?? String(error)
+    throw new QuorumliteError('LISTEN_FAILED', `cannot listen on ${listen.join(', ')}: ${reason}`, {
       cause: error,
     })
   }
