@@ -170,7 +170,9 @@ export class ConnectionPool {
     const member = topology.members.find((each) => each.nodeId === nodeId)
     if (!member) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} is not known`)
     const dials = this.open.map(async (relay) => {
-      const channel = await this.#openChannel(relay.address, RELAY_PROTOCOL)
+      // With a peer id in the address, the transport uses its open connection.
+      const [address = relay.address] = topology.target(relay.nodeId).addresses
+      const channel = await this.#openChannel(address, RELAY_PROTOCOL)
       await this.#handshake(channel, relay.address)
       await requestRelay(channel, { nodeId, clientPeer: '' }, clock)
       const relayed = createRelayedChannel(channel, member.peerId)
