@@ -223,6 +223,12 @@ class Libp2pTransport implements Transport {
     try {
       return await this.#openStream(connection, protocol, deadline)
     } catch (error) {
+      // Without a peer id, libp2p has just completed a new connection before it returned the existing one: the peer is only slow.
+      const isAlive = peerId === undefined && existing.has(connection)
+      // No stream could be opened: the connection is dead, or the peer hangs. Aborted, because TCP would need a quarter of an
+      // hour to notice. A shorter timeout of the caller does not prove it.
+      if (deadline.passed && deadline.timeoutMs >= DIAL_TIMEOUT_MS && !isAlive)
+        connection.abort(error as Error)
       if (!existing.has(connection) || peerId === undefined || deadline.aborted) throw error
       if (deadline.passed || (error as Error).name === 'UnsupportedProtocolError') throw error
       // The existing connection was closing.
@@ -236,20 +242,11 @@ class Libp2pTransport implements Transport {
     protocol: string,
     deadline: Deadline,
   ): Promise<Channel> {
-    try {
-      const stream = await connection.newStream(protocol, {
-        signal: deadline.signal,
-        maxOutboundStreams: STREAMS_PER_CONNECTION_MAX,
-      })
-      return this.#wrap(stream, connection, protocol)
-    } catch (error) {
-      // No stream could be opened: the connection is dead, or the peer hangs. Aborted, because TCP would need a quarter of an
-      // hour to notice. A shorter timeout of the caller does not prove it.
-      if (deadline.passed && deadline.timeoutMs >= DIAL_TIMEOUT_MS) {
-        connection.abort(error as Error)
-      }
-      throw error
-    }
+    const stream = await connection.newStream(protocol, {
+      signal: deadline.signal,
+      maxOutboundStreams: STREAMS_PER_CONNECTION_MAX,
+    })
+    return this.#wrap(stream, connection, protocol)
   }
 
   #wrap(stream: Stream, connection: Connection, protocol: string): Channel {
