@@ -52,7 +52,7 @@ export interface NodeOptions extends AddressOptions {
   readonly health?: string
   /** Ends the wait for other nodes: `open` then rejects with ABORTED and what it has waited for. Has no effect afterwards. */
   readonly signal?: AbortSignal
-  /** Called when the node has not been ready for two seconds, and again when the reason changes. */
+  /** Called when the node has not been ready for two seconds, and again when the reason changes. Default: a process warning after 30 s. */
   readonly onWaiting?: (reason: string) => void
   /** Called repeatedly while the node loads its pages. Afterwards it replays the log. */
   readonly onProgress?: (progress: StartProgress) => void

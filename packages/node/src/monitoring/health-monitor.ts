@@ -4,6 +4,8 @@ import type { NodeHealth } from '../api/node.ts'
 
 /** Shorter waits are part of every start and election, and are not reported. */
 const REPORT_DELAY_MS = 2_000
+/** Without a listener, a longer wait becomes a warning of the process. Otherwise `open` would hang without a reason. */
+const WARNING_DELAY_MS = 30_000
 
 /** Keeps the health of a node in the host thread, from before its start until it has ended. */
 export class HealthMonitor {
@@ -54,9 +56,12 @@ export class HealthMonitor {
     this.#health = health
     for (const check of this.#waiters) check()
     if (health.live && !health.ready) {
-      this.#reportTimer ??= this.#clock.setTimer(REPORT_DELAY_MS, () => {
+      const delayMs = this.#onWaiting ? REPORT_DELAY_MS : WARNING_DELAY_MS
+      this.#reportTimer ??= this.#clock.setTimer(delayMs, () => {
         this.#reportTimer = undefined
-        this.#onWaiting?.(this.#health.reason ?? '')
+        const { reason = '' } = this.#health
+        if (this.#onWaiting) this.#onWaiting(reason)
+        else process.emitWarning(`quorumlite is waiting: ${reason}`)
       })
       return
     }
