@@ -116,7 +116,7 @@ test('a removal fails with a clear error if too few members know of it', async (
   const leader = await cluster.awaitLeader()
   const [other, third] = [0, 1, 2].filter((i) => i !== leader)
   hung = other
-  const removal = clusterOf(client).removeNode(cluster.node(third!).info.nodeId)
+  const removal = clusterOf(client).removeNode(cluster.node(third!).info.nodeId, { force: true })
   await expect(cluster.run(removal)).rejects.toThrow(/majority of the voters has not confirmed/)
   await cluster.run(client.close())
   for (const i of cluster.running()) cluster.crash(i)

@@ -233,7 +233,10 @@ export class InlineCluster {
     }
     return async () => {
       const onEvent = (event: NodeEvent): void => void this.events.push({ machine: i, event })
-      const onHealth = (health: NodeHealth): void => void (machine.health = health)
+      const onHealth = (health: NodeHealth): void => {
+        // Dials of a crashed process still end.
+        if (machine.clock === clock) machine.health = health
+      }
       const node = await openInlineNode(options, platform, {
         onEvent,
         onHealth,

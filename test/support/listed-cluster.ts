@@ -81,8 +81,7 @@ export class ListedCluster {
   isComplete(): boolean {
     if (!this.servers.every((server) => this.healthOf(server)?.ready)) return false
     const ids = this.servers.map((server) => this.nodeIdOf(server))
-    const { voters } = this
-    return voters.length === Math.min(ids.length, 5) && voters.every((id) => ids.includes(id))
+    return this.voters.filter((id) => ids.includes(id)).length === Math.min(ids.length, 5)
   }
 
   /** Updates the names, which have the hosts of running servers only, as those of containers do. */

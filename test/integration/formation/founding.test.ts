@@ -32,10 +32,11 @@ test.each([
     for (const server of [b, a]) await cluster.start(server)
     expect(await reasonOf(a)).toContain(reason)
     await cluster.startAll()
+    await cluster.inline.clock.advance(1_000)
     for (const { machine } of cluster.servers) {
-      // The first checkpoint and the entry of the leader, without a change of members.
+      // The first checkpoint, the entry of the leader and the database `main`: no change of members.
       expect(cluster.inline.node(machine).server.replica.status()).toMatchObject({
-        lastIndex: 2,
+        lastIndex: 3,
         confState: { voters: [1, 2, 3] },
       })
     }
@@ -114,4 +115,25 @@ test('two clusters in one list are reported, and a new node joins neither', asyn
   expect(inline.events).toMatchObject([
     { machine: 0, event: { message: expect.stringContaining('another cluster') } },
   ])
+})
+
+test('a node that is still writing its identity prevents a second founding, also if all other disks are lost', async () => {
+  const [a, slow, c] = create()
+  const { inline } = cluster
+  for (const server of [a, slow]) await cluster.start(server)
+  await reasonOf(slow)
+  let resume: (() => void) | undefined
+  const { disk } = inline.machines[slow.machine]!
+  disk.onStep = () => new Promise((resolve) => (resume = resolve))
+  await cluster.start(c)
+  cluster.publishNames()
+  await inline.until(() => resume !== undefined, 'write of the identity')
+  // With its key, the first server is again the one that would found.
+  for (const server of [a, c]) cluster.wipe(server, { keepsKey: true })
+  for (const server of [a, c]) await cluster.start(server)
+  await reasonOf(a)
+  expect(inline.running()).toEqual([])
+  disk.onStep = undefined
+  resume?.()
+  expect(await reasonOf(a)).toContain('the existing cluster has not accepted this node')
 })

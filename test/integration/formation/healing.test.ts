@@ -1,7 +1,6 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { afterEach, expect, test } from 'vitest'
 import { ListedCluster, type ListKind, type Server } from '../../support/listed-cluster.ts'
-import { RawClient } from '../../support/raw-client.ts'
 
 const KINDS = ['addresses', 'names', 'shared name'] as const
 const JOIN_EXPIRY_MS = 20_000
@@ -84,6 +83,27 @@ test.each(KINDS)(
   },
 )
 
+test('nodes that have started while names had old addresses correct their entries', async () => {
+  const servers = await start()
+  const { inline } = cluster
+  const entries = (): string[] =>
+    inline
+      .node(0)
+      .server.replica.state.members.all()
+      .map(({ entry }) => entry)
+  const before = entries()
+  for (const server of servers) cluster.kill(server)
+  for (const [i, server] of servers.entries()) {
+    server.host = `host-${(i + 1) % 3}`
+    await cluster.start(server)
+  }
+  await inline.clock.advance(10_000)
+  expect(entries()).not.toEqual(before)
+  cluster.publishNames()
+  await inline.clock.advance(15_000)
+  expect(entries()).toEqual(before)
+})
+
 test('a member that is late is not removed because a wiped machine has taken its address', async () => {
   const [, late, wiped] = await start('addresses', 5)
   cluster.kill(late)
@@ -93,6 +113,19 @@ test('a member that is late is not removed because a wiped machine has taken its
   await cluster.inline.clock.advance(30_000)
   await cluster.startAll()
   expect(cluster.voters).toEqual([1, 2, 4, 5, 6])
+})
+
+test('a member that is late after a swap is not removed together with the old id of a wiped machine', async () => {
+  const [, late, moved] = await start('addresses', 5)
+  const wiped = cluster.servers[4]!
+  for (const server of [late, moved]) cluster.kill(server)
+  cluster.wipe(wiped)
+  ;[late.host, moved.host] = [moved.host, late.host]
+  for (const server of [moved, wiped]) await cluster.start(server)
+  await cluster.inline.clock.advance(15_000)
+  await cluster.startAll()
+  await cluster.inline.clock.advance(3_000)
+  expect(memberIds()).toEqual([1, 2, 3, 4, 6])
 })
 
 test('a further node is a spare, and gets the vote of a voter that stays silent', async () => {
@@ -124,10 +157,13 @@ test('a member that never came up expires, and one that had caught up does not',
 
 test('a node is refused if the leader reaches it at none of its addresses', async () => {
   await start()
-  const client = await RawClient.open(cluster.inline, cluster.inline.leader()!, 'applicant')
-  const addresses = ['nowhere', 'host-1'].map((host) => `/memory/${host}/p2p/applicant`)
-  const value = { storageId: 'new', addresses, name: '', entry: '', staysLearner: false }
-  expect(await client.codeOf({ kind: 'join', value })).toBe('UNAVAILABLE')
+  const { inline, peers } = cluster
+  const i = inline.addMachine()
+  await inline.launchNode(i, { peers, advertise: ['/memory/nowhere', '/memory/host-1'] })
+  await inline.clock.advance(5_000)
+  expect(inline.machines[i]!.health?.reason).toContain(
+    'the leader cannot reach the new node at /memory/nowhere',
+  )
   expect(memberIds()).toEqual([1, 2, 3])
 })
 

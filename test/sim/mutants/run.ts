@@ -2,12 +2,13 @@
 
 import { SeededRandom } from '../random.ts'
 import { CORE_MUTANTS } from './core.ts'
+import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import type { Mutant } from './mutant.ts'
 import { RARE } from './rare.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
 
-export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...FULL_MUTANTS]
+export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...FULL_MUTANTS, ...FORMATION_MUTANTS]
 
 /** Number of seeds for each bug, unless the time limit ends earlier. */
 const NIGHTLY_SEEDS = { core: 10_000, full: 1_500, formation: 1_500 }

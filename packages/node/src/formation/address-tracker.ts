@@ -8,7 +8,7 @@ import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { isUpToDate } from '../replica/state-machine/member-table.ts'
-import { distinctNodes, type Discovery, type FoundNode } from './discovery.ts'
+import type { Discovery, FoundNode } from './discovery.ts'
 import { requestJoin } from './join.ts'
 import { describeFailures, pause, type Caller } from './peer-call.ts'
 
@@ -18,11 +18,13 @@ export interface AddressTrackerOptions {
   readonly discovery: Discovery
   readonly network: PeerNetwork
   readonly replica: Replica
-  readonly size: number
   readonly onEvent: NodeEventListener
 }
 
+/** Interval of surveys while a member is missing. */
 const SURVEY_MS = 1_000
+/** Otherwise the interval doubles up to this one. Names may get their new addresses some time after a start. */
+const IDLE_SURVEY_MAX_MS = 30_000
 const ANNOUNCEMENT_MS = 250
 
 /** Finds members that have moved to another address of `peers`, and has the leader record where this node is. */
@@ -30,9 +32,8 @@ export class AddressTracker {
   readonly #options: AddressTrackerOptions
   /** The last message about each subject. */
   readonly #reported = new Map<string, string>()
-  #hasSurveyed = false
-  /** Whether the last survey has found all listed nodes. */
-  #isComplete = false
+  #surveys = 0
+  #nextSurveyMs = -Infinity
 
   constructor(options: AddressTrackerOptions) {
     this.#options = options
@@ -56,15 +57,13 @@ export class AddressTracker {
   }
 
   async #survey(): Promise<boolean> {
-    const { discovery, network, size } = this.#options
-    // The name of this node may get its new address some time after the start.
-    const knowsEntry = discovery.isListed || this.#isComplete
-    const isConnected = network.peers.every(({ nodeId }) => network.isConnected(nodeId))
-    if (this.#hasSurveyed && knowsEntry && isConnected) return false
-    const survey = await discovery.survey((node) => this.#onFound(node))
-    this.#hasSurveyed = true
-    this.#isComplete = survey.failures.length === 0 && distinctNodes(survey).length >= size
-    return true
+    const { discovery, network, caller } = this.#options
+    const isMissing = network.peers.some(({ nodeId }) => !network.isConnected(nodeId))
+    if (!isMissing && caller.clock.nowMs() < this.#nextSurveyMs) return false
+    await discovery.survey((node) => this.#onFound(node))
+    const idleMs = Math.min(SURVEY_MS * 2 ** this.#surveys++, IDLE_SURVEY_MAX_MS)
+    this.#nextSurveyMs = caller.clock.nowMs() + idleMs
+    return isMissing
   }
 
   #onFound({ phase, clusterId, self: member, address }: FoundNode): void {
@@ -80,7 +79,7 @@ export class AddressTracker {
   async #announce(): Promise<boolean> {
     const { caller, self: side, discovery, network, replica } = this.#options
     const { leader } = replica.raft
-    if (leader === 0 || !(this.#hasSurveyed || discovery.isListed)) return false
+    if (leader === 0 || (this.#surveys === 0 && !discovery.isListed)) return false
     const { self } = discovery
     const recorded = replica.state.members.get(side.nodeId)
     if (!recorded || isUpToDate(recorded, self)) return false

@@ -75,8 +75,9 @@ export class Discovery {
     const { peerId, addresses: listening } = this.#caller.transport
     const { advertise, name, role } = this.#options
     const own = this.#own
+    const chosen = own && advertise.length === 0 ? [own.address] : advertise
     const addresses =
-      own && advertise.length === 0 ? [withPeer(own.address, peerId)] : preferExternal(listening)
+      chosen.length > 0 ? chosen.map((each) => withPeer(each, peerId)) : preferExternal(listening)
     const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
     const { storageId } = this.#storage
     return { peerId, storageId, addresses, name, entry, staysLearner: role === 'learner' }
@@ -91,9 +92,12 @@ export class Discovery {
 
   /** Resolves all names again, and asks all addresses at the same time. `onFound` gets each answer without waiting for the others. */
   async survey(onFound?: (node: FoundNode) => void): Promise<Survey> {
+    const own: Endpoint[] = []
     const ask = async (endpoint: Endpoint): Promise<FoundNode | CallFailure> => {
       const result = await this.#ask(endpoint)
-      if ('self' in result) onFound?.(result)
+      if ('error' in result) return result
+      if (result.self.peerId === this.#caller.transport.peerId) own.push(endpoint)
+      else onFound?.(result)
       return result
     }
     const entries = this.#options.peers.map((entry) =>
@@ -103,6 +107,8 @@ export class Discovery {
       ),
     )
     const results = (await Promise.all(entries)).flat()
+    // Of several entries that lead here, the earlier choice is kept, so that the recorded address does not alternate.
+    this.#own = own.find(({ address }) => address === this.#own?.address) ?? own[0] ?? this.#own
     return {
       nodes: results.filter((result) => 'self' in result),
       failures: results.filter((result) => 'error' in result),
@@ -137,7 +143,7 @@ export class Discovery {
         if (!(cause instanceof SelfDialError)) return toCallFailure(address, cause)
       }
     }
-    this.#own = endpoint
+    this.#own ??= endpoint
     return found(this.#describe())
   }
 
@@ -157,11 +163,6 @@ export class Discovery {
     const self = { ...this.self, nodeId, provisional: false }
     return { phase: identity ? 'member' : this.phase, self, clusterId, founders }
   }
-}
-
-/** Several addresses may lead to the same node. */
-export function distinctNodes({ nodes }: Survey): Applicant[] {
-  return [...new Map(nodes.map(({ self }) => [self.peerId, self])).values()]
 }
 
 /** A node that listens on all interfaces has a loopback address too, which leads other machines to themselves. */

@@ -1,7 +1,7 @@
 import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
-import { distinctNodes, type FoundNode, type Survey } from './discovery.ts'
+import type { FoundNode, Survey } from './discovery.ts'
 import type { Founding } from './founding.ts'
 import { describeFailures } from './peer-call.ts'
 
@@ -70,6 +70,11 @@ function planEntry(members: readonly FoundNode[], self: Applicant): FormationSte
     )
   }
   return { kind: 'join', addresses: members.map(({ address }) => address) }
+}
+
+/** Several addresses may lead to the same node. */
+function distinctNodes({ nodes }: Survey): Applicant[] {
+  return [...new Map(nodes.map(({ self }) => [self.peerId, self])).values()]
 }
 
 function addressesOf(nodes: readonly FoundNode[]): string {

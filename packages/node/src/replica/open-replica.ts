@@ -77,7 +77,8 @@ export interface ReplicaOptions {
   readonly compression: Compression
   readonly timing: RaftTiming
   readonly limits: NodeLimits
-  /** The number of nodes according to the options of this one. */
+  /** Entries and size of the list in the options of this node. */
+  readonly peers: readonly string[]
   readonly size: number
   /** Undefined if this thread shares no memory with the SQL worker. */
   readonly openReader: OpenReader | undefined
@@ -178,7 +179,6 @@ function createComponents(restored: Restored) {
   // Members and leadership.
   const admin = { ...restored, queue: new AdminQueue(clock), writes }
   const membership = new MembershipChanges({ ...admin, proposals })
-  const { joinExpiryMs } = limits
   const reconciler = new MembershipReconciler({
     raft,
     state,
@@ -186,7 +186,9 @@ function createComponents(restored: Restored) {
     membership,
     clock,
     electionTimeoutMs,
-    joinExpiryMs,
+    peers: options.peers,
+    size: options.size,
+    joinExpiryMs: limits.joinExpiryMs,
   })
   const leadership = new LeadershipTransfer(admin)
   const leader = new LeaderActivation(raft, state, writes, databases)

@@ -121,7 +121,7 @@ export class NodeServer implements AsyncDisposable {
       const listener = new StreamListener({ transport, network, replica })
       replica.beforeClose((reason) => listener.close(reason))
       await listener.listen()
-      new AddressTracker({ caller, self, discovery, network, replica, size, onEvent }).start()
+      new AddressTracker({ caller, self, discovery, network, replica, onEvent }).start()
       await replica.start()
       const info: NodeInfo = {
         nodeId: identity.nodeId,
@@ -178,6 +178,7 @@ function replicaOptions(
     compression,
     timing: options.timing,
     limits: options.limits,
+    peers: options.peers,
     size: options.size,
     openReader,
     readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),

@@ -68,7 +68,10 @@ export interface Member {
   readonly name: string
   /** The node is to remain a learner. Others become voters when they have caught up and a voter is missing. */
   readonly staysLearner: boolean
-  /** Its entry in the list of peers. A machine that has lost its disk returns with the same one. */
+  /**
+   * Its entry in the list of peers, or `<name> at <address>` if it has none of its own. A machine that has lost its disk returns
+   * with the same one.
+   */
   readonly entry: string
   /** The node has joined, and has never caught up. It is removed if it stays silent. */
   readonly provisional: boolean

@@ -10,18 +10,22 @@ export interface ObservedMember extends Pick<
   'nodeId' | 'entry' | 'staysLearner' | 'provisional'
 > {
   readonly isVoter: boolean
+  /** Its entry is one of the leader's `peers`. */
+  readonly isListed: boolean
   /** For how long it has not answered this leader; 0 while it answers. */
   readonly silentMs: number
   readonly hasCaughtUp: boolean
 }
 
-/** For how long a member has to be silent before the leader acts. */
-export interface SilenceLimits {
-  /** If another node answers at its entry. */
+export interface MembershipPolicy {
+  readonly voterTarget: number
+  /** The number of nodes that the leader's `peers` stands for. */
+  readonly size: number
+  /** A member is superseded after this silence, if another one answers at its entry. */
   readonly supersededMs: number
-  /** Before any other voter loses its vote to a learner. */
+  /** Any other voter loses its vote to a spare after this silence. */
   readonly voterMs: number
-  /** Before a member that has never caught up is removed. */
+  /** A member that has never caught up is removed after this silence. */
   readonly provisionalMs: number
 }
 
@@ -40,22 +44,19 @@ export function voterTargetFor(size: number): number {
 /** The next change of the members; undefined if none is needed or possible. No step lowers the number of voters that answer. */
 export function planMembership(
   members: readonly ObservedMember[],
-  voterTarget: number,
-  limits: SilenceLimits,
+  { voterTarget, size, supersededMs, voterMs, provisionalMs }: MembershipPolicy,
 ): MembershipStep | undefined {
   const voters = members.filter(({ isVoter }) => isVoter)
   const learners = members.filter(({ isVoter }) => !isVoter)
-  const silent = members.filter(({ silentMs }) => silentMs > 0)
   const live = members.filter(({ silentMs }) => silentMs === 0)
-  const superseded = silent.filter(
-    (member) => member.silentMs >= limits.supersededMs && hasSuccessor(member, live),
+  const superseded = members.filter(
+    (member) => member.silentMs >= supersededMs && hasSuccessor(member, live),
   )
   const caughtUp = learners.filter(({ silentMs, hasCaughtUp }) => silentMs === 0 && hasCaughtUp)
   const eligible = caughtUp.filter(({ staysLearner }) => !staysLearner)
 
   const lost =
-    superseded.find(({ isVoter }) => isVoter) ??
-    voters.find(({ silentMs }) => silentMs >= limits.voterMs)
+    superseded.find(({ isVoter }) => isVoter) ?? voters.find(({ silentMs }) => silentMs >= voterMs)
   const next = eligible.find(({ entry }) => entry === lost?.entry) ?? eligible[0]
   if (next && voters.length < voterTarget) {
     // A successor waits for the joint change: with both ids as voters, one machine would count twice in the size of a majority.
@@ -67,18 +68,19 @@ export function planMembership(
   const arrived = caughtUp.find(({ provisional }) => provisional)
   if (arrived) return { kind: 'confirm', nodeId: arrived.nodeId }
 
-  // A removal is final. While any other member is silent, the superseded one may have moved to that member's address.
-  const isCertain = silent.every((member) => superseded.includes(member))
+  // A removal is final. Until a member answers at every listed address, the superseded one may only have moved.
+  const listed = live.filter(({ isListed }) => isListed)
+  const isCertain = listed.length >= Math.max(size, voters.length)
   const obsolete = learners.find(
     (member) =>
       (isCertain && superseded.includes(member)) ||
-      (member.provisional && member.silentMs >= limits.provisionalMs),
+      (member.provisional && member.silentMs >= provisionalMs),
   )
   return obsolete && { kind: 'remove', nodeId: obsolete.nodeId }
 }
 
-/** Whether the entry of a member now belongs to one other node, which has joined later and has caught up. */
-function hasSuccessor({ nodeId, entry }: ObservedMember, live: readonly ObservedMember[]): boolean {
+/** Whether the entry of a member now belongs to exactly one other node, which has caught up. */
+function hasSuccessor({ entry }: ObservedMember, live: readonly ObservedMember[]): boolean {
   const [holder, another] = live.filter((member) => member.entry === entry)
-  return holder !== undefined && !another && holder.nodeId > nodeId && holder.hasCaughtUp
+  return holder !== undefined && !another && holder.hasCaughtUp
 }

@@ -1,5 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
+import { withoutPeer } from '@quorumlite/transport'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { hasCaughtUp, type MembershipChanges } from './membership-changes.ts'
@@ -11,6 +12,9 @@ export interface MembershipReconcilerOptions {
   readonly network: PeerNetwork
   readonly membership: MembershipChanges
   readonly clock: Clock
+  /** Entries and size of the list in the options of this node. */
+  readonly peers: readonly string[]
+  readonly size: number
   readonly electionTimeoutMs: number
   readonly joinExpiryMs: number
 }
@@ -44,14 +48,16 @@ export class MembershipReconciler {
   }
 
   #plan(): MembershipStep | undefined {
-    const { raft, state, electionTimeoutMs, joinExpiryMs } = this.#options
+    const { raft, state, size, electionTimeoutMs, joinExpiryMs } = this.#options
     if (raft.role !== 'leader') {
       this.#heardMs.clear()
       return undefined
     }
     const members = this.#observe()
     if (state.confState.votersOutgoing.length > 0) return undefined
-    return planMembership(members, state.members.voterTarget, {
+    return planMembership(members, {
+      voterTarget: state.members.voterTarget,
+      size,
       supersededMs: SUPERSEDED_TIMEOUTS * electionTimeoutMs,
       voterMs: VOTER_TIMEOUTS * electionTimeoutMs,
       provisionalMs: joinExpiryMs,
@@ -74,6 +80,7 @@ export class MembershipReconciler {
       return {
         ...member,
         isVoter: state.confState.voters.includes(nodeId),
+        isListed: this.#options.peers.some((entry) => member.entry.endsWith(withoutPeer(entry))),
         silentMs: answers ? 0 : Math.max(nowMs - heardMs, 1),
         hasCaughtUp: isSelf || (peer !== undefined && hasCaughtUp(peer, commit)),
       }

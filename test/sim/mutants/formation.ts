@@ -1,0 +1,24 @@
+import { mutantsOf, type Mutant } from './mutant.ts'
+
+export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
+  'a majority of the listed nodes founds a cluster': [
+    'node/src/formation/formation-plan.ts',
+    'nodes.length < size',
+    'nodes.length * 2 <= size',
+  ],
+  'members are dialled only at their recorded addresses': [
+    'node/src/formation/address-tracker.ts',
+    "if (phase !== 'member') return",
+    "if (phase !== 'member' || address) return",
+  ],
+  'a silent voter is never replaced': [
+    'node/src/replica/membership/membership-plan.ts',
+    'if (next && lost)',
+    'if (next && lost && voterTarget === 0)',
+  ],
+  'a replacement takes two changes': [
+    'node/src/replica/membership/membership-changes.ts',
+    '[promotion, demotion]',
+    '[promotion, demotion].slice(1)',
+  ],
+})
