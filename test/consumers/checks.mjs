@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { freePorts } from '../../packages/quorumlite/dist/free-ports.js'
+import { blocksOf } from './project.mjs'
+import { checkContents, ROOT } from './tarballs.mjs'
+
+const TOOLS = {
+  esbuild: 'esbuild@0.28.2',
+  jest: 'jest@30.5.2',
+  linters: 'publint@0.3.25 @arethetypeswrong/cli@0.18.5',
+  next: 'next@16.5.3 react@19.3.1 react-dom@19.3.1',
+  nodeTypes: '@types/node@20.19.25',
+  oldestTypescript: 'typescript@5.7.3',
+  pnpm: 'pnpm@10.34.10',
+  tsx: 'tsx@4.23.16',
+  vite: 'vite@8.3.8',
+  vitest: 'vitest@4.1.12',
+  webpack: 'webpack@5.114.1 webpack-cli@7.3.3',
+  yarn: '@yarnpkg/cli-dist@4.18.1',
+  yarnClassic: 'yarn@1.22.22',
+}
+
+const RECIPES = 'docs/recipes.md'
+const NOT_BUNDLED = /quorumlite cannot be bundled/
+
+/** Each check gets a new `Project`, and the result of `pack`. */
+export const CHECKS = {
+  tarballs(project, packages) {
+    project.install(TOOLS.linters)
+    for (const each of packages) {
+      checkContents(each)
+      project.run(`node_modules/.bin/publint --strict ${each.tarball}`)
+      project.run(`node_modules/.bin/attw ${each.tarball} --ignore-rules cjs-resolves-to-esm`)
+    }
+  },
+
+  npm(project, [{ manifest }]) {
+    assert.doesNotMatch(project.install(), /warn/i)
+    assert.doesNotMatch(project.read('package-lock.json'), /hasInstallScript/)
+    const { code } = blocksOf('README.md', 'Use it').find(({ language }) => language === 'js')
+    project.write('readme.js', code)
+    assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
+    assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
+    // Workers inherit the options of the process.
+    works(project, `node --input-type=module --eval "import './server.js'"`)
+    // The workers run from their bundles.
+    project.run('rm node_modules/@quorumlite/node/dist/*/*-entry.js node_modules/@quorumlite/sql/dist/*/*-entry.js')
+    works(project, 'node server.js')
+    project.run('mv node_modules/@quorumlite/storage/bundle/prebuilds .')
+    project.fails('node server.js', /No native build/)
+    works(project, 'CLASSIC_LEVEL_PREBUILD=$PWD node server.js')
+    project.run('rm -r node_modules/@quorumlite/node/bundle')
+    project.fails('node server.js', NOT_BUNDLED)
+  },
+
+  typescript(project) {
+    project.install(TOOLS.nodeTypes, TOOLS.oldestTypescript)
+    for (const fixture of ['esm', 'cjs']) {
+      project.copy(fixture)
+      project.run('node main.js data')
+      project.run(join(ROOT, 'node_modules/.bin/tsc'))
+    }
+    project.run('npx tsc service.cts --module commonjs --target es2022 --strict --esModuleInterop')
+    project.run(`node --eval "require('./service.cjs').count('data/cjs')"`)
+  },
+
+  pnpm(project) {
+    assert.doesNotMatch(project.run(`npx --yes ${TOOLS.pnpm} install --no-hoist`), /warning|deprecated|unsupported|ignored/i)
+    works(project, 'node server.js')
+  },
+
+  'yarn-classic'(project) {
+    const options = '--registry "$(npm config get registry)" --cache-folder .cache'
+    assert.doesNotMatch(project.run(`npx --yes ${TOOLS.yarnClassic} ${options}`), /^warning/m)
+    works(project, 'node server.js')
+  },
+
+  'yarn-pnp'(project) {
+    const yarn = `npx --yes --package ${TOOLS.yarn} -- yarn`
+    const registry = project.run('npm config get registry').trim()
+    const settings = { npmRegistryServer: registry, globalFolder: '.cache', pnpFallbackMode: 'none' }
+    project.write('.yarnrc.yml', JSON.stringify(settings))
+    // Missing peer dependencies, and packages that have to be built.
+    assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0004|YN0007|YN0086/)
+    works(project, `${yarn} node server.js`)
+  },
+
+  esbuild(project) {
+    project.install(TOOLS.esbuild)
+    project.fails('npx esbuild server.js --bundle --platform=node --format=esm --outdir=out', NOT_BUNDLED)
+    project.follow(RECIPES, 'esbuild')
+    works(project, 'node out/server.js')
+    for (const [format, file] of Object.entries({ esm: 'client.mjs', cjs: 'client.cjs' })) {
+      project.run(`npx esbuild @quorumlite/client --bundle --platform=node --format=${format} --outfile=${file}`)
+      works(project, `node bundled-client.js ./${file}`)
+    }
+  },
+
+  webpack(project) {
+    project.install(TOOLS.webpack)
+    project.fails('npx webpack ./server.js --target node --mode none', NOT_BUNDLED)
+    project.follow(RECIPES, 'webpack')
+    works(project, 'node dist/server.cjs')
+  },
+
+  vite(project) {
+    project.install(TOOLS.vite)
+    project.follow(RECIPES, 'Vite')
+    works(project, 'node dist/server.js')
+    project.write('vite.config.js', 'export default { ssr: { noExternal: true } }')
+    project.fails('npx vite build --ssr server.js', NOT_BUNDLED)
+  },
+
+  async next(project) {
+    project.install(TOOLS.next)
+    project.follow(RECIPES, 'Next.js')
+    project.run('mv .next/standalone deployed && rm next.config.js')
+    project.fails('npx next build', NOT_BUNDLED)
+    // The output has to contain every file that it needs.
+    project.run('rm -r node_modules')
+    const [port] = await freePorts(1)
+    const server = `DATA_DIR=data HOSTNAME=127.0.0.1 PORT=${port} node deployed/server.js`
+    await project.serve(server, async (nextLine) => {
+      await nextLine(/Ready/)
+      for (const visits of [1, 2]) {
+        const response = await fetch(`http://127.0.0.1:${port}/visits`, { method: 'POST' })
+        assert.equal(await response.text(), JSON.stringify([{ visits }]))
+      }
+    })
+    project.run('cp scenario.js deployed && cp server.js deployed/all.js')
+    works(project, 'node deployed/all.js')
+  },
+
+  async watch(project) {
+    project.install(TOOLS.tsx)
+    project.copy('watch')
+    project.run('cp starts.js typed.ts')
+    let starts = 0
+    for (const [command, file] of [['node --watch', 'starts.js'], ['npx tsx watch', 'typed.ts']]) {
+      await project.serve(`${command} ${file}`, async (nextLine) => {
+        assert.equal(await nextLine(/^start|Error/), `start ${++starts}`)
+        project.write(file, `${project.read(file)}\n`)
+        assert.match(await nextLine(/start \d|Error/), new RegExp(`start ${++starts}$`))
+      })
+    }
+  },
+
+  vitest(project) {
+    project.install(TOOLS.vitest)
+    project.copy('runners')
+    for (const pool of ['threads', 'forks', 'vmThreads']) {
+      project.run(`npx vitest run --pool ${pool} vitest.test.js`)
+    }
+  },
+
+  jest(project) {
+    project.install(TOOLS.jest)
+    project.copy('runners')
+    project.configure({ jest: { transform: {} } })
+    project.run('NODE_OPTIONS=--experimental-vm-modules npx jest --runInBand jest.test')
+  },
+
+  'node-test'(project) {
+    project.install()
+    project.copy('runners')
+    project.run('node --test node.test.js')
+  },
+}
+
+/** The command runs shared/scenario.js to its end, and prints no warning. */
+function works(project, command) {
+  assert.equal(project.run(command), 'works\n')
+}

@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { ROOT } from './tarballs.mjs'
+
+const TIMEOUT_MS = 300_000
+const ENVIRONMENT = {
+  ...process.env,
+  NO_COLOR: '1',
+  NEXT_TELEMETRY_DISABLED: '1',
+  YARN_ENABLE_TELEMETRY: '0',
+  // Yarn refuses to create a lockfile if CI is set.
+  YARN_ENABLE_IMMUTABLE_INSTALLS: '0',
+  npm_config_prefer_offline: 'true',
+  npm_config_audit: 'false',
+  npm_config_fund: 'false',
+  npm_config_update_notifier: 'false',
+}
+
+/** A project in an empty folder. It depends on `quorumlite` only; our other packages resolve to their tarballs. */
+export class Project {
+  constructor(folder, packages) {
+    this.folder = folder
+    const tarballs = Object.fromEntries(packages.map(({ name, tarball }) => [name, `file:${tarball}`]))
+    mkdirSync(folder)
+    this.run('npm init --yes')
+    const { quorumlite, ...others } = tarballs
+    // npm reads `overrides`; Yarn and pnpm read `resolutions`.
+    this.configure({ name: 'service', type: 'module', dependencies: { quorumlite }, overrides: others, resolutions: others })
+    this.copy('shared')
+  }
+
+  /** Sets fields of package.json. */
+  configure(fields) {
+    this.write('package.json', JSON.stringify({ ...JSON.parse(this.read('package.json')), ...fields }))
+  }
+
+  /** Installs with npm, together with these tools. Returns npm's output. */
+  install(...tools) {
+    return this.run(`npm install ${tools.join(' ')}`)
+  }
+
+  /** Copies the files of a folder beside this file. */
+  copy(fixture) {
+    cpSync(join(import.meta.dirname, fixture), this.folder, { recursive: true })
+  }
+
+  read(file) {
+    return readFileSync(join(this.folder, file), 'utf8')
+  }
+
+  write(file, text) {
+    mkdirSync(dirname(join(this.folder, file)), { recursive: true })
+    writeFileSync(join(this.folder, file), text)
+  }
+
+  /** Follows a section of the documentation: runs its commands, and writes each block that begins with a file name in a comment. */
+  follow(page, heading) {
+    for (const { language, code } of blocksOf(page, heading)) {
+      if (language === 'sh') this.run(code)
+      else this.write(/^\S+ (\S+)/.exec(code)[1], code)
+    }
+  }
+
+  /** Runs a shell command that has to succeed. Returns both of its outputs. */
+  run(command) {
+    const { status, output } = this.#run(command)
+    assert.ok(status === 0, `${command}\n${output}`)
+    return output
+  }
+
+  /** Runs a shell command that has to fail with this message. */
+  fails(command, message) {
+    const { status, output } = this.#run(command)
+    assert.ok(status !== 0 && message.test(output), `expected ${message} of ${command}\n${output}`)
+  }
+
+  /** Runs a server until `work` ends. `work` gets a function that waits for the next line of output that matches a pattern. */
+  async serve(command, work) {
+    const child = spawn(`${command} 2>&1`, { ...this.#options, detached: true })
+    const closed = once(child, 'close')
+    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    const lines = createInterface({ input: child.stdout, signal })[Symbol.asyncIterator]()
+    let output = ''
+    try {
+      await work(async (pattern) => {
+        for (;;) {
+          const { value, done } = await lines.next()
+          assert.ok(!done, `expected ${pattern} of ${command}\n${output}`)
+          output += `${value}\n`
+          if (pattern.test(value)) return value
+        }
+      })
+    } finally {
+      if (child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
+      child.stdout.resume()
+      await closed
+    }
+  }
+
+  get #options() {
+    return { cwd: this.folder, env: ENVIRONMENT, shell: true }
+  }
+
+  #run(command) {
+    const options = { ...this.#options, encoding: 'utf8', timeout: TIMEOUT_MS }
+    const { status, stdout, stderr } = spawnSync(command, options)
+    return { status, output: `${stdout}${stderr}` }
+  }
+}
+
+/** The code blocks of one section of a page. */
+export function blocksOf(page, heading) {
+  const sections = readFileSync(join(ROOT, page), 'utf8').split(/^## /m)
+  const section = sections.find((each) => each.startsWith(`${heading}\n`)) ?? ''
+  const blocks = [...section.matchAll(/^```(\w+)[^\n]*\n(.*?)^```$/gms)]
+  assert.ok(blocks.length > 0, `${page} has no code under '${heading}'`)
+  return blocks.map(([, language, code]) => ({ language, code }))
+}

@@ -1,0 +1,9 @@
+// Jest has its own require(), which cannot load ES modules on Node 20.
+
+const { test } = require('@jest/globals')
+
+test('import() from CommonJS, after the timers were replaced', async () => {
+  jest.useFakeTimers()
+  const { CASES } = await import('./cases.js')
+  for (const [, run] of CASES) await run()
+}, 120_000)

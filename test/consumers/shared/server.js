@@ -1,0 +1,4 @@
+import { useNode } from './scenario.js'
+
+await useNode()
+console.log('works')

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+export const ROOT = join(import.meta.dirname, '../..')
+
+/** Packs every package into `directory`. Returns the tarball of each, with its manifest and the list of its files. */
+export function pack(directory) {
+  const args = ['pack', '--json', '--silent', '--pack-destination', directory, '-w', 'packages']
+  const packed = JSON.parse(execFileSync('npm', args, { cwd: ROOT, encoding: 'utf8' }))
+  return packed.map(({ name, filename, files }) => ({
+    name,
+    manifest: manifestOf(name),
+    tarball: join(directory, filename),
+    paths: new Set(files.map(({ path }) => path)),
+  }))
+}
+
+function manifestOf(name) {
+  const folder = name.replace('@quorumlite/', '')
+  return JSON.parse(readFileSync(join(ROOT, 'packages', folder, 'package.json'), 'utf8'))
+}
+
+/** Checks that all files exist that the manifest and the source maps refer to. */
+export function checkContents({ name, manifest, paths }) {
+  const bins = Object.values(manifest.bin ?? {})
+  const targets = Object.values(manifest.exports).flatMap((conditions) => Object.values(conditions))
+  for (const target of [...targets.filter((each) => !each.includes("*")), ...bins]) {
+    assert.ok(paths.has(target.replace(/^\.\//, '')), `${name} does not contain ${target}`)
+  }
+  for (const file of ['LICENSE', 'README.md']) assert.ok(paths.has(file), `${name} has no ${file}`)
+  for (const path of paths) {
+    assert.doesNotMatch(path, /\.test\.|tsbuildinfo|inputs\.json|\.turbo|node_modules/, `${name} ships ${path}`)
+    const source = /^dist\/(.*)\.js$/.exec(path)?.[1]
+    if (!source) continue
+    assert.ok(paths.has(`src/${source}.ts`), `${name} ships ${path}, which has no source any more`)
+    assert.ok(paths.has(`dist/${source}.d.ts`), `${name} ships ${path} without types`)
+  }
+}
