@@ -6,12 +6,23 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { PACKAGES, writeBundle } from './write-bundle.mjs'
 
+/** Replacements for global functions, so that fake timers in the tests of a service do not stop connections. */
+const REAL_TIMERS = {
+  setTimeout: ['node:timers', 'setTimeout'],
+  clearTimeout: ['node:timers', 'clearTimeout'],
+  setInterval: ['node:timers', 'setInterval'],
+  clearInterval: ['node:timers', 'clearInterval'],
+  queueMicrotask: ['@quorumlite/runtime', 'queueMicrotask'],
+}
+
 /** libp2p has a hundred packages, which take half a second to load in each thread. One of them does not install on Node 20. */
 export async function vendorLibp2p() {
   const transport = join(PACKAGES, 'transport')
   const names = ['libp2p', 'libp2p-keys']
   await writeBundle(join(transport, 'bundle'), {
     input: names.map((name) => join(transport, `src/vendor/${name}.ts`)),
+    external: ['@quorumlite/runtime'],
+    transform: { inject: REAL_TIMERS },
   })
   for (const name of names) redirect(transport, name, `${name}.js`)
 }

@@ -210,6 +210,19 @@ test.each(Object.entries(SYSTEM_USERS))(
   },
 )
 
+test.each([
+  [
+    'instanceof Uint8Array',
+    'fails for arrays of another context: use isUint8Array',
+    /\/(cli|libp2p)\//,
+  ],
+  ['.sync()', "is missing under Yarn Plug'n'Play: use fsync", undefined],
+  ['.datasync()', "is missing under Yarn Plug'n'Play: use fdatasync", undefined],
+])('no package uses %s, which %s', (text, _, exempt) => {
+  const sources = [...table.keys()].flatMap(sourcesOf).filter((path) => !exempt?.test(path))
+  expect(sources.filter((path) => read(path).includes(text))).toEqual([])
+})
+
 describe('house rules', () => {
   const ours = ['packages', 'test', 'examples', 'bench', 'scripts'].flatMap((folder) =>
     filesBelow(folder, '.ts', '.js', '.mjs'),

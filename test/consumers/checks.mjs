@@ -44,7 +44,9 @@ export const CHECKS = {
     // Workers inherit the options of the process.
     works(project, `node --input-type=module --eval "import './server.js'"`)
     // The workers run from their bundles.
-    project.run('rm node_modules/@quorumlite/node/dist/*/*-entry.js node_modules/@quorumlite/sql/dist/*/*-entry.js')
+    project.run(
+      'rm node_modules/@quorumlite/node/dist/*/*-entry.js node_modules/@quorumlite/sql/dist/*/*-entry.js',
+    )
     works(project, 'node server.js')
     project.run('mv node_modules/@quorumlite/storage/bundle/prebuilds .')
     project.fails('node server.js', /No native build/)
@@ -65,7 +67,10 @@ export const CHECKS = {
   },
 
   pnpm(project) {
-    assert.doesNotMatch(project.run(`npx --yes ${TOOLS.pnpm} install --no-hoist`), /warning|deprecated|unsupported|ignored/i)
+    assert.doesNotMatch(
+      project.run(`npx --yes ${TOOLS.pnpm} install --no-hoist`),
+      /warning|deprecated|unsupported|ignored/i,
+    )
     works(project, 'node server.js')
   },
 
@@ -78,7 +83,11 @@ export const CHECKS = {
   'yarn-pnp'(project) {
     const yarn = `npx --yes --package ${TOOLS.yarn} -- yarn`
     const registry = project.run('npm config get registry').trim()
-    const settings = { npmRegistryServer: registry, globalFolder: '.cache', pnpFallbackMode: 'none' }
+    const settings = {
+      npmRegistryServer: registry,
+      globalFolder: '.cache',
+      pnpFallbackMode: 'none',
+    }
     project.write('.yarnrc.yml', JSON.stringify(settings))
     // Missing peer dependencies, and packages that have to be built.
     assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0004|YN0007|YN0086/)
@@ -87,11 +96,16 @@ export const CHECKS = {
 
   esbuild(project) {
     project.install(TOOLS.esbuild)
-    project.fails('npx esbuild server.js --bundle --platform=node --format=esm --outdir=out', NOT_BUNDLED)
+    project.fails(
+      'npx esbuild server.js --bundle --platform=node --format=esm --outdir=out',
+      NOT_BUNDLED,
+    )
     project.follow(RECIPES, 'esbuild')
     works(project, 'node out/server.js')
     for (const [format, file] of Object.entries({ esm: 'client.mjs', cjs: 'client.cjs' })) {
-      project.run(`npx esbuild @quorumlite/client --bundle --platform=node --format=${format} --outfile=${file}`)
+      project.run(
+        `npx esbuild @quorumlite/client --bundle --platform=node --format=${format} --outfile=${file}`,
+      )
       works(project, `node bundled-client.js ./${file}`)
     }
   },
@@ -136,7 +150,10 @@ export const CHECKS = {
     project.copy('watch')
     project.run('cp starts.js typed.ts')
     let starts = 0
-    for (const [command, file] of [['node --watch', 'starts.js'], ['npx tsx watch', 'typed.ts']]) {
+    for (const [command, file] of [
+      ['node --watch', 'starts.js'],
+      ['npx tsx watch', 'typed.ts'],
+    ]) {
       await project.serve(`${command} ${file}`, async (nextLine) => {
         assert.equal(await nextLine(/^start|Error/), `start ${++starts}`)
         project.write(file, `${project.read(file)}\n`)

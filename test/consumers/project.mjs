@@ -24,18 +24,29 @@ const ENVIRONMENT = {
 export class Project {
   constructor(folder, packages) {
     this.folder = folder
-    const tarballs = Object.fromEntries(packages.map(({ name, tarball }) => [name, `file:${tarball}`]))
+    const tarballs = Object.fromEntries(
+      packages.map(({ name, tarball }) => [name, `file:${tarball}`]),
+    )
     mkdirSync(folder)
     this.run('npm init --yes')
     const { quorumlite, ...others } = tarballs
     // npm reads `overrides`; Yarn and pnpm read `resolutions`.
-    this.configure({ name: 'service', type: 'module', dependencies: { quorumlite }, overrides: others, resolutions: others })
+    this.configure({
+      name: 'service',
+      type: 'module',
+      dependencies: { quorumlite },
+      overrides: others,
+      resolutions: others,
+    })
     this.copy('shared')
   }
 
   /** Sets fields of package.json. */
   configure(fields) {
-    this.write('package.json', JSON.stringify({ ...JSON.parse(this.read('package.json')), ...fields }))
+    this.write(
+      'package.json',
+      JSON.stringify({ ...JSON.parse(this.read('package.json')), ...fields }),
+    )
   }
 
   /** Installs with npm, together with these tools. Returns npm's output. */

@@ -1,3 +1,6 @@
+// First, because it defines Symbol.dispose where Node 20 lacks it.
+import '@quorumlite/runtime'
+
 export type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 export type { Database } from './api/database.ts'
 export type {

@@ -120,7 +120,7 @@ function isEntry(entry: Entry): boolean {
     isNumber(entry.index, 0) &&
     isNumber(entry.term, 0) &&
     (entry.type === EntryType.normal || entry.type === EntryType.confChange) &&
-    entry.data instanceof Uint8Array
+    ArrayBuffer.isView(entry.data)
   )
 }
 

@@ -109,7 +109,7 @@ export class RawNode {
    * @throws ProposalDroppedError
    */
   propose(data: Uint8Array | readonly Uint8Array[]): Index {
-    const list = data instanceof Uint8Array ? [data] : data
+    const list = ArrayBuffer.isView(data) ? [data] : data
     assert(list.length > 0, 'a proposal has at least one entry')
     this.#requireLeader()
     return orThrow(proposeEntries(this.#raft, EntryType.normal, list))

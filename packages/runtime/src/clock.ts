@@ -2,6 +2,15 @@
 // virtual clock.
 
 import { performance } from 'node:perf_hooks'
+import * as timers from 'node:timers'
+
+// Fake timers in the tests of a service replace the global functions, and would stop every request. These remain the real ones.
+const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers
+
+/** As the global function, which the fake timers of Jest replace. */
+export function queueMicrotask(callback: () => void): void {
+  void Promise.resolve().then(callback)
+}
 
 /** A scheduled callback. */
 export interface Timer {

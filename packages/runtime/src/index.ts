@@ -1,8 +1,10 @@
 // @quorumlite/runtime: clock, randomness and message ports. Product code gets time and chance through these interfaces only.
 
+import './dispose-symbols.ts'
+
 export { assert } from './assert.ts'
 export { startBufferCollector } from './buffer-collector.ts'
-export { systemClock, type Clock, type Timer } from './clock.ts'
+export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
 export { createInlinePorts, type PortDelay } from './inline-port.ts'
 export { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
 export type { Port } from './port.ts'

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { MessagePort, Worker } from 'node:worker_threads'
 import type { Clock } from './clock.ts'
 import { assert } from './assert.ts'
@@ -110,7 +111,7 @@ class ThreadPort<Out, In> implements Port<Out, In> {
 
   #open(envelope: Envelope<In>): readonly In[] {
     if (!('packed' in envelope)) {
-      return envelope instanceof Uint8Array ? this.#unpack(envelope, [], []) : envelope
+      return isUint8Array(envelope) ? this.#unpack(envelope, [], []) : envelope
     }
     return this.#unpack(envelope.packed, envelope.cloned, envelope.positions)
   }

@@ -13,7 +13,10 @@ export interface WorkerEntry {
 
 /** Returns the bundle, unless it is missing or the packages were compiled again since it was made. */
 export function chooseWorkerEntry({ compiled, bundled }: WorkerEntry): URL {
-  return existsSync(bundled) && isCurrent(bundled) ? bundled : compiled
+  const file = existsSync(bundled) && isCurrent(bundled) ? bundled : compiled
+  if (!process.execArgv.some((option) => option.startsWith('--input-type'))) return file
+  // Workers inherit this option of `node --eval`, with which Node refuses a file as entry point.
+  return new URL(`data:text/javascript,import ${encodeURIComponent(JSON.stringify(file))}`)
 }
 
 function isCurrent(bundle: URL): boolean {

@@ -8,7 +8,7 @@ import {
   FrameReader,
   QuorumliteError,
 } from '@quorumlite/wire'
-import type { Clock, Timer } from '@quorumlite/runtime'
+import { type Clock, type Timer, queueMicrotask } from '@quorumlite/runtime'
 import type { ByteStream } from './byte-stream.ts'
 import {
   CHANNEL_CLOSE_TIMEOUT_MS,

@@ -1,8 +1,10 @@
 // Files with secrets: not accessible by all users, and created atomically.
 
 import { randomUUID } from 'node:crypto'
+import { fsync } from 'node:fs'
 import { link, open, readFile, stat, unlink } from 'node:fs/promises'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
@@ -56,7 +58,7 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
   })
   try {
     await handle.writeFile(bytes)
-    await handle.sync()
+    await promisify(fsync)(handle.fd)
     await handle.close()
     // Unlike rename(), link() fails if the file exists, so that only one of two processes creates it.
     await link(temporary, file)
@@ -69,7 +71,7 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
   }
   const parent = await open(directory, 'r')
   try {
-    await parent.sync()
+    await promisify(fsync)(parent.fd)
   } finally {
     await parent.close()
   }

@@ -4,6 +4,7 @@
 // secrets are accepted. Their checksum tells them from chosen phrases and from damaged copies.
 
 import { createHash } from 'node:crypto'
+import { isUint8Array } from 'node:util/types'
 import { QuorumliteError } from '@quorumlite/wire'
 import { type Random, systemRandom } from '@quorumlite/runtime'
 import { createPrivateFile, readPrivateFile } from './private-file.ts'
@@ -43,7 +44,7 @@ export async function createSecretFile(file: string): Promise<string> {
 export async function loadSecret(
   source: string | Uint8Array | { readonly file: string },
 ): Promise<Uint8Array> {
-  if (typeof source === 'string' || source instanceof Uint8Array) return toKey(source, 'the secret')
+  if (typeof source === 'string' || isUint8Array(source)) return toKey(source, 'the secret')
   // An environment variable that is not set arrives here as undefined.
   if (typeof source?.file !== 'string') {
     throw new QuorumliteError('INVALID_ARGUMENT', 'the secret has to be text, bytes or { file }')

@@ -2,6 +2,7 @@
 // payload) and the payload, padded to a multiple of four. SQLite in WASM reads and writes the same cells, so rows are
 // not decoded between the page and the client. It leaves the length of numbers 0, because the type determines it.
 
+import { isUint8Array } from 'node:util/types'
 import { assert } from './assert.ts'
 import { malformed, QuorumliteError } from './errors.ts'
 import { PARAMETERS_MAX, VALUE_BYTES_MAX } from './limits.ts'
@@ -245,7 +246,7 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
       return padded(checkLength(Buffer.byteLength(value), naming, i))
     default:
       if (value === null) return 0
-      if (value instanceof Uint8Array) {
+      if (isUint8Array(value)) {
         if (isDetached(value)) {
           throw new QuorumliteError(
             'PARAMETER_TYPE',

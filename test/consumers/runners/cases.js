@@ -2,6 +2,4 @@
 
 import { useNode } from './scenario.js'
 
-export const CASES = [
-  ['open and connect', () => useNode()],
-]
+export const CASES = [['open and connect', () => useNode()]]

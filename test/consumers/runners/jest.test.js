@@ -6,11 +6,15 @@ const TIMEOUT_MS = 60_000
 afterEach(() => void jest.useRealTimers())
 
 for (const [name, run] of CASES) {
-  test(`${name}, with fake timers`, async () => {
-    jest.useFakeTimers()
-    await run()
-    expect(jest.getTimerCount()).toBe(0)
-  }, TIMEOUT_MS)
+  test(
+    `${name}, with fake timers`,
+    async () => {
+      jest.useFakeTimers()
+      await run()
+      expect(jest.getTimerCount()).toBe(0)
+    },
+    TIMEOUT_MS,
+  )
 
   test(name, run, TIMEOUT_MS)
 }

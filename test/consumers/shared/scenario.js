@@ -3,7 +3,8 @@ import { mkdtempSync } from 'node:fs'
 import { connect, generateSecret, open, QuorumliteError } from 'quorumlite'
 
 /** Long enough for a reader thread. */
-const LONG_QUERY = 'with recursive n(i) as (select 1 union all select i + 1 from n limit 200000) select count(*) as n from n'
+const LONG_QUERY =
+  'with recursive n(i) as (select 1 union all select i + 1 from n limit 200000) select count(*) as n from n'
 
 /** Uses every file that is loaded on demand: workers, WebAssembly, LevelDB, libp2p and wa-sqlite. */
 export async function useNode(connectClient = connect) {

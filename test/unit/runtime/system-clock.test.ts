@@ -3,6 +3,14 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
 const DAY_MS = 24 * 3_600_000
 
+// The clock does not use the global timers. These tests need it to.
+vi.mock('node:timers', () => ({
+  setTimeout: (callback: () => void, delayMs: number) => setTimeout(callback, delayMs),
+  clearTimeout: (timeout: NodeJS.Timeout) => clearTimeout(timeout),
+  setImmediate,
+  clearImmediate,
+}))
+
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { BeginOptions, ConnectOptions, OperationOptions, QueryOptions } from './options.ts'
 
@@ -40,7 +41,7 @@ function checkDuration(name: string, value: number | undefined): void {
 /** @throws QuorumliteError INVALID_ARGUMENT */
 export function checkPosition(position: unknown): void {
   const { group, timelineId, index } = (position ?? {}) as Record<string, unknown>
-  if (isCount(group) && isCount(index) && timelineId instanceof Uint8Array) return
+  if (isCount(group) && isCount(index) && isUint8Array(timelineId)) return
   throw invalid('a position', 'the position of a result or a client', position)
 }
 

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import {
   decodeCell,
   decodeRows,
@@ -83,7 +84,7 @@ function decodeRowid(cell: Uint8Array): number | bigint | undefined {
 function copyBlobs(row: SqlValue[]): void {
   for (let i = 0; i < row.length; i++) {
     const value = row[i]
-    if (value instanceof Uint8Array) row[i] = value.slice()
+    if (isUint8Array(value)) row[i] = value.slice()
   }
 }
 

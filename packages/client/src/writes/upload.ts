@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ImportSource } from '../api/client.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
@@ -76,7 +77,7 @@ export interface RereadableSource {
 /** @throws QuorumliteError INVALID_ARGUMENT */
 export function toRereadable(source: ImportSource): RereadableSource {
   if (typeof source === 'function') return { open: source }
-  if (source instanceof Uint8Array) return { open: () => once(source) }
+  if (isUint8Array(source)) return { open: () => once(source) }
   if (typeof source?.[Symbol.asyncIterator] !== 'function') {
     throw new QuorumliteError(
       'INVALID_ARGUMENT',

@@ -1,6 +1,6 @@
 import type { Channel } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { MessageCodec, Port, PortCodecs } from '@quorumlite/runtime'
+import { type MessageCodec, type Port, type PortCodecs, queueMicrotask } from '@quorumlite/runtime'
 
 /** Messages on a port that replaces a network stream. `taken` acknowledges a frame, so that the sender can limit what it sends. */
 export type ThreadFrame =

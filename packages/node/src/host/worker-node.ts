@@ -7,6 +7,7 @@ import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../a
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { NodeServerEvents } from '../startup/node-server.ts'
 import { AppliedPosition } from './applied-position.ts'
+import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
 import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
@@ -137,7 +138,12 @@ class WorkerNode implements Node {
   #watch(worker: Worker): void {
     const onExit = (cause: Error): void => {
       if (this.#stopping) return this.#onStopped()
-      this.#fail(new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, { cause }))
+      this.#fail(
+        new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, {
+          cause,
+          ...installationFault(cause),
+        }),
+      )
     }
     worker.on('error', onExit)
     worker.on('exit', (code) => onExit(new Error(`its exit code is ${code}`)))

@@ -1,6 +1,7 @@
-import { constants, existsSync } from 'node:fs'
+import { constants, existsSync, fsync } from 'node:fs'
 import { link, lstat, open, rename, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { promisify } from 'node:util'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 
@@ -48,7 +49,7 @@ export async function exportToFile(
         bytes += chunk.length
         options.onProgress?.(bytes, bytesTotal)
       }
-      await output.sync()
+      await promisify(fsync)(output.fd)
     } finally {
       ownsName = await hasName(output, partial)
       await output.close()
@@ -103,7 +104,7 @@ function replacedByOther(file: string): QuorumliteError {
 async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, constants.O_RDONLY)
   try {
-    await handle.sync()
+    await promisify(fsync)(handle.fd)
   } finally {
     await handle.close()
   }

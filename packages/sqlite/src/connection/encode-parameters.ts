@@ -1,5 +1,6 @@
 // Encodes parameters for SQLite: u32 count, then a cell for each. See "Statements" in wasm/include/quorumlite.h. The wire
 // protocol uses the same encoding.
+import { isUint8Array } from 'node:util/types'
 import {
   type Pointer,
   CELL_BLOB,
@@ -40,7 +41,7 @@ export function encodeParameters(
     else if (value === null) i32[word++] = CELL_NULL
     else if (typeof value === 'bigint') word = writeBigint(heap, word, value, index)
     else if (typeof value === 'boolean') word = writeNumber(heap, word, value ? 1 : 0)
-    else if (value instanceof Uint8Array) word = writeBlob(heap, word, value, index)
+    else if (isUint8Array(value)) word = writeBlob(heap, word, value, index)
     else throw unsupported(value, index)
   }
   return { address, bytes: ((word << 2) >>> 0) - address }
@@ -140,7 +141,7 @@ function encodedBytesMax(parameters: readonly SqlParameter[]): number {
   for (const value of parameters) {
     if (typeof value === 'string') {
       bytes += 4 + (value.length < 4096 ? value.length * 3 : Buffer.byteLength(value))
-    } else if (value instanceof Uint8Array) bytes += 4 + value.length
+    } else if (isUint8Array(value)) bytes += 4 + value.length
   }
   return bytes
 }

@@ -1,8 +1,9 @@
 // Journal segments as files of a directory.
 
-import { close, constants, fdatasync, openSync, readSync, write, writeSync } from 'node:fs'
+import { close, constants, fdatasync, openSync, readSync, write, writeSync, fsync } from 'node:fs'
 import { open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 
 import type { JournalFile, JournalFiles } from './journal-files.ts'
 
@@ -103,9 +104,9 @@ class DirectoryFiles implements JournalFiles {
           const length = Math.min(ZERO_PAGE.length, stepEnd - offset)
           offset += writeSync(file.fd, ZERO_PAGE, 0, length, offset)
         }
-        await file.datasync()
+        await promisify(fdatasync)(file.fd)
       }
-      await file.sync()
+      await promisify(fsync)(file.fd)
     } finally {
       await file.close()
     }
@@ -178,7 +179,7 @@ export async function syncDirectory(location: string): Promise<void> {
   if (process.platform === 'win32') return
   const directory = await open(location, 'r')
   try {
-    await directory.sync()
+    await promisify(fsync)(directory.fd)
   } finally {
     await directory.close()
   }

@@ -3,6 +3,7 @@
 // randomness and scheduler.
 
 import assert from 'node:assert/strict'
+import { queueMicrotask } from '@quorumlite/runtime'
 
 import type { JournalFiles, StorageLevel } from '@quorumlite/storage'
 import { type FileDisk, FileStore, SimulatedFiles } from './simulated-journal-files.ts'

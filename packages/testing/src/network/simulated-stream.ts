@@ -2,7 +2,7 @@
 
 import { QuorumliteError } from '@quorumlite/wire'
 import { type ByteStream, type ByteStreamEvents, STREAM_WINDOW_BYTES } from '@quorumlite/transport'
-import { type Random, randomInteger } from '@quorumlite/runtime'
+import { type Random, randomInteger, queueMicrotask } from '@quorumlite/runtime'
 
 /** Credit is returned in steps, so that small frames do not double the number of packets. */
 const CREDIT_STEP_BYTES = STREAM_WINDOW_BYTES / 2

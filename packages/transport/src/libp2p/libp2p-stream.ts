@@ -4,6 +4,7 @@
 
 import './polyfill.ts'
 import type { Stream } from '@libp2p/interface'
+import { queueMicrotask } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { ByteStream, ByteStreamEvents } from '../byte-stream.ts'
 

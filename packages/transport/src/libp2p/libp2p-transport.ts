@@ -4,7 +4,7 @@
 import './polyfill.ts'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
-import { systemClock } from '@quorumlite/runtime'
+import { systemClock, type Timer } from '@quorumlite/runtime'
 import { toHostPort } from '../address.ts'
 import { createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
@@ -283,7 +283,7 @@ async function closeConnection(connection: Connection): Promise<void> {
 /** An AbortSignal for a timeout and the signal of the caller, which records which of them fired. */
 class Deadline {
   readonly #controller = new AbortController()
-  readonly #timeout: NodeJS.Timeout
+  readonly #timeout: Timer
   readonly #callerSignal: AbortSignal | undefined
   readonly timeoutMs: number
   readonly #onAbort = (): void => {
@@ -296,10 +296,10 @@ class Deadline {
   constructor(timeoutMs: number, callerSignal: AbortSignal | undefined) {
     this.timeoutMs = timeoutMs
     this.#callerSignal = callerSignal
-    this.#timeout = setTimeout(() => {
+    this.#timeout = systemClock.setTimer(timeoutMs, () => {
       this.passed = true
       this.#controller.abort()
-    }, timeoutMs)
+    })
     callerSignal?.addEventListener('abort', this.#onAbort)
     if (callerSignal?.aborted === true) this.#onAbort()
   }
@@ -309,7 +309,7 @@ class Deadline {
   }
 
   clear(): void {
-    clearTimeout(this.#timeout)
+    this.#timeout.cancel()
     this.#callerSignal?.removeEventListener('abort', this.#onAbort)
   }
 }

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { NotLeaderError, ProposalDroppedError, type Entry, type RawNode } from '@quorumlite/raft'
 import type { Execution } from '@quorumlite/sql'
 import { SequentialIdMap } from '@quorumlite/wire'
@@ -121,7 +122,7 @@ export class Proposals {
   /** Returns whether all of it is in the log. */
   #propose(proposal: Proposal): boolean {
     const { payload } = proposal
-    if (payload instanceof Uint8Array) {
+    if (isUint8Array(payload)) {
       this.follow(this.#raft.propose(payload), proposal)
       return true
     }
