@@ -49,7 +49,7 @@ export const CHECKS = {
     )
     works(project, 'node server.js')
     project.run('mv node_modules/@quorumlite/storage/bundle/prebuilds .')
-    project.fails('node server.js', /No native build/)
+    project.fails('node server.js', /set CLASSIC_LEVEL_PREBUILD/)
     works(project, 'CLASSIC_LEVEL_PREBUILD=$PWD node server.js')
     project.run('rm -r node_modules/@quorumlite/node/bundle')
     project.fails('node server.js', NOT_BUNDLED)
@@ -168,6 +168,7 @@ export const CHECKS = {
     for (const pool of ['threads', 'forks', 'vmThreads']) {
       project.run(`npx vitest run --pool ${pool} vitest.test.js`)
     }
+    project.follow('docs/testing.md', 'A database for each test')
   },
 
   jest(project) {

@@ -35,6 +35,7 @@ export {
 } from './api/options.ts'
 export { PRODUCT_VERSION } from './api/version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
+export { HealthMonitor } from './monitoring/health-monitor.ts'
 export {
   createNodeEngine,
   loadInlineNode,

@@ -18,7 +18,7 @@ import {
   openNode,
   SECRET_FILE,
 } from '@quorumlite/node'
-import { createIdentity, type Identity } from '@quorumlite/transport'
+import { createIdentity, type Dialer } from '@quorumlite/transport'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
@@ -85,7 +85,10 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   })
   try {
     await node.whenReady(options.signal)
-    return await connectTo(node, await identity, options, connecting.signal)
+    const transport = new LocalTransport(node, await identity)
+    // Loaded now, so that it does not delay a request or a failover.
+    if (node.info.members.length > 1) await transport.network()
+    return await connectToNode(node, transport, options, connecting.signal)
   } catch (cause) {
     await node.stop()
     throw failure ?? cause
@@ -94,19 +97,17 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
 
 const DEFAULT_DATABASE = 'main'
 
-async function connectTo(
+/** Adds a client to a running node. The result closes both, and the transport. */
+export async function connectToNode(
   node: MonitoredNode,
-  identity: Identity,
+  transport: Dialer,
   options: OpenOptions,
   signal: AbortSignal,
 ): Promise<Quorumlite> {
-  const transport = new LocalTransport(node, identity)
   try {
     const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
     const { info } = node
     const others = info.members.filter(({ nodeId }) => nodeId !== info.nodeId)
-    // Loaded now, so that it does not delay a request or a failover.
-    if (others.length > 0) await transport.network()
     const databases = await openLocalDatabases(node, options)
     const client = await connect({
       ...clientOptions,

@@ -1,6 +1,8 @@
-// Only type-checked: CommonJS in TypeScript.
+// CommonJS in TypeScript, with `module` set to `nodenext` and to `commonjs`.
 
 import { open } from 'quorumlite'
+
+export { createTestDatabase } from 'quorumlite/testing'
 
 export async function count(dataDir: string): Promise<number> {
   const service = await open({ dataDir })

@@ -1,0 +1,7 @@
+// quorumlite/testing: databases and clusters for the tests of a service. They run in memory, in the calling thread.
+
+// First, because it defines Symbol.dispose where Node 20 lacks it.
+import '@quorumlite/runtime'
+
+export { createTestCluster, type TestCluster, type TestClusterOptions } from './test-cluster.ts'
+export { createTestDatabase, type TestDatabase, type TestDatabaseOptions } from './test-database.ts'

@@ -1,0 +1,158 @@
+import {
+  HealthMonitor,
+  inlineCompression,
+  type InlinePlatform,
+  type MonitoredNode,
+  openInlineNode,
+  type RaftTiming,
+  resolveNodeOptions,
+} from '@quorumlite/node'
+import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
+import { openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
+import { loadSecret } from '@quorumlite/transport'
+import { QuorumliteError } from '@quorumlite/wire'
+import { connectToNode, type OpenOptions, type Quorumlite } from '../open.ts'
+import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
+
+/** These options of `open()` also apply in tests. */
+export type MemoryMachineOptions = Pick<OpenOptions, 'client' | 'limits' | 'timing' | 'onEvent'>
+
+/** Shorter than in production: there is no disk or network to wait for. */
+const TIMING: RaftTiming = { tickMs: 20, heartbeatMs: 40, electionTimeoutMs: 400 }
+/** The size of journal files, which are allocated at once. */
+const SEGMENT_BYTES = 256 * 1024
+
+/** A machine with a simulated disk, which runs one node and its client. The disk is kept when they are killed. */
+export class MemoryMachine {
+  /** The names of its node and of its client in the network. */
+  readonly peerIds: readonly [node: string, client: string]
+  readonly #network: MemoryNetwork
+  readonly #options: OpenOptions
+  readonly #disk = createSimulatedDisk({ random: systemRandom })
+  #service: Quorumlite | undefined
+  /** Exists from the start of a node, which ends when it is aborted. */
+  #life: AbortController | undefined
+
+  constructor(index: number, network: MemoryNetwork, options: MemoryMachineOptions) {
+    const { addresses, secret, clock } = network
+    this.peerIds = [nodePeerId(index), `client-${index}`]
+    this.#network = network
+    this.#options = {
+      ...options,
+      dataDir: 'memory',
+      ...(addresses.length === 1 ? { bootstrap: true } : { peers: addresses }),
+      secret,
+      client: { ...options.client, clock },
+      timing: { ...TIMING, ...options.timing },
+      // A synchronous read could not wait for an evicted database, which this thread has to load.
+      limits: { evictIdleMs: Infinity, ...options.limits },
+    }
+  }
+
+  /** Undefined unless the node has started and is running. */
+  get service(): Quorumlite | undefined {
+    return this.#service
+  }
+
+  /**
+   * The first start resolves when the node is ready. Later ones do not wait for a leader, since the other nodes may be down.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT if the node is running, CLOSED if it is killed meanwhile; the errors of `open`
+   */
+  async start(): Promise<Quorumlite> {
+    const [peerId, clientId] = this.peerIds
+    if (this.#life) throw new QuorumliteError('INVALID_ARGUMENT', `${peerId} is running`)
+    const { links } = this.#network
+    const isNew = this.#disk.counters.writes === 0
+    const clock = createScopedClock(this.#network.clock)
+    const life = (this.#life = new AbortController())
+    // Without its clock, a node that is killed while it starts would neither resolve nor reject.
+    const killed = new Promise<never>((_, reject) => {
+      life.signal.addEventListener('abort', () => {
+        clock.close()
+        links.kill(peerId)
+        this.#disk.crash()
+        this.#service = this.#life = undefined
+        reject(killedError(peerId))
+      })
+    })
+    try {
+      const node = await Promise.race([this.#openNode(clock, life), killed])
+      if (isNew) await node.whenReady()
+      // The client of the previous node may still be closing.
+      links.kill(clientId)
+      const transport = links.createTransport(clientId, { listen: false })
+      return (this.#service = await connectToNode(node, transport, this.#options, life.signal))
+    } catch (error) {
+      life.abort()
+      throw error
+    }
+  }
+
+  /** Ends the node at once. Resolves when the pending operations of its client have ended. */
+  async kill(): Promise<void> {
+    const service = this.#service
+    this.#life?.abort()
+    await service?.close()
+  }
+
+  async #openNode(clock: Clock, life: AbortController): Promise<MonitoredNode> {
+    const [peerId] = this.peerIds
+    const monitor = new HealthMonitor(clock, undefined)
+    life.signal.addEventListener('abort', () => monitor.end(killedError(peerId)))
+    const options = resolveNodeOptions(this.#options, peerId)
+    const node = await openInlineNode(options, this.#platform(clock, life.signal), {
+      onHealth: (health) => monitor.update(health),
+      onEvent: (event) => this.#options.onEvent?.(event),
+    })
+    const failed = new Promise<Error>((resolve) => {
+      void node.failed.then((cause) => {
+        monitor.end(cause)
+        // The disk writes of a killed node fail, which is no failure of the service.
+        if (!life.signal.aborted) resolve(cause)
+      })
+    })
+    return Object.assign(node, {
+      failed,
+      health: () => monitor.health,
+      whenReady: () => monitor.whenReady(),
+      // An orderly stop would need the clock of a node that may be killed already.
+      stop: async () => life.abort(),
+    })
+  }
+
+  #platform(clock: Clock, life: AbortSignal): InlinePlatform {
+    const { links, secret } = this.#network
+    return {
+      clock,
+      random: systemRandom,
+      compression: inlineCompression,
+      loadKey: () => loadSecret(secret),
+      resolveAddress: async (address) => [address],
+      // A node that is killed while it starts must not take disk and address from the next one.
+      openStorage: async () => {
+        life.throwIfAborted()
+        return openStorage({ ...this.#disk.open(), segmentBytes: SEGMENT_BYTES })
+      },
+      openTransport: async () => {
+        life.throwIfAborted()
+        return links.createTransport(this.peerIds[0])
+      },
+    }
+  }
+}
+
+/** Ends all machines of a network. The clients close first, which is fastest while their cluster still answers. */
+export async function closeMachines(
+  machines: readonly MemoryMachine[],
+  network: MemoryNetwork,
+): Promise<void> {
+  await Promise.all(machines.map(async ({ service }) => service?.client.close()))
+  await Promise.all(machines.map((machine) => machine.kill()))
+  network.clock.close()
+}
+
+function killedError(peerId: string): QuorumliteError {
+  return new QuorumliteError('CLOSED', `${peerId} was killed`)
+}

@@ -1,0 +1,149 @@
+import { type Client, connect, type OperationOptions } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import { migrate } from '../migrations/migrate.ts'
+import type { Quorumlite } from '../open.ts'
+import { closeMachines, MemoryMachine } from './memory-machine.ts'
+import { createMemoryNetwork, type MemoryNetwork } from './memory-network.ts'
+import type { TestDatabaseOptions } from './test-database.ts'
+
+export interface TestClusterOptions extends TestDatabaseOptions {
+  /** The number of nodes, from 1 to 7. Default: 3. */
+  readonly nodes?: number
+}
+
+/** Nodes are named by their index, from 0. Methods throw QuorumliteError INVALID_ARGUMENT for other numbers, and CLOSED after `close`. */
+export interface TestCluster extends AsyncDisposable {
+  /** What `connect()` returns in a process without a node. It reaches all running nodes, also during a partition. */
+  readonly db: Client
+  /** What `open()` returns in the process of this node. A restart creates a new one. @throws QuorumliteError CLOSED if it is killed */
+  node(index: number): Quorumlite
+  /** Waits for a leader that a majority confirms, and returns its index. @throws the errors of `query` if there is none */
+  leader(options?: OperationOptions): Promise<number>
+  /** Ends a node without warning, and closes its client. Its disk keeps what was synced. Idempotent. */
+  kill(index: number): Promise<void>
+  /** Starts a node from its disk, after killing it if it runs. Does not wait for a leader, or until the node has caught up. */
+  restart(index: number): Promise<Quorumlite>
+  /** Cuts these nodes and their clients off from the other nodes. No side is notified. Adds to earlier partitions. */
+  partition(...indexes: readonly number[]): void
+  /** Ends all partitions. */
+  heal(): void
+  /** Discards all data. Until then, the cluster keeps the process running. Idempotent. */
+  close(): Promise<void>
+}
+
+const NODES_MAX = 7
+
+/**
+ * Starts real nodes with simulated disks and a simulated network, in the calling thread and in real time. Resolves when all are ready.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT; the errors of `migrate`
+ * @example
+ * await using cluster = await createTestCluster({ nodes: 3 })
+ * await cluster.kill(await cluster.leader())
+ * await cluster.db.execute('create table job (id integer primary key)')
+ */
+export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  const { nodes = 3, migrations } = options
+  if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `option nodes must be an integer from 1 to ${NODES_MAX}`,
+    )
+  }
+  const network = createMemoryNetwork(nodes)
+  const { addresses, secret, clock, links } = network
+  const machines = addresses.map((_, index) => new MemoryMachine(index, network, options))
+  try {
+    await Promise.all(machines.map((machine) => machine.start()))
+    const transport = links.createTransport('client', { listen: false })
+    const db = await connect({ ...options.client, addresses, secret, transport, clock })
+    if (migrations !== undefined) await migrate(db, migrations)
+    return new MemoryCluster(db, machines, network)
+  } catch (error) {
+    await closeMachines(machines, network)
+    throw error
+  }
+}
+
+class MemoryCluster implements TestCluster {
+  readonly db: Client
+  readonly #machines: readonly MemoryMachine[]
+  readonly #network: MemoryNetwork
+  readonly #nodeIds: readonly number[]
+  #closing: Promise<void> | undefined
+
+  constructor(db: Client, machines: readonly MemoryMachine[], network: MemoryNetwork) {
+    this.db = db
+    this.#machines = machines
+    this.#network = network
+    this.#nodeIds = machines.map((_, index) => this.node(index).node.nodeId)
+  }
+
+  node(index: number): Quorumlite {
+    const { service } = this.#machine(index)
+    if (service) return service
+    throw new QuorumliteError('CLOSED', `node ${index} is not running`, {
+      hint: `Start it with restart(${index}).`,
+    })
+  }
+
+  async leader(options: OperationOptions = {}): Promise<number> {
+    // A former leader that is cut off still reports itself, but cannot answer a linearizable read.
+    for (;;) {
+      const { nodeId } = await this.db.query('select 1', [], { ...options, readFrom: 'leader' })
+      if (nodeId === this.db.leaderId) return this.#nodeIds.indexOf(nodeId)
+    }
+  }
+
+  async kill(index: number): Promise<void> {
+    await this.#machine(index).kill()
+  }
+
+  async restart(index: number): Promise<Quorumlite> {
+    await this.kill(index)
+    return this.#machine(index).start()
+  }
+
+  partition(...indexes: readonly number[]): void {
+    const { links } = this.#network
+    const inside = indexes.flatMap((index) => this.#machine(index).peerIds)
+    const outside = this.#machines
+      .flatMap(({ peerIds }) => peerIds)
+      .filter((peerId) => !inside.includes(peerId))
+    for (const a of inside) {
+      for (const b of outside) {
+        links.partition(a, b)
+        links.partition(b, a)
+      }
+    }
+  }
+
+  heal(): void {
+    this.#network.links.heal()
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  async #close(): Promise<void> {
+    this.heal()
+    await this.db.close()
+    await closeMachines(this.#machines, this.#network)
+  }
+
+  #machine(index: number): MemoryMachine {
+    if (this.#closing) throw new QuorumliteError('CLOSED', 'the test cluster was closed')
+    const machine = this.#machines[index]
+    if (machine) return machine
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `there is no node ${index}, only 0 to ${this.#machines.length - 1}`,
+    )
+  }
+}

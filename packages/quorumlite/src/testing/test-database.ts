@@ -1,0 +1,42 @@
+import type { Client } from '@quorumlite/client'
+import type { MigrationSource } from '../migrations/load-migrations.ts'
+import { migrate } from '../migrations/migrate.ts'
+import type { EmbeddedDatabase } from '../open.ts'
+import { closeMachines, MemoryMachine, type MemoryMachineOptions } from './memory-machine.ts'
+import { createMemoryNetwork } from './memory-network.ts'
+
+export interface TestDatabaseOptions extends MemoryMachineOptions {
+  /** Applied before the database is returned: a directory or a list, as for `migrate`. */
+  readonly migrations?: MigrationSource
+}
+
+/** The same as `db` of `open()`, with `local`. */
+export interface TestDatabase extends EmbeddedDatabase, AsyncDisposable {
+  /** Creates, copies and imports further databases. */
+  readonly client: Client
+  /** Discards all data. Until then, the database keeps the process running. Idempotent. */
+  close(): Promise<void>
+}
+
+/**
+ * Creates an empty database that needs no directory, port or thread. It is a real node with the real driver, so it accepts and
+ * refuses the same SQL, with the same errors.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT; the errors of `migrate`
+ * @example
+ * await using db = await createTestDatabase({ migrations: './migrations' })
+ * await db.execute('insert into job (state) values (?)', ['new'])
+ */
+export async function createTestDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {
+  const network = createMemoryNetwork(1)
+  const machine = new MemoryMachine(0, network, options)
+  const close = (): Promise<void> => closeMachines([machine], network)
+  try {
+    const { db, client } = await machine.start()
+    if (options.migrations !== undefined) await migrate(db, options.migrations)
+    return Object.assign(db, { client, close, [Symbol.asyncDispose]: close })
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
