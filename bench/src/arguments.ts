@@ -42,7 +42,7 @@ ${list}
   --warm-up S   duration of the load before each measurement (default: 10)
   --repeats R   number of repeats (default: 3)
   --mib N       size of the database for join, rejoin and hostile (default: 1024)
-  --base DIR    another checkout for compare and freeze. Run 'npm ci && npm run build' in it first
+  --base DIR    another checkout for compare and restart and freeze. Run 'npm ci && npm run build' in it first
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '
   --json FILE   writes machine, versions and results to this file, too
   --etcd URLS   all members of a running etcd, for peers and writes: http://host:port,...

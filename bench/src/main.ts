@@ -30,6 +30,7 @@ import { reads } from './suites/reads.ts'
 import { rejoin } from './suites/rejoin.ts'
 import { restart } from './suites/restart.ts'
 import { sqlite } from './suites/sqlite.ts'
+import { testing } from './suites/testing.ts'
 import { writes } from './suites/writes.ts'
 
 const SUITES: readonly Suite[] = [
@@ -48,6 +49,7 @@ const SUITES: readonly Suite[] = [
   memory,
   restart,
   move,
+  testing,
   databases,
   fork,
   many,

@@ -27,7 +27,7 @@ export interface SuiteOptions {
   readonly repeats: number
   /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** For `compare`: the directory of the other build. */
+  /** For `compare` and `restart`: the directory of the other build. */
   readonly base: string | undefined
   /** Whether `--only` selects this measurement. A suite asks before each one. */
   readonly selects: (name: string) => boolean
