@@ -44,10 +44,8 @@ export const restart: Suite = {
 }
 
 async function loadBuild(checkout: string): Promise<Build> {
-  return {
-    checkout,
-    ...(await importFromBase<Pick<Build, 'BenchCluster'>>(checkout, 'cluster/cluster.js')),
-  }
+  const module = await importFromBase(checkout, 'cluster/cluster.js')
+  return { checkout, ...(module as Pick<Build, 'BenchCluster'>) }
 }
 
 async function measure(
