@@ -106,7 +106,7 @@ export class Project {
         }
       })
     } finally {
-      if (child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
+      if (child.pid && child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
       child.stdout.resume()
       await closed
     }

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict'
 import { createTestCluster, createTestDatabase } from 'quorumlite/testing'
 import { useDatabase, useNode } from './scenario.js'
 
-export const CASES = [
-  ['open and connect', () => useNode()],
-  ['createTestDatabase', useTestDatabase],
-  ['createTestCluster', useTestCluster],
-]
+export const CASES = Object.entries({
+  'open and connect': () => useNode(),
+  createTestDatabase: useTestDatabase,
+  createTestCluster: useTestCluster,
+})
 
 async function useTestDatabase() {
   const db = await createTestDatabase()
