@@ -1,16 +1,41 @@
 // Bundles the entry points of worker threads. packages/runtime/src/worker-entry.ts chooses between them and the compiled files.
 
 import { statSync } from 'node:fs'
-import { isAbsolute, join, relative, sep } from 'node:path'
+import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { PACKAGES, writeBundle } from './write-bundle.mjs'
 
-/** Writes the folder `bundle` of a package. `entries` are relative to its `dist`. */
-export async function bundleWorkers(name, entries) {
-  const folder = join(PACKAGES, name, 'bundle')
+const COMPILED = /packages[\\/]\w+[\\/]dist[\\/]/
+
+/** Writes a folder below `bundle` of a package. `entry` is relative to its `dist`. */
+export async function bundleWorker(name, entry) {
+  const folder = join(PACKAGES, name, 'bundle', basename(entry, '-entry.js'))
   await writeBundle(folder, {
-    input: entries.map((entry) => join(PACKAGES, name, 'dist', entry)),
-    plugins: [keepLocations(), listInputs(folder)],
+    input: join(PACKAGES, name, 'dist', entry),
+    plugins: [importStatically(), keepLocations(), listInputs(folder)],
   })
+}
+
+/**
+ * A plugin that makes dynamic imports static, so that a worker is one file: Next.js deploys the file that a URL names, but not its
+ * imports. The bundler's own option for this would wrap most modules in functions that initialise them lazily.
+ */
+function importStatically() {
+  return {
+    name: 'import-statically',
+    transform: {
+      filter: { id: COMPILED, code: 'await import(' },
+      handler(code) {
+        const modules = []
+        const rest = code.replaceAll(
+          /await import\((['"][^'"]+['"])\)/g,
+          (_, module) => `imported${modules.push(module) - 1}`,
+        )
+        return (
+          rest + modules.map((module, i) => `\nimport * as imported${i} from ${module}`).join('')
+        )
+      },
+    },
+  }
 }
 
 /** A plugin that leaves vendored libraries, WebAssembly files and other workers in the packages that they belong to. */
@@ -25,7 +50,7 @@ function keepLocations() {
       },
     },
     transform: {
-      filter: { id: /[\\/]dist[\\/]/, code: 'import.meta.url' },
+      filter: { id: COMPILED, code: 'import.meta.url' },
       handler(code, id) {
         const { name, file } = locate(id)
         const url = `new URL('${file}', import.meta.resolve('${name}')).href`

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { freePorts } from '../../packages/quorumlite/dist/free-ports.js'
+import { freeAddresses } from 'quorumlite'
 import { blocksOf } from './project.mjs'
 import { checkContents, ROOT } from './tarballs.mjs'
 
@@ -132,12 +132,13 @@ export const CHECKS = {
     project.fails('npx next build', NOT_BUNDLED)
     // The output has to contain every file that it needs.
     project.run('rm -r node_modules')
-    const [port] = await freePorts(1)
-    const server = `DATA_DIR=data HOSTNAME=127.0.0.1 PORT=${port} node deployed/server.js`
+    const [address] = await freeAddresses(1)
+    const url = new URL(`http://${address}/visits`)
+    const server = `DATA_DIR=data HOSTNAME=${url.hostname} PORT=${url.port} node deployed/server.js`
     await project.serve(server, async (nextLine) => {
       await nextLine(/Ready/)
       for (const visits of [1, 2]) {
-        const response = await fetch(`http://127.0.0.1:${port}/visits`, { method: 'POST' })
+        const response = await fetch(url, { method: 'POST' })
         assert.equal(await response.text(), JSON.stringify([{ visits }]))
       }
     })

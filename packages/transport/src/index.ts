@@ -15,12 +15,7 @@ export {
 } from './handshake/handshake.ts'
 export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './handshake/relay.ts'
 export type { Identity } from './libp2p/identity.ts'
-export {
-  createIdentity,
-  loadLibp2p,
-  loadOrCreateIdentity,
-  openLibp2pTransport,
-} from './libp2p/load-libp2p.ts'
+export { createIdentity, loadOrCreateIdentity, openLibp2pTransport } from './libp2p/load-libp2p.ts'
 export * from './limits.ts'
 export type { Peer, PeerConnectionsOptions } from './peers/peer-connection.ts'
 export { createPeerConnections, type PeerConnections } from './peers/peer-connections.ts'

@@ -11,6 +11,8 @@ for (const [name, run] of CASES) {
     async () => {
       jest.useFakeTimers()
       await run()
+      // abstract-level queues a microtask that it does not need here.
+      jest.runAllTicks()
       expect(jest.getTimerCount()).toBe(0)
     },
     TIMEOUT_MS,

@@ -7,7 +7,6 @@ import {
   type SqlCommand,
   type SqlReport,
 } from '@quorumlite/sql'
-import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL } from '@quorumlite/transport'
 import { errorToFailure, type Failure } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
@@ -45,11 +44,13 @@ export interface ReplicaWorkerData {
   readonly appliedMemory: SharedArrayBuffer
 }
 
-/** Runs the node in this thread. `storage` is being opened already. */
-export function startReplicaWorker(
-  { options, sqlPort, hostPort, appliedMemory }: ReplicaWorkerData,
-  storage: Promise<NodeStorage>,
-): void {
+/** Runs the node in this thread. */
+export function startReplicaWorker({
+  options,
+  sqlPort,
+  hostPort,
+  appliedMemory,
+}: ReplicaWorkerData): void {
   startBufferCollector(systemClock)
   const host = createThreadPort<HostReport, HostCommand>(hostPort, systemClock)
   const fail = (cause: unknown): void =>
@@ -66,7 +67,7 @@ export function startReplicaWorker(
     in: SQL_REPORT_PACKING,
   })
   const applied = new AppliedPosition(appliedMemory)
-  const platform = { ...systemPlatform, openStorage: () => storage, openReader }
+  const platform = { ...systemPlatform, openReader }
   const starting = new AbortController()
   const started = NodeServer.start(
     options,

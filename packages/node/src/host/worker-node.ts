@@ -164,7 +164,7 @@ const RESOURCE_LIMITS = {
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
   const entry = chooseWorkerEntry({
     compiled: new URL('../../dist/host/replica-worker-entry.js', import.meta.url),
-    bundled: new URL('../../bundle/replica-worker-entry.js', import.meta.url),
+    bundled: new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url),
   })
   return new Worker(entry, {
     workerData: data,

@@ -9,7 +9,7 @@ const RESOURCE_LIMITS = { stackSizeMb: 32 }
 export function startReaderThread(setup: ReaderSetup): StartedReader {
   const entry = chooseWorkerEntry({
     compiled: new URL('../../dist/reader/reader-thread-entry.js', import.meta.url),
-    bundled: new URL('../../bundle/reader-thread-entry.js', import.meta.url),
+    bundled: new URL('../../bundle/reader-thread/reader-thread-entry.js', import.meta.url),
   })
   const worker = new Worker(entry, {
     workerData: setup,

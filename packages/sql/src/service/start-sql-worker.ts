@@ -16,7 +16,7 @@ export function startSqlWorker(data: SqlWorkerData, resourceLimits: object): Wor
   // Workers run built files, also when a test runs this file from its source.
   const entry = chooseWorkerEntry({
     compiled: new URL('../../dist/service/sql-worker-entry.js', import.meta.url),
-    bundled: new URL('../../bundle/sql-worker-entry.js', import.meta.url),
+    bundled: new URL('../../bundle/sql-worker/sql-worker-entry.js', import.meta.url),
   })
   return new Worker(entry, {
     workerData: data,

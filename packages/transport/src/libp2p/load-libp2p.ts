@@ -4,11 +4,6 @@ import type { Identity } from './identity.ts'
 import type { Libp2pTransportOptions } from './libp2p-transport.ts'
 import type { Transport } from '../transport.ts'
 
-/** Loads the modules in advance, so that `openLibp2pTransport` is faster. */
-export async function loadLibp2p(): Promise<void> {
-  await Promise.all([import('./libp2p-transport.ts'), import('./identity.ts')])
-}
-
 /** See libp2p-transport.ts. */
 export async function openLibp2pTransport(options?: Libp2pTransportOptions): Promise<Transport> {
   const loaded = await import('./libp2p-transport.ts')
