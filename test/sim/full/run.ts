@@ -217,6 +217,7 @@ class FullRun {
       const { disk } = cluster.machines[i]!
       disk.freeBytes = PLENTY_BYTES
       disk.failNextSync(undefined)
+      disk.brokenPart = undefined
       machines.resume(i)
     }
     const beganMs = cluster.clock.nowMs()

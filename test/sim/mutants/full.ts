@@ -259,6 +259,11 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     'Never retried.\n      job.reject(this.fail(error))\n      return\n',
     'Never retried.\n',
   ],
+  'a failed sync of the journal is treated as success': [
+    'storage/src/journal/journal.ts',
+    'await writer.write(bytes)\n',
+    'await writer.write(bytes).catch(() => undefined)\n',
+  ],
   'a log that conflicts with the installed snapshot is kept': [
     'storage/src/group-storage.ts',
     'const keepsLog = index <= this.lastIndex() && this.term(index) === term\n',

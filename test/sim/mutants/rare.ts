@@ -12,6 +12,7 @@ export const RARE: ReadonlySet<string> = new Set([
   'proposals of an earlier term are appended and their base is not checked',
   'a checkpoint is finished before its pages are stored',
   'a failed sync is treated as success',
+  'a failed sync of the journal is treated as success',
   'a power failure loses a committed removal',
   'row checksums are not verified',
   'a duplicate of a request in flight is executed again',

@@ -32,6 +32,8 @@ export type CrashLoss = 'all' | 'none' | 'suffix' | 'any'
 
 export type DiskFault = 'EIO' | 'ENOSPC'
 
+export type DiskPart = 'journal' | 'level'
+
 export interface SimulatedDisk {
   /** Database and files, for `openStorage`. */
   open(): { readonly level: StorageLevel; readonly files: JournalFiles }
@@ -41,6 +43,8 @@ export interface SimulatedDisk {
   crash(loss?: CrashLoss): void
   /** Makes the next synced write fail. A crash may lose it. Undefined cancels the fault. */
   failNextSync(fault: DiskFault | undefined): void
+  /** All syncs of this part fail with EIO, until the next crash. */
+  brokenPart: DiskPart | undefined
   /** Free space; at 0, synced writes fail with ENOSPC. Initially 1 TiB. Writes do not reduce it. */
   freeBytes: number
   /** Called at every step of every write. It may crash the disk, or return a promise that delays the write. */
@@ -81,6 +85,7 @@ class Disk implements SimulatedDisk {
   readonly #schedule: (resume: () => void) => void
   readonly #counters = { writes: 0, syncs: 0, steps: 0, crashes: 0, unsyncedMax: 0 }
   onStep: ((step: WriteStep) => void | Promise<void>) | undefined
+  brokenPart: DiskPart | undefined
   freeBytes: number = 2 ** 40
   /** Survives a crash. */
   #durable = new SortedMap()
@@ -106,7 +111,10 @@ class Disk implements SimulatedDisk {
   }
 
   open(): { level: StorageLevel; files: JournalFiles } {
-    return { level: this.openLevel(), files: new SimulatedFiles(this.#files, this.#untilCrash()) }
+    return {
+      level: this.openLevel(),
+      files: new SimulatedFiles(this.#files, this.#untilCrash('journal')),
+    }
   }
 
   openLevel(): StorageLevel {
@@ -120,6 +128,7 @@ class Disk implements SimulatedDisk {
     this.#files.crash(loss === 'all' || loss === 'none' ? loss : 'some', this.#random)
     this.#content = new SortedMap(this.#durable)
     this.#fault = undefined
+    this.brokenPart = undefined
     this.#epoch += 1
     this.#held = false
   }
@@ -148,7 +157,7 @@ class Disk implements SimulatedDisk {
     if (this.#held) throw new DiskError('LEVEL_LOCKED', 'IO error: lock: already held')
     this.#held = true
     const epoch = this.#epoch
-    const disk = this.#untilCrash()
+    const disk = this.#untilCrash('level')
     return {
       ...disk,
       content: () => this.#content,
@@ -160,7 +169,7 @@ class Disk implements SimulatedDisk {
   }
 
   /** Functions that fail after the next crash. */
-  #untilCrash(): FileDisk {
+  #untilCrash(part: DiskPart): FileDisk {
     const epoch = this.#epoch
     const assertAlive = (): void => {
       if (this.#epoch !== epoch) {
@@ -187,6 +196,7 @@ class Disk implements SimulatedDisk {
       if (!sync) return
       await step('sync')
       assertAlive()
+      if (this.brokenPart === part) this.#fault = 'EIO'
       this.#throwFault()
       markDurable()
       this.#counters.syncs += 1

@@ -7,6 +7,7 @@ import type { SeededRandom } from '../../random.ts'
 import { HANGING_MS, type Machines } from '../cluster/machines.ts'
 import type { RaftEvent } from '../cluster/node-observer.ts'
 import type { Fault } from '../plan.ts'
+import { crashInCheckpoint, failSyncs } from './disk-faults.ts'
 import { isolateLeader } from './isolated-leader.ts'
 import { laggingVoter } from './lagging-voter.ts'
 import { reelectLeader } from './leader-reelection.ts'
@@ -142,6 +143,10 @@ export class FaultInjector {
           status.mayFail = true
           all[i]!.disk.failNextSync(fault === 'disk EIO' ? 'EIO' : 'ENOSPC')
         })
+      case 'failing syncs':
+        return this.#run(fault, () => failSyncs(machines, i, random))
+      case 'crash in checkpoint':
+        return this.#run(fault, () => crashInCheckpoint(machines, i, random))
       case 'disk low':
         return this.#run('disk low', () => {
           all[i]!.disk.freeBytes = random.pick([PLENTY_BYTES, LOW_BYTES])
