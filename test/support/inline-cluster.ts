@@ -46,6 +46,8 @@ export interface InlineClusterOptions {
   readonly compression?: Compression
   /** Creates the WebAssembly memory for the SQLite of each node. */
   readonly createMemory?: () => WebAssemblyMemory
+  /** The clock of time limits in SQLite. By default that of the machine, which stands still while a statement runs. */
+  readonly engineNowMs?: () => number
   /** Duration of one disk write of a machine, in milliseconds. */
   readonly diskDelayMs?: (machine: number) => number
   readonly observer?: ClusterObserver
@@ -197,7 +199,9 @@ export class InlineCluster {
     // Loading modules and compiling WebAssembly take real time, during which the virtual clock
     // does not advance.
     await loadInlineNode()
-    const engine = await createNodeEngine(clock, life, this.#options.createMemory?.())
+    const { engineNowMs: nowMs = () => clock.nowMs() } = this.#options
+    const engineClock = { nowMs, wallMs: () => clock.wallMs() }
+    const engine = await createNodeEngine(engineClock, life, this.#options.createMemory?.())
     machine.engine = engine
     const createStore = engine.createStore.bind(engine)
     engine.createStore = (name) => {

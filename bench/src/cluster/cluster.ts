@@ -22,18 +22,24 @@ export class BenchCluster implements AsyncDisposable {
   readonly directory: string = makeDirectory('bench')
   readonly nodes: BenchNode[] = []
   readonly #flags: readonly string[]
+  readonly #execArgv: readonly string[]
   /** Node `i` listens on entry `i` at its next start. */
   peers: string[]
 
-  private constructor(peers: string[], flags: readonly string[]) {
+  private constructor(peers: string[], flags: readonly string[], execArgv: readonly string[]) {
+    this.#execArgv = execArgv
     this.#flags = flags
     this.peers = peers
     writeFileSync(this.secretFile, generateSecret(), { mode: 0o600 })
   }
 
-  /** `flags`: further options of `quorumlite start`. */
-  static async start(size = 3, flags: readonly string[] = []): Promise<BenchCluster> {
-    const cluster = new BenchCluster(await freeAddresses(size), flags)
+  /** `flags`: further options of `quorumlite start`. `execArgv`: of Node.js. */
+  static async start(
+    size = 3,
+    flags: readonly string[] = [],
+    execArgv: readonly string[] = [],
+  ): Promise<BenchCluster> {
+    const cluster = new BenchCluster(await freeAddresses(size), flags, execArgv)
     try {
       await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i)))
       await using client = await cluster.connect()
@@ -67,7 +73,7 @@ export class BenchCluster implements AsyncDisposable {
     const args = ['start', '--data', directory, ...this.#flags]
     args.push('--peers', this.peers.join(), '--secret', this.secretFile)
     args.push('--listen', this.peers[i] ?? '127.0.0.1:0')
-    const child = spawn(process.execPath, [...nodeFlags(), CLI, ...args], {
+    const child = spawn(process.execPath, [...nodeFlags(), ...this.#execArgv, CLI, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     endWithUs(child)

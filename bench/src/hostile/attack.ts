@@ -6,6 +6,8 @@ import { RawClient } from './raw-client.ts'
 /** What a hostile or careless client does. It runs in a process of its own, whose exit closes its connections. */
 export interface Attack {
   readonly name: string
+  /** Left out of the mixed run, because no client can cause it in an unchanged build. */
+  readonly isAloneOnly?: boolean
   /** Connections stay open until the time of the measurement is over, also if this resolves earlier. */
   readonly run: (target: Target) => Promise<unknown>
 }

@@ -1,5 +1,6 @@
 import type { Attack } from './attack.ts'
+import { ENGINE_ATTACKS } from './engine-attacks.ts'
 import { PEER_ATTACKS } from './peer-attacks.ts'
 import { RESOURCE_ATTACKS } from './resource-attacks.ts'
 
-export const ATTACKS: readonly Attack[] = [PEER_ATTACKS, RESOURCE_ATTACKS].flat()
+export const ATTACKS: readonly Attack[] = [PEER_ATTACKS, RESOURCE_ATTACKS, ENGINE_ATTACKS].flat()

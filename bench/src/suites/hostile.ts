@@ -12,6 +12,7 @@ import { runForked } from '../load/load.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
 const ATTACK_PROCESS = fileURLToPath(new URL('../hostile/attack-process.js', import.meta.url))
+const PLANT_TRAPS = fileURLToPath(new URL('../../plant-traps.cjs', import.meta.url))
 const MIXED = 'mixed, 512 MiB'
 const MIXED_DATABASE_MIB_MAX = 128
 /** Attacks start again after this time, because some of them act only once. */
@@ -26,7 +27,7 @@ export const hostile: Suite = {
     const results: Result[] = []
     const attacks = ATTACKS.filter(({ name }) => options.selects(`alone: ${name}`))
     if (attacks.length > 0) {
-      await using cluster = await BenchCluster.start()
+      await using cluster = await BenchCluster.start(3, [], ['--require', PLANT_TRAPS])
       await fill(cluster, options.databaseMib, options)
       for (const attack of attacks) {
         const result = await measure(cluster, attack.name, [attack], options)
@@ -36,7 +37,8 @@ export const hostile: Suite = {
     if (options.selects(MIXED)) {
       await using cluster = await BenchCluster.start(3, ['--memory-mib', '512'])
       await fill(cluster, Math.min(options.databaseMib, MIXED_DATABASE_MIB_MAX), options)
-      const result = await measure(cluster, MIXED, ATTACKS, options)
+      const mixed = ATTACKS.filter(({ isAloneOnly }) => !isAloneOnly)
+      const result = await measure(cluster, MIXED, mixed, options)
       results.push({ ...result, reference: 'bar: 1,200 MiB' })
     }
     return results

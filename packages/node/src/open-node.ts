@@ -85,7 +85,7 @@ export async function openInlineNode(
 
 /** Creates the SQLite engine of a node. */
 export async function createNodeEngine(
-  clock: Clock,
+  clock: Pick<Clock, 'nowMs' | 'wallMs'>,
   random: Random,
   memory?: WebAssemblyMemory,
 ): Promise<Engine> {

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { SLOW_STATEMENTS } from '../../support/engine/slow-statements.ts'
+import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 
 const require = createRequire(import.meta.url)
-const PLANT = require.resolve('../../support/engine/plant-traps.cjs')
+const PLANT = require.resolve('../../../bench/plant-traps.cjs')
 const SERVICE = require.resolve('../../support/engine/failing-statements.js')
 require(PLANT)
 

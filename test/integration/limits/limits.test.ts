@@ -9,6 +9,7 @@ import { CONNECTION_LIMITS } from './connection-limits.ts'
 import type { LimitCases } from './limit-case.ts'
 import { READ_LIMITS } from './read-limits.ts'
 import { SESSION_LIMITS } from './session-limits.ts'
+import { TIME_LIMITS } from './time-limits.ts'
 import { WRITE_LIMITS } from './write-limits.ts'
 
 const CASES: LimitCases = {
@@ -16,6 +17,7 @@ const CASES: LimitCases = {
   ...SESSION_LIMITS,
   ...WRITE_LIMITS,
   ...READ_LIMITS,
+  ...TIME_LIMITS,
 }
 
 /** In virtual time. */

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PointReads } from '../../../packages/sql/src/client/point-reads.ts'
 import type { SqlClient } from '../../../packages/sql/src/client/sql-client.ts'
 import { POINT_READ } from '../../../packages/sql/src/reader/point-reader.ts'
-import { SLOW_STATEMENTS } from '../../support/engine/slow-statements.ts'
+import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import { TestWorker, MAIN, sql } from './support/sql-worker.ts'
 
 let worker: TestWorker

@@ -27,6 +27,8 @@ export interface SqlLimits {
   readonly sessionPauseMs: number
   /** The check of a file before it is imported, in a reader thread. */
   readonly importCheckMs: number
+  /** Reading the schema of such a file, and compiling each table and view. Each new connection does so within its first statement. */
+  readonly importCompileMs: number
   /** A query that takes longer in the SQL worker starts again in a reader thread. */
   readonly shortReadMs: number
   /** One run of SQLite in a reader thread, which blocks the other reads of that thread. */
@@ -87,6 +89,7 @@ export const DEFAULT_SQL_LIMITS: SqlLimits = checkedSqlLimits({
   maintenanceTimeLimitMs: 60_000,
   sessionPauseMs: 250,
   importCheckMs: 20_000,
+  importCompileMs: 500,
   shortReadMs: 2,
   readerTimeLimitMs: 60_000,
   readerMemoryBytesMax: 1024 * MIB,

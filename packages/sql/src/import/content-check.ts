@@ -1,10 +1,14 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded } from '@quorumlite/wire'
 import type { SqlLimits } from '../execution/sql-limits.ts'
 import { unsupported } from './sqlite-file.ts'
 
+type Limit = 'importCheckMs' | 'importCompileMs'
+
 const SQLITE_NOMEM = 7
+const SIMPLIFY =
+  'Simplify its schema and CHECK constraints, or create the schema here and copy the rows.'
 
 /**
  * Errors that the program which wrote the file may not have had. Others, such as a view of a table that was dropped, are the same
@@ -21,32 +25,35 @@ export function checkContent(
   engine: EngineBase,
   connection: Connection,
   clock: Clock,
-  { importCheckMs, statementTimeLimitMs }: SqlLimits,
+  limits: Pick<SqlLimits, Limit>,
 ): void {
-  const endsAtMs = clock.nowMs() + importCheckMs
-  const within = <T>(limitMs: number, what: string, work: () => T): T => {
+  const endsAtMs = clock.nowMs() + limits.importCheckMs
+  const tooSlow = (what: string, limit: Limit): QuorumliteError => {
+    const { code, message } = unsupported(`${what} takes longer than ${limits[limit]} ms`)
+    return limitExceeded(code, limit, message, { hint: SIMPLIFY })
+  }
+  const within = <T>(limit: Limit, what: string, work: () => T): T => {
     const leftMs = endsAtMs - clock.nowMs()
-    if (leftMs <= 0) throw tooSlow('checking it', importCheckMs)
-    engine.setTimeLimit(Math.min(limitMs, leftMs))
+    if (leftMs <= 0) throw tooSlow('checking it', 'importCheckMs')
+    engine.setTimeLimit(Math.min(limits[limit], leftMs))
     try {
       return work()
     } catch (error) {
       if (!(error instanceof SqliteError)) throw error
       if (!error.interruptedBy) throw toRefusal(error, what)
-      throw leftMs < limitMs ? tooSlow('checking it', importCheckMs) : tooSlow(what, limitMs)
+      throw leftMs < limits[limit] ? tooSlow('checking it', 'importCheckMs') : tooSlow(what, limit)
     }
   }
-  // Each new connection reads the schema within the time of its first statement. Half of that leaves room for a busy node.
-  const objects = within(statementTimeLimitMs / 2, 'reading its schema', () =>
+  const objects = within('importCompileMs', 'reading its schema', () =>
     connection.cached("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all(),
   )
   for (const [type, name] of objects) {
     const what = `${String(type)} ${quote(name)}`
-    within(statementTimeLimitMs, `compiling ${what}`, () => compile(connection, String(name), what))
+    within('importCompileMs', `compiling ${what}`, () => compile(connection, String(name), what))
   }
   // https://sqlite.org/pragma.html#pragma_quick_check
   const finding = within(
-    importCheckMs,
+    'importCheckMs',
     'checking it',
     () => connection.cached('PRAGMA quick_check(1)').get()?.[0],
   )
@@ -65,7 +72,10 @@ function compile(connection: Connection, name: string, what: string): void {
       if (!NOT_AVAILABLE.test(error.message)) return false
       const hint =
         'Change or drop it with the sqlite3 shell, and import the file again. Strings need single quotes.'
-      throw refusal(`${describe()} does not compile here (${error.message})`, hint)
+      const { code, message } = unsupported(
+        `${describe()} does not compile here (${error.message})`,
+      )
+      throw new QuorumliteError(code, message, { hint })
     }
   }
   if (!compiles(`SELECT * FROM ${table}`, () => what)) return
@@ -97,15 +107,4 @@ function toRefusal(error: SqliteError, what: string): QuorumliteError {
     'MEMORY_LOW',
     `the database file cannot be imported: ${what} needs too much memory`,
   )
-}
-
-function tooSlow(what: string, limitMs: number): QuorumliteError {
-  const hint =
-    'Simplify its schema and CHECK constraints, or create the schema here and copy the rows.'
-  return refusal(`${what} takes longer than ${limitMs} ms`, hint)
-}
-
-function refusal(why: string, hint: string): QuorumliteError {
-  const { code, message } = unsupported(why)
-  return new QuorumliteError(code, message, { hint })
 }

@@ -34,6 +34,7 @@ export class QueryRunner {
     let connection: Connection | undefined
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
+      this.#onRun(requestId)
       const statement = prepareQuery(connection, text)
       const { done, chunks } = this.#stepSlice(requestId, statement)
       if (done) return pool.release(connection)

@@ -49,7 +49,7 @@ export class ReaderService {
     this.#services = { scheduler, limits, snapshots, transactions, report }
     this.#onRun = onRun
     this.#queries = new QueryRunner(this.#services, onRun)
-    engine.setTimeLimit(limits.readerTimeLimitMs)
+    engine.setTimeLimit(limits.readerTimeLimitMs, 'readerTimeLimitMs')
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#handle(command)))
   }
@@ -96,7 +96,8 @@ export class ReaderService {
     } catch (error) {
       report({ kind: 'refused', requestId, failure: toStatementFailure(error, {}) })
     }
-    if (!this.#engine.closed) this.#engine.setTimeLimit(limits.readerTimeLimitMs)
+    if (!this.#engine.closed)
+      this.#engine.setTimeLimit(limits.readerTimeLimitMs, 'readerTimeLimitMs')
   }
 
   #withPool(

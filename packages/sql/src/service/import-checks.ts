@@ -16,6 +16,7 @@ export class ImportChecks {
   readonly #onChecked: (command: ImportCommand) => void
   /** The copies that threads are checking, by request id. */
   readonly #copies = new Map<number, PageStore>()
+  readonly #waiting: ImportCommand[] = []
 
   /** Without `threads`, files are checked in this thread. */
   constructor(
@@ -28,14 +29,25 @@ export class ImportChecks {
     this.#onChecked = onChecked
   }
 
-  start(command: ImportCommand): void {
-    const { engine, memory, scheduler } = this.#services
+  /** `mayWait`: for a checkpoint, if the memory has no room for the copy. */
+  start(command: ImportCommand, mayWait: boolean = true): void {
+    const { engine, memory, scheduler, report } = this.#services
     const { requestId, database, file } = command
-    const copy = memory.retry(() => engine.createStore(`import ${requestId}`))
+    let copy: PageStore | undefined
     const finish = (failure: Failure | undefined): void => {
-      this.#threads?.closeStore(copy, CHECK_ENDED)
-      copy[Symbol.dispose]()
+      // Without an engine, no writer can record the failure.
+      if (failure && engine.closed) return report({ kind: 'refused', requestId, failure })
+      if (copy) this.#discard(copy, CHECK_ENDED)
+      if (failure?.code === 'MEMORY_LOW' && mayWait) {
+        memory.awaitRunningCheckpoint()
+        if (memory.isAwaitingCheckpoint) return void this.#waiting.push(command)
+      }
       this.#onChecked({ ...command, isChecked: true, failure })
+    }
+    try {
+      copy = connectOrRefuse(() => engine.createStore(`import ${requestId}`))
+    } catch (error) {
+      return finish(toStatementFailure(error, {}))
     }
     const failure = writeFile(this.#services, copy, database, file)
     if (failure) return finish(failure)
@@ -51,12 +63,21 @@ export class ImportChecks {
 
   /** Refuses the imports that are being checked. They must not reach a writer in a later term. */
   refuseAll(why: Failure): void {
-    for (const [requestId, copy] of this.#copies) {
-      this.#threads?.closeStore(copy, why)
-      copy[Symbol.dispose]()
+    const waiting = this.#waiting.splice(0).map(({ requestId }) => requestId)
+    for (const requestId of [...this.#copies.keys(), ...waiting]) {
       this.#services.report({ kind: 'refused', requestId, failure: why })
     }
+    for (const copy of this.#copies.values()) this.#discard(copy, why)
     this.#copies.clear()
+  }
+
+  onCheckpointFinished(): void {
+    for (const command of this.#waiting.splice(0)) this.start(command, false)
+  }
+
+  #discard(copy: PageStore, why: Failure): void {
+    this.#threads?.closeStore(copy, why)
+    copy[Symbol.dispose]()
   }
 
   #checkHere(copy: PageStore): Failure | undefined {
@@ -70,7 +91,7 @@ export class ImportChecks {
     } catch (error) {
       return toStatementFailure(error, {})
     } finally {
-      engine.setTimeLimit(limits.statementTimeLimitMs)
+      if (!engine.closed) engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
     }
   }
 }

@@ -49,7 +49,7 @@ export class ReadRouter {
       const { limits } = this.#services
       this.#engine.setTimeLimit(limits.shortReadMs)
       const isAnswered = this.#queries.tryShort(requestId, readers, statement)
-      this.#engine.setTimeLimit(limits.statementTimeLimitMs)
+      this.#engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
       if (isAnswered) return
     }
     threads.query(requestId, store, statement, credit)

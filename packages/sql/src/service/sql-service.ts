@@ -178,7 +178,7 @@ export class SqlService {
   }
 
   #start({ statementTimeLimitMs }: SqlLimits): void {
-    this.#engine.setTimeLimit(statementTimeLimitMs)
+    this.#engine.setTimeLimit(statementTimeLimitMs, 'statementTimeLimitMs')
     const blankPage1 = this.#engine.blankPage1()
     using store = this.#engine.createStore('blank')
     const restore = store.restore()
@@ -368,6 +368,7 @@ export class SqlService {
   #onCheckpointFinished(): void {
     this.#evictor.onCheckpointFinished()
     this.#evicted.onCheckpointFinished()
+    this.#imports.onCheckpointFinished()
     for (const { writer } of this.#databases.all()) writer.run()
   }
 

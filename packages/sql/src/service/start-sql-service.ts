@@ -37,7 +37,7 @@ export async function startSqlService(options: StartSqlOptions): Promise<SqlSupe
 
 /** Starts SQLite with the clock and the randomness of the node. */
 export function createNodeEngine(
-  clock: Clock,
+  clock: Pick<Clock, 'nowMs' | 'wallMs'>,
   random: Random,
   memory?: WebAssemblyMemory,
 ): Promise<Engine> {

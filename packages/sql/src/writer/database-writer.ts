@@ -262,11 +262,11 @@ export class DatabaseWriter implements TransactionHost {
 
   readonly #maintain = <T>(run: () => T): T => {
     const { engine, limits } = this.services
-    engine.setTimeLimit(limits.maintenanceTimeLimitMs)
+    engine.setTimeLimit(limits.maintenanceTimeLimitMs, 'maintenanceTimeLimitMs')
     try {
       return run()
     } finally {
-      engine.setTimeLimit(limits.statementTimeLimitMs)
+      engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
     }
   }
 
@@ -367,7 +367,7 @@ export class DatabaseWriter implements TransactionHost {
         return this.#writer.endRequest()
       }
       case 'import': {
-        if (task.failure) return this.#conclude(task, failedOutcome(task.failure))
+        if (task.failure) return this.reportExecuted(task.requestId, failedOutcome(task.failure))
         const outcome = importDatabase(this.services, this.store, this.database, task.file)
         return this.#conclude(task, outcome)
       }

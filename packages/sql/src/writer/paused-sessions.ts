@@ -1,6 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import type { Failure } from '@quorumlite/wire'
-import { failure } from '../execution/errors.ts'
+import { errorToFailure, limitExceeded, type Failure } from '@quorumlite/wire'
 
 /**
  * Sessions whose last write had to be stopped. Their next writes are refused for a moment, and sent again by the driver. So other
@@ -18,7 +17,7 @@ export class PausedSessions {
     this.#clock = clock
     this.#pauseMs = pauseMs
     const message = `a write of this client had to be stopped: other clients go first for ${pauseMs} ms`
-    this.refusal = failure('TOO_MANY_REQUESTS', message)
+    this.refusal = errorToFailure(limitExceeded('TOO_MANY_REQUESTS', 'sessionPauseMs', message))
   }
 
   get sessions(): ReadonlySet<number> {

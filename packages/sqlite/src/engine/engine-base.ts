@@ -34,8 +34,8 @@ export interface EngineBase extends Disposable {
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
-  /** Maximum duration of one call of SQLite, also of a compilation, in milliseconds. Undefined: no limit. */
-  setTimeLimit(timeLimitMs: number | undefined): void
+  /** Maximum duration of one call of SQLite, also of a compilation, in milliseconds. Undefined: no limit. Errors state `name`. */
+  setTimeLimit(timeLimitMs: number | undefined, name?: string): void
   /**
    * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands. Undefined: no limit. Most steps
    * take a few tens of nanoseconds. It also bounds the work of compilations and of single steps.
@@ -84,10 +84,11 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.exports.ql_set_memory_limit(bytes)
   }
 
-  setTimeLimit(timeLimitMs: number | undefined): void {
+  setTimeLimit(timeLimitMs: number | undefined, name?: string): void {
     assert(timeLimitMs === undefined || timeLimitMs > 0, 'a time limit is positive')
     this.#runtime.assertOpen()
     this.#runtime.interrupts.timeLimitMs = timeLimitMs
+    this.#runtime.interrupts.timeLimitName = name
   }
 
   setStepLimit(stepsMax: number | undefined): void {

@@ -17,6 +17,7 @@ export interface InterruptSources {
 
 export class Interrupts {
   timeLimitMs: number | undefined = undefined
+  timeLimitName: string | undefined = undefined
   /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
   pollLimit: number = Infinity
 
@@ -44,10 +45,11 @@ export class Interrupts {
   error(): SqliteError {
     const interruptedBy = this.#reason
     this.#reason = undefined
+    const limit = this.timeLimitName ? ` (limit ${this.timeLimitName})` : ''
     const message = {
       flag: 'interrupted',
       'step-limit': 'interrupted: the statement exceeded its step limit',
-      'time-limit': `interrupted: the statement ran longer than ${this.timeLimitMs} ms without a pause`,
+      'time-limit': `interrupted: the statement ran longer than ${this.timeLimitMs} ms without a pause${limit}`,
     }[interruptedBy ?? 'flag']
     return new SqliteError(message, { code: SQLITE_INTERRUPT, interruptedBy })
   }

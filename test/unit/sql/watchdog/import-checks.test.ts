@@ -1,19 +1,9 @@
 import { expect, test } from 'vitest'
-import { exportDatabase } from '@quorumlite/sqlite'
-import { SLOW_STATEMENTS } from '../../../support/engine/slow-statements.ts'
-import { openDatabase } from '../../sqlite/support.ts'
+import { MANY_VIEWS, SLOW_CHECK, fileOf } from '../../../../bench/src/hostile/slow-files.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 import { MAIN, outcomeOf, type TestWorkerOptions } from '../support/sql-worker.ts'
 
-async function fileOf(script: string): Promise<Uint8Array> {
-  using database = await openDatabase()
-  const { store, writer } = database
-  writer.exec(`CREATE TABLE t (v); INSERT INTO t VALUES (1); PRAGMA writable_schema = 1; ${script}`)
-  store.publish(store.speculativeCount)
-  return Buffer.concat([...exportDatabase(store.pin())])
-}
-
-const PATIENT = { statementTimeLimitMs: 60_000 }
+const PATIENT = { importCompileMs: 60_000 }
 
 async function refusalOf(
   script: string,
@@ -47,17 +37,13 @@ test.each([
 })
 
 test('refuses a slow CHECK', async () => {
-  const check = SLOW_STATEMENTS['instr']!.replace('select', '').replaceAll("'", "''")
-  const script = `UPDATE sqlite_schema SET sql = 'CREATE TABLE t (v CHECK (${check}))'`
-  expect(await refusalOf(script, { importCheckMs: 100 })).toMatch(
+  expect(await refusalOf(SLOW_CHECK, { importCheckMs: 100 })).toMatch(
     'checking it takes longer than 100 ms',
   )
 })
 
 test('refuses a schema that takes too long to read', async () => {
-  const script = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 100000)
-    INSERT INTO sqlite_schema SELECT 'view', 'v' || i, 'v' || i, 0, 'CREATE VIEW v' || i || ' AS SELECT 1' FROM n`
-  expect(await refusalOf(script, { statementTimeLimitMs: 40 })).toMatch(
+  expect(await refusalOf(MANY_VIEWS, { importCompileMs: 20 })).toMatch(
     'reading its schema takes longer',
   )
 })

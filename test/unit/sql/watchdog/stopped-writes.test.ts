@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createEngine } from '@quorumlite/sqlite'
 import { encodeWrite } from '@quorumlite/wire'
-import { SLOW_STATEMENTS } from '../../../support/engine/slow-statements.ts'
+import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { MAIN, TestWorker, openLeader, outcomeOf, sql } from '../support/sql-worker.ts'
 
 const LIMIT_MS = 300

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SLOW_STATEMENTS } from '../../../support/engine/slow-statements.ts'
+import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { openDatabase, openReader, openWriter, thrownBy, value } from '../support.ts'
 
 /** A clock that advances whenever it is read. */
@@ -78,4 +78,16 @@ test('parameters that change while they are read do not overwrite memory', async
   const get = (): string => (reads++ === 0 ? 'x' : 'x'.repeat(4 << 20))
   const parameters = Object.defineProperty([''], 0, { get })
   expect(database.writer.cached('SELECT length(?)').get(parameters)).toEqual([1])
+})
+
+test('a stack overflow costs the connections, not the engine', async () => {
+  using database = await openDatabase()
+  const { engine, store } = database
+  for (let traps = 1; traps <= 3; traps++) {
+    const overflow = (): void =>
+      openWriter(store).exec(`SELECT 'a'${' COLLATE nocase'.repeat(100_000)}`)
+    expect(thrownBy(overflow)).toMatchObject({ reason: 'failed' })
+    expect(engine).toMatchObject({ traps, closed: false })
+  }
+  expect(value(openReader(store), 'SELECT 1')).toBe(1)
 })
