@@ -5,7 +5,7 @@ import { systemClock, assert, createThreadPort } from '@quorumlite/runtime'
 import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
 import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'
-import type { ReaderSetup } from './reader-threads.ts'
+import { isCancelled, type ReaderSetup } from './reader-threads.ts'
 
 const { sharing, reader, limits, cancelled } = workerData as ReaderSetup
 assert(parentPort, 'this runs in a thread')
@@ -14,11 +14,11 @@ const NOTHING = -1
 let running = NOTHING
 
 // An uncaught error ends this thread. The SQL worker then fails its reads.
-const engine = await openReader({ sharing, reader }, () => Atomics.load(cancelled, 0) === running)
+const engine = await openReader({ sharing, reader }, () => isCancelled(cancelled, running))
 new ReaderService({
   port: createThreadPort<ReaderReport, ReaderCommand>(parentPort, systemClock),
   engine,
   clock: systemClock,
   limits,
-  onRun: (requestId) => (running = requestId | 0),
+  onRun: (requestId) => (running = requestId),
 })

@@ -18,8 +18,15 @@ export interface ReaderSetup {
   /** The number that `attachReader` returned. */
   readonly reader: number
   readonly limits: SqlLimits
-  /** One element on shared memory: the id of the request whose statement has to be interrupted. */
+  /** Shared memory with the ids of requests whose statements have to be interrupted: see `isCancelled`. */
   readonly cancelled: Int32Array
+}
+
+/** Requests are also cancelled while they wait behind a long one, so each needs its own slot. A power of two. */
+const CANCELLED_SLOTS = 16_384
+
+export function isCancelled(cancelled: Int32Array, requestId: number): boolean {
+  return Atomics.load(cancelled, requestId & (CANCELLED_SLOTS - 1)) === (requestId | 0)
 }
 
 export interface StartedReader {
@@ -119,7 +126,7 @@ export class ReaderThreads {
     const { sharing } = engine
     if (!sharing) throw new Error('reader threads need shared memory')
     const reader = engine.attachReader()
-    const cancelled = new Int32Array(new SharedArrayBuffer(4))
+    const cancelled = new Int32Array(new SharedArrayBuffer(4 * CANCELLED_SLOTS))
     const started = this.#options.start({
       sharing,
       reader,
@@ -217,8 +224,6 @@ class ReaderThread {
   #cancel(requestId: number): boolean {
     const read = this.#reads.get(requestId)
     if (!read) return false
-    // A running statement is interrupted by shared memory: the thread reads messages only between statements.
-    Atomics.store(this.#cancelled, 0, requestId | 0)
     this.post({ kind: 'cancel', requestId })
     if (read.begins !== undefined) {
       this.#transactions.delete(read.begins)
@@ -229,6 +234,8 @@ class ReaderThread {
   }
 
   #refuse(requestId: number, why: Failure): void {
+    // A running statement is interrupted by shared memory: the thread reads messages only between statements.
+    Atomics.store(this.#cancelled, requestId & (CANCELLED_SLOTS - 1), requestId | 0)
     const onChecked = this.#reads.get(requestId)?.onChecked
     this.#reads.delete(requestId)
     if (onChecked) return onChecked(why)

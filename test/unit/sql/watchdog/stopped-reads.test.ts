@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
+import { isCancelled } from '../../../../packages/sql/src/reader/reader-threads.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 
 test.each(['instr', 'common table expressions'])(
@@ -11,3 +12,14 @@ test.each(['instr', 'common table expressions'])(
     expect(worker.refusal(requestId).message).toContain('(limit readerTimeLimitMs)')
   },
 )
+
+test('a reader thread sees all cancellations, not only the last one', async () => {
+  const opened = await openLeaderWithReaders()
+  using worker = opened.worker
+  const start = vi.spyOn(opened.readers, 'start')
+  const queries = Array.from({ length: 6 }, () => worker.query(SLOW_STATEMENTS['instr']!))
+  for (const requestId of queries) worker.post({ kind: 'cancel', requestId })
+  await worker.runPending()
+  const threads = start.mock.calls.map(([setup]) => setup.cancelled)
+  expect(queries.filter((id) => threads.some((slots) => isCancelled(slots, id)))).toEqual(queries)
+})
