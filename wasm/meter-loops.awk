@@ -5,7 +5,7 @@
 # Loops of the storage layers are left out. They are the hottest ones, and the size of the database bounds their work.
 
 BEGIN {
-  storage = "^(sqlite3)?([Bb]tree|[Pp]ager|[Pp]cache|[Ww]al[A-Z]|balance|(Get|put)Varint|[Vv]dbeRecordCompare)"
+  storage = "^(sqlite3)?([Bb]tree|[Pp]ager|[Pp]cache|[Ww]al[A-Z]|balance|clearCell|clearDatabasePage|freePage|getPage|getAndInitPage|(Get|put)Varint|[Vv]dbeRecordCompare)"
 }
 
 { print }

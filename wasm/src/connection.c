@@ -134,6 +134,8 @@ int ql_conn_set_view(sqlite3 *db, int speculative) {
 
 static int poll_host(void *unused) {
   (void)unused;
+  /* SQLite also polls after the last step, and would report a committed statement as failed. */
+  if (ql_current_run.owner && ql_current_run.has_committed) return 0;
   return ql_import_poll();
 }
 

@@ -91,3 +91,31 @@ test('a stack overflow costs the connections, not the engine', async () => {
   }
   expect(value(openReader(store), 'SELECT 1')).toBe(1)
 })
+
+test('a large commit and DROP TABLE are not stopped: they cannot be split', async () => {
+  using database = await openDatabase({ monotonicMs: countingClock() })
+  const { engine, writer } = database
+  writer.exec(`PRAGMA cache_size = -100000; BEGIN; CREATE TABLE t AS
+    WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000) SELECT zeroblob(5000) FROM n`)
+  engine.setTimeLimit(5)
+  writer.commit()
+  writer.exec('PRAGMA cache_size = 100; DROP TABLE t')
+  expect(value(writer, 'SELECT count(*) FROM sqlite_schema')).toBe(0)
+})
+
+test('a statement that has committed is not reported as interrupted', async () => {
+  using database = await openDatabase({ onPoll: () => true })
+  const { store, writer } = database
+  writer.exec('CREATE TABLE t (v)')
+  let succeeded = 1
+  // SQLite polls after every thousandth step of a statement, over all its runs.
+  for (let run = 0; run < 1000; run++) {
+    try {
+      writer.cached('INSERT INTO t VALUES (1)').run()
+      succeeded++
+    } catch (error) {
+      expect(error).toMatchObject({ interruptedBy: 'flag' })
+    }
+  }
+  expect(store.speculativeCount).toBe(succeeded)
+})
