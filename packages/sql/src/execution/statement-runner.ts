@@ -5,6 +5,7 @@ import {
   type StatementResult,
 } from '@quorumlite/wire'
 import { SETTING_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
+import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
 import { firstWord } from './sql-text.ts'
 import { prepareOrdinary, runPrepared } from './statement-execution.ts'
@@ -36,9 +37,9 @@ export class StatementRunner {
   }
 
   /** Runs one text of a batch. A script returns the rows of its last ordinary statement, and the changes of all. */
-  run(text: StatementText, budget: ResultBudget): StatementResult {
+  run(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
     const statement = prepareOrdinary(this.#connection, text)
-    if (!statement) return this.#runScript(text, budget)
+    if (!statement) return this.#runScript(text, budget, timer)
     return this.#runOrdinary(statement, text, budget)
   }
 
@@ -52,9 +53,9 @@ export class StatementRunner {
   }
 
   /** Runs one request of an interactive transaction. If it fails within a block, the block is rolled back. */
-  step(text: StatementText, budget: ResultBudget): StatementResult {
+  step(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
     try {
-      const result = this.run(text, budget)
+      const result = this.run(text, budget, timer)
       this.#checkBlockClosed()
       return result
     } finally {
@@ -71,7 +72,7 @@ export class StatementRunner {
     else if (this.#foreignKeys === 'off') this.#foreignKeys = 'on again'
   }
 
-  #runScript(text: StatementText, budget: ResultBudget): StatementResult {
+  #runScript(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
     if (text.parameters.cells.length > 0) {
       throw new QuorumliteError(
         'INVALID_ARGUMENT',
@@ -82,6 +83,7 @@ export class StatementRunner {
     let last = EMPTY_RESULT
     let changes = 0
     for (const statement of this.#connection.statements(text.sql, { hostControl: true })) {
+      timer.check()
       const { kind } = statement
       if (kind === 'ordinary' || kind === 'describes-schema') {
         last = this.#runOrdinary(statement, text, budget)

@@ -3,6 +3,7 @@ import type { QuorumliteError, Statement } from '@quorumlite/wire'
 import { failure, toStatementFailure } from '../execution/errors.ts'
 import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { encodeStepped, ResultBudget, transferable } from '../execution/result-encoding.ts'
+import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { ConnectionPool } from './connection-pool.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
@@ -59,11 +60,12 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   }
 
   step(requestId: number, statement: Statement): void {
-    const { report, transactions, limits } = this.#services
+    const { report, transactions, scheduler, limits } = this.#services
     const { stepResultBytesMax } = limits
     try {
       const budget = new ResultBudget(stepResultBytesMax)
-      const rows = this.#runner.step(statement, budget)
+      const timer = new RequestTimer(scheduler.clock, 'readerTimeLimitMs', limits.readerTimeLimitMs)
+      const rows = this.#runner.step(statement, budget, timer)
       const result = encodeStepped(rows, stepResultBytesMax)
       report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {

@@ -9,6 +9,7 @@ import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encodi
 import { toStatementFailure, wasStopped, type FailureSource } from '../execution/errors.ts'
 import { isMaintenance, isVacuum } from '../execution/sql-text.ts'
 import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
+import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { GrowthLimits } from './growth-limits.ts'
 
@@ -99,7 +100,7 @@ function runAll(
     return encodeOk([result], recordedResultBytesMax)
   }
   writer.begin()
-  const results = runEach(writer, runner, statements, rules, progress)
+  const results = runEach(writer, runner, statements, rules, 'batchTimeLimitMs', progress)
   progress.statementIndex = undefined
   const encoded = encodeOk(results, recordedResultBytesMax)
   writer.commit()
@@ -113,9 +114,8 @@ function runMigration(
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
-  const batchTimeLimitMs = rules.maintenanceTimeLimitMs
   writer.begin()
-  const results = runEach(writer, runner, statements, { ...rules, batchTimeLimitMs }, progress)
+  const results = runEach(writer, runner, statements, rules, 'maintenanceTimeLimitMs', progress)
   progress.statementIndex = undefined
   if (foreignKeysOff) checkForeignKeys(writer)
   const encoded = encodeOk(results, rules.recordedResultBytesMax)
@@ -147,16 +147,17 @@ function runEach(
   runner: StatementRunner,
   statements: Statements,
   rules: WriteRules,
+  limit: 'batchTimeLimitMs' | 'maintenanceTimeLimitMs',
   progress: Progress,
 ): StatementResult[] {
   const budget = new ResultBudget(rules.recordedResultBytesMax)
   const results: StatementResult[] = []
-  const startedMs = rules.nowMs()
+  const timer = new RequestTimer(rules, limit, rules[limit])
   for (let index = 0; index < statements.length; index++) {
     progress.statementIndex = index
-    results.push(runner.run(statements[index]!, budget))
+    results.push(runner.run(statements[index]!, budget, timer))
     if (writer.autocommit) throw endedTransaction()
-    if (rules.nowMs() - startedMs > rules.batchTimeLimitMs) throw tooLong(rules.batchTimeLimitMs)
+    timer.check()
   }
   runner.endBatch()
   return results
@@ -165,12 +166,4 @@ function runEach(
 function endedTransaction(): QuorumliteError {
   const message = 'the statement ended the transaction that it was part of'
   return new QuorumliteError('STATEMENT_REFUSED', message)
-}
-
-function tooLong(limitMs: number): QuorumliteError {
-  return new QuorumliteError(
-    'INTERRUPTED',
-    `the statements of the batch ran longer than ${limitMs} ms together`,
-    { hint: 'Split the batch: it blocks all other requests of this node.' },
-  )
 }

@@ -7,8 +7,9 @@ import {
   ResultBudget,
   transferable,
 } from '../execution/result-encoding.ts'
-import { failure, toStatementFailure } from '../execution/errors.ts'
+import { failure, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import { prepareOrNot } from '../execution/statement-execution.ts'
+import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import { TransactionDeadline, type OpenTransaction } from '../execution/open-transactions.ts'
 import type { GrowthLimits } from './growth-limits.ts'
@@ -53,18 +54,19 @@ export class WriteTransaction implements OpenTransaction {
   /** As in SQLite, a failed statement leaves the transaction open, unless the error has ended it. */
   step(requestId: number, statement: Statement): void {
     const { services, growth } = this.#host
-    const { stepResultBytesMax } = services.limits
+    const { stepResultBytesMax, batchTimeLimitMs } = services.limits
     growth.refresh()
     try {
       const budget = new ResultBudget(stepResultBytesMax)
-      const rows = this.#runner.step(statement, budget)
+      const timer = new RequestTimer(services.scheduler.clock, 'batchTimeLimitMs', batchTimeLimitMs)
+      const rows = this.#runner.step(statement, budget, timer)
       const result = encodeStepped(rows, stepResultBytesMax)
       if (this.#writer.autocommit) throw endedByStatement()
       services.report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
       const isIncomplete = failure.code === 'RESULT_TOO_LARGE' && !this.#readsOnly(statement.sql)
-      if (isIncomplete || this.#writer.closed || this.#writer.autocommit)
+      if (isIncomplete || wasStopped(failure) || this.#writer.closed || this.#writer.autocommit)
         this.#endRolledBack(failure.message)
       // After the end, so that the node knows its reason when the next request arrives.
       services.report({ kind: 'refused', requestId, failure })

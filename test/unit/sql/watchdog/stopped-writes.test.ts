@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { createEngine } from '@quorumlite/sqlite'
 import { encodeWrite } from '@quorumlite/wire'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
@@ -74,4 +74,21 @@ test('settings of FTS5 do not survive a batch that was rolled back', async () =>
     sql('SELECT missing'),
   ])
   expect(await worker.result(rank)).toEqual(before)
+})
+
+test('the statements of a batch or script share one time limit', async () => {
+  using worker = await openLeader({ limits: { batchTimeLimitMs: 50 } })
+  let nowMs = 0
+  vi.spyOn(worker.clock, 'nowMs').mockImplementation(() => nowMs++)
+  const statements = Array.from({ length: 60 }, () => 'SELECT 1;')
+  const script = statements.join('')
+  const limit = '(limit batchTimeLimitMs)'
+  expect((await worker.error(statements.map((text) => sql(text)))).message).toContain(limit)
+  expect((await worker.error(script)).message).toContain(limit)
+
+  worker.request({ kind: 'begin', database: MAIN, transaction: 1, readOnly: false })
+  const step = worker.request({ kind: 'step', transaction: 1, statement: sql(script) })
+  await worker.runPending()
+  expect(worker.refusal(step).message).toContain(limit)
+  expect(worker.ended).toHaveLength(1)
 })
