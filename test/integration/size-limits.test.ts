@@ -187,13 +187,13 @@ describe('the memory of a node', () => {
       expect(memory.wasmBytes).toBeLessThanOrEqual(48 * MIB)
       expect(memory.otherBytes).toBeGreaterThan(0)
     }
-    // Every change of existing rows succeeds, and a database can free its memory.
-    for (let i = 0; i < 5; i++) {
-      const update = db.execute('update t set v = randomblob(3900) where k % 5 = ?', [i])
+    // All rows can be changed, and a database can free its memory. One transaction may use half of the memory that is left.
+    for (let i = 0; i < 20; i++) {
+      const update = db.execute('update t set v = randomblob(3900) where k % 20 = ?', [i])
       expect(await refusal(update)).toBeUndefined()
     }
-    for (let i = 0; i < 5; i++) {
-      const remove = db.execute('delete from t where k % 10 = ?', [i])
+    for (let i = 0; i < 20; i++) {
+      const remove = db.execute('delete from t where k % 40 = ?', [i])
       expect(await refusal(remove)).toBeUndefined()
     }
     expect(await refusal(db.execute(insert))).toBeUndefined()
