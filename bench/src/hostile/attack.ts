@@ -46,9 +46,15 @@ export class Target {
     return nodes.find(({ member }) => member.nodeId === leaderId)!.member.addresses[0]!
   }
 
-  /** Opens a stream to the leader, as a new peer. */
+  /** Opens a stream to the leader, as a new peer. Tries again until the time is over: other attacks may delay the handshake. */
   async connectRaw(): Promise<RawClient> {
-    return RawClient.open(await this.leaderAddress(), this.secretFile)
+    for (;;) {
+      try {
+        return await RawClient.open(await this.leaderAddress(), this.secretFile)
+      } catch (error) {
+        if (performance.now() >= this.#endsAtMs) throw error
+      }
+    }
   }
 
   /** Counts the outcome of a request, and returns it. Rejects only with errors that are not typed. */
