@@ -198,6 +198,31 @@ describe('a write', () => {
     expect(commit.list).toEqual(['TRANSACTION_LOST'])
   })
 
+  test('of an aborted epoch has to be sent again if its upload has moved to the SQL worker', () => {
+    const file = new Uint8Array(1)
+    const answers = submit(1, { kind: 'import', database: 'main', file, upload: file.buffer })
+    foreign(foreignCommit(0))
+    executed(0)
+    expect(requests).toHaveLength(1)
+    expect(answers.list).toEqual(['UNAVAILABLE'])
+  })
+
+  test('does not get a result that is not kept if its entry is rejected', () => {
+    const answers = submit(1)
+    const result = {
+      changes: 0,
+      lastInsertRowid: new Uint8Array(0),
+      columns: [],
+      rowCount: 0,
+      cells: new Uint8Array(1e5),
+    }
+    executed(0, { result: encodeRecordedResult({ kind: 'ok', value: { results: [result] } }) })
+    foreign({ kind: 'closeSession', value: { session } })
+    proposals.flush()
+    applyAll()
+    expect(answers.list).toEqual(['SESSION_EXPIRED'])
+  })
+
   test('fails if its database is dropped during the execution', () => {
     const running = submit(1)
     const proposed = submit(2)

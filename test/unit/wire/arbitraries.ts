@@ -101,7 +101,6 @@ export const request: Arbitrary<RequestKey> = fc.record({
   lowWatermark: natural,
 })
 
-const openSession = fc.record({ ttlMs: natural })
 const keepSessions = fc.record({ sessions: list(natural), lowWatermarks: list(natural) })
 const closeSession = fc.record({ session: natural })
 
@@ -252,7 +251,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
   group: natural,
   timeoutMs: natural,
   body: oneOf<ClientRequestBodies>({
-    openSession,
+    openSession: fc.record({ ttlMs: natural }),
     keepSessions,
     closeSession,
     write,
@@ -328,6 +327,7 @@ export const recordedResult: Arbitrary<RecordedResult> = fc.oneof(
   }),
   fc.record({ kind: fc.constant('failure' as const), value: failure }),
   fc.constant({ kind: 'notExecuted' as const }),
+  fc.record({ kind: fc.constant('resultNotKept' as const), limit: fc.string({ minLength: 1 }) }),
 )
 
 const snapshotProgress = fc.option(

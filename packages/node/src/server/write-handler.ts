@@ -80,12 +80,10 @@ export class WriteHandler {
     switch (operation.kind) {
       case 'execute':
         return { kind: 'execute', writes: operation.value, origin }
-      case 'executeUploaded':
-        return {
-          kind: 'execute',
-          writes: decodeBatch(this.#uploads.take(operation.value.upload, responder)),
-          origin,
-        }
+      case 'executeUploaded': {
+        const batch = this.#uploads.take(operation.value.upload, responder)
+        return { kind: 'execute', writes: decodeBatch(batch), origin, upload: batch.buffer }
+      }
       case 'createDatabase': {
         const { name, ifNotExists } = operation.value
         checkDatabaseName(name)
@@ -102,7 +100,8 @@ export class WriteHandler {
         return { kind: 'dropDatabase', ...operation.value }
       case 'import': {
         const { database, upload } = operation.value
-        return { kind: 'import', database, file: this.#uploads.take(upload, responder), origin }
+        const file = this.#uploads.take(upload, responder)
+        return { kind: 'import', database, file, origin, upload: file.buffer }
       }
     }
   }

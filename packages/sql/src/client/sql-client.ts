@@ -89,8 +89,9 @@ export class SqlClient {
     command: WriteCommand,
     write: Write,
     respond: (report: WriteReport, writes: readonly Write[]) => void,
+    transfer?: readonly ArrayBuffer[],
   ): void {
-    this.#post(command, { write, respond })
+    this.#post(command, { write, respond }, transfer)
   }
 
   /** After `writesSplit`: the coalesced writes have an outcome each. */

@@ -8,16 +8,18 @@ export interface WriteOrigin {
   whenDrained(then: () => void): void
 }
 
+/** An operation whose content the client has sent. */
+interface FromClient {
+  readonly origin?: WriteOrigin
+  /** The buffer of the content, if it was uploaded. It moves to the SQL worker without a copy, so the operation cannot run again. */
+  readonly upload?: ArrayBuffer
+}
+
 /** What a request with a sequence number asks for. */
 export type WriteOperation =
   /** One transaction of statements, or coalesced writes: a transaction for each statement. */
-  | { readonly kind: 'execute'; readonly writes: EncodedWrites; readonly origin?: WriteOrigin }
-  | {
-      readonly kind: 'import'
-      readonly database: string
-      readonly file: Uint8Array
-      readonly origin?: WriteOrigin
-    }
+  | ({ readonly kind: 'execute'; readonly writes: EncodedWrites } & FromClient)
+  | ({ readonly kind: 'import'; readonly database: string; readonly file: Uint8Array } & FromClient)
   | { readonly kind: 'createDatabase'; readonly name: string; readonly ifNotExists: boolean }
   | { readonly kind: 'dropDatabase'; readonly name: string; readonly ifExists: boolean }
   | {

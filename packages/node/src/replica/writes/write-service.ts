@@ -239,7 +239,9 @@ export class WriteService {
   }
 
   #execute(write: PendingWrite, command: WriteCommand): void {
-    this.#options.sql.execute(command, write, this.#onReport)
+    const { operation } = write
+    const transfer = 'upload' in operation ? [operation.upload] : undefined
+    this.#options.sql.execute(command, write, this.#onReport, transfer)
   }
 
   readonly #onReport = (report: WriteReport, writes: readonly PendingWrite[]): void => {
@@ -256,6 +258,7 @@ export class WriteService {
     const { pending } = this.#options
     if (write.count > 1) return pending.split(write).forEach(this.#retry)
     if (write.operation.kind === 'commit') return pending.fail(write, transactionLost())
+    if ('upload' in write.operation) return pending.fail(write, uploadLost())
     if (this.isOpen) this.#runUnlessRecorded(write)
     else this.#held.push(write)
   }
@@ -292,4 +295,9 @@ export class WriteService {
 function transactionLost(): QuorumliteError {
   const message = 'the transaction was rolled back before its commit'
   return new QuorumliteError('TRANSACTION_LOST', message)
+}
+
+/** The driver uploads it again, under the same sequence number. */
+function uploadLost(): QuorumliteError {
+  return new QuorumliteError('UNAVAILABLE', 'the commit was aborted, and its upload is used up')
 }

@@ -26,7 +26,7 @@ class Upload {
   }
 
   /** Moves the content into one buffer. */
-  join(): Uint8Array {
+  join(): Uint8Array<ArrayBuffer> {
     const whole = new Uint8Array(this.bytes)
     let offset = 0
     for (const block of this.#blocks.splice(0)) {
@@ -118,7 +118,7 @@ export class Uploads {
   }
 
   /** Removes and returns the whole upload. It counts until `request` is answered. @throws QuorumliteError INVALID_ARGUMENT */
-  take(id: number, request: { whenAnswered(then: () => void): void }): Uint8Array {
+  take(id: number, request: { whenAnswered(then: () => void): void }): Uint8Array<ArrayBuffer> {
     const upload = this.#uploads.get(id)
     if (!upload) throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is not on this stream`)
     this.#uploads.delete(id)
