@@ -126,3 +126,17 @@ test.each(['all', 'chunk'] as const)(
       expect(await rowsOf(db)).toEqual(numbered(5000))
     }),
 )
+
+test('within a transaction, a failed row undoes its call and nothing else', () =>
+  run(async ({ db }) => {
+    await db.transaction(async (tx) => {
+      await tx.execute(CREATE)
+      expect(await tx.executeMany(INSERT, numbered(3), { chunkRows: 2 })).toEqual({
+        rowCount: 3,
+        changes: 3,
+      })
+      const failing = tx.executeMany(INSERT, numbered(8).toReversed(), { chunkRows: 2 })
+      await expect(failing).rejects.toMatchObject({ details: { rowIndex: 5, columns: ['id'] } })
+    })
+    expect(await rowsOf(db)).toEqual(numbered(3))
+  }))

@@ -1,3 +1,4 @@
+import { ParameterRows } from '@quorumlite/wire'
 import { afterEach, describe, expect, test } from 'vitest'
 import {
   MAIN,
@@ -246,6 +247,45 @@ describe('time', () => {
     await worker.run('UPDATE t SET v = v + 1')
     expect(await count()).toBe(50_000)
   })
+
+  test('a migration has the time limit of maintenance statements', async () => {
+    await open({
+      realTime: true,
+      limits: { statementTimeLimitMs: 1, batchTimeLimitMs: 1, maintenanceTimeLimitMs: 600_000 },
+    })
+    const insert = `${numbers(50_000)} INSERT INTO t (v) SELECT i FROM n`
+    const statements = [sql(insert), sql('UPDATE t SET v = v + 1')]
+    const batch = { database: 'main', statements, foreignKeysOff: false, migration: true }
+    const requestId = worker.request({ kind: 'execute', database: MAIN, batch })
+    await worker.runPending()
+    const executed = worker.answer(requestId, 'executed')
+    expect(outcomeOf(executed).error).toBeUndefined()
+    worker.publish(executed)
+    expect((await worker.error(insert)).code).toBe('INTERRUPTED')
+  })
+
+  test('all rows of parameters share the time limit of their statement', async () => {
+    await open({ realTime: true, limits: { statementTimeLimitMs: 1 } })
+    const rows = new ParameterRows([])
+    for (let i = 0; i < 50_000; i++) rows.add([i])
+    const { error } = await worker.run([
+      { sql: 'INSERT INTO t (v) VALUES (?)', parameters: rows.finish() },
+    ])
+    expect(error?.code).toBe('INTERRUPTED')
+  })
+
+  test.each([1, 4, 8, 10])(
+    'rows of parameters that end %i bytes early are refused',
+    async (bytes) => {
+      await open()
+      const rows = new ParameterRows([])
+      for (const value of [1, 2]) rows.add([value])
+      const parameters = { ...rows.finish(), cells: rows.finish().cells.subarray(0, -bytes) }
+      const { error } = await worker.run([{ sql: 'INSERT INTO t (v) VALUES (?)', parameters }])
+      expect(error?.code).toBe('MALFORMED')
+      expect(await count()).toBe(0)
+    },
+  )
 
   test('the statements of a batch share a time limit', async () => {
     await open({ limits: { batchTimeLimitMs: 50 } })

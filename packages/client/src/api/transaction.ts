@@ -1,7 +1,7 @@
 import type { LogPosition, QuorumliteError, SqlParameters, SqlValue } from '@quorumlite/wire'
-import type { RowOptions } from './options.ts'
-import type { ExecuteResult, Row, Rows } from './result.ts'
-import type { StatementInput } from './statement.ts'
+import type { ExecuteManyOptions, RowOptions } from './options.ts'
+import type { ExecuteManyResult, ExecuteResult, Row, Rows } from './result.ts'
+import type { RowSource, StatementInput } from './statement.ts'
 
 /**
  * An open transaction. Its statements run one after another, in the order of the calls.
@@ -25,6 +25,13 @@ export interface Transaction {
     params?: SqlParameters,
     options?: RowOptions,
   ): Promise<ExecuteResult<T>>
+
+  /** As `executeMany` of a database. If a row fails, none is kept, and the transaction stays open. */
+  executeMany(
+    sql: string,
+    rows: RowSource,
+    options?: Pick<ExecuteManyOptions, 'chunkRows'>,
+  ): Promise<Omit<ExecuteManyResult, 'position'>>
 
   query(
     statement: StatementInput,

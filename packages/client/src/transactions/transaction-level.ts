@@ -4,12 +4,13 @@ import {
   type LogPosition,
   QuorumliteError,
   type SqlParameters,
+  type Statement,
   type StatementResult,
 } from '@quorumlite/wire'
 import { callError } from '../api/call-error.ts'
-import type { RowOptions } from '../api/options.ts'
-import type { ExecuteResult, Row, Rows } from '../api/result.ts'
-import type { StatementInput } from '../api/statement.ts'
+import type { ExecuteManyOptions, RowOptions } from '../api/options.ts'
+import type { ExecuteManyResult, ExecuteResult, Row, Rows } from '../api/result.ts'
+import type { RowSource, StatementInput } from '../api/statement.ts'
 import type { Transaction } from '../api/transaction.ts'
 import {
   decodeStatementResult,
@@ -19,6 +20,7 @@ import {
 } from '../encoding/decode-result.ts'
 import { encodeStatement } from '../encoding/encode-statement.ts'
 import type { Deadline } from '../timing/deadline.ts'
+import { executeMany } from '../writes/execute-many.ts'
 import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
 
@@ -58,6 +60,31 @@ export abstract class TransactionLevel implements Transaction {
     return this.#enqueueStatement(statement, params, (result) => {
       const format = this.#format(options)
       return decodeStatementResult(result, this.position, format) as ExecuteResult<T>
+    })
+  }
+
+  executeMany(
+    sql: string,
+    rows: RowSource,
+    options?: Pick<ExecuteManyOptions, 'chunkRows'>,
+  ): Promise<Omit<ExecuteManyResult, 'position'>> {
+    const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
+      const result = await this.send(encodeForWire(chunk!))
+      return [decodeStatementResult(result, this.position, this.#format())]
+    }
+    // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
+    return this.transaction(async () => {
+      try {
+        const { rowCount, changes } = await executeMany(
+          sql,
+          rows,
+          { ...options, commit: 'chunk' },
+          executeChunk,
+        )
+        return { rowCount, changes }
+      } catch (error) {
+        throw callError(error, this.#context, sql)
+      }
     })
   }
 
