@@ -19,14 +19,20 @@ export class LocalTransport implements Dialer {
   readonly #identity: Identity
   #network: Promise<Transport> | undefined
   #isClosed = false
+  #hasNodeFailed = false
 
   constructor(node: Node, identity: Identity) {
     this.#node = node
     this.#identity = identity
+    void node.failed.then(() => (this.#hasNodeFailed = true))
   }
 
   get peerId(): string {
     return this.#identity.peerId
+  }
+
+  get inProcessNodeId(): number | undefined {
+    return this.#hasNodeFailed ? undefined : this.#node.info.nodeId
   }
 
   /** Starts libp2p at the first call. @throws QuorumliteError CLOSED */

@@ -115,4 +115,7 @@ export interface Transport extends AsyncDisposable {
 }
 
 /** The part of a transport that a client needs. */
-export type Dialer = Pick<Transport, 'peerId' | 'open' | 'close'>
+export interface Dialer extends Pick<Transport, 'peerId' | 'open' | 'close'> {
+  /** The node that it reaches without the network, if there is one. */
+  readonly inProcessNodeId?: number | undefined
+}

@@ -61,7 +61,7 @@ export interface OperationOptions {
  */
 export type ConsistencyLevel = 'linearizable' | 'session' | 'stale'
 
-/** `any` node that can be reached, the `leader`, or a node by its id. */
+/** `any` node that can be reached (first the one in this process), the `leader`, or a node by its id. */
 export type ReadFrom = 'leader' | 'any' | number
 
 export interface ReadOptions {

@@ -52,6 +52,10 @@ export class ConnectionPool {
     return [...this.#connections.values()]
   }
 
+  get inProcessNodeId(): number | undefined {
+    return this.#options.transport.inProcessNodeId
+  }
+
   get(nodeId: number): NodeConnection | undefined {
     return this.#connections.get(nodeId) ?? this.#relayed.get(nodeId)
   }

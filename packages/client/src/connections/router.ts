@@ -72,7 +72,8 @@ export class Router {
   /** The connection that `reader` would return, if one is open. */
   openReader(readFrom: ReadFrom | undefined, deadline: Deadline): NodeConnection | undefined {
     if (readFrom === 'leader') return this.openLeader(deadline)
-    if (typeof readFrom === 'number') return this.#pool.get(readFrom)
+    const nodeId = readFrom === 'any' ? this.#pool.inProcessNodeId : readFrom
+    if (nodeId !== undefined) return this.#pool.get(nodeId)
     const { leader } = this.#topology
     const connection = readFrom === undefined && leader ? this.#pool.get(leader.nodeId) : undefined
     return connection ?? this.#pool.open[0]
@@ -86,6 +87,12 @@ export class Router {
   ): Promise<NodeConnection> {
     if (readFrom === 'leader') return this.leader(deadline)
     if (typeof readFrom === 'number') return this.node(readFrom, deadline)
+    const ownId = readFrom === 'any' ? this.#pool.inProcessNodeId : undefined
+    if (ownId !== undefined && !avoid.has(ownId)) {
+      // Other nodes answer if this one has failed or was removed.
+      const own = await this.node(ownId, deadline).catch(() => undefined)
+      if (own) return own
+    }
     const open = this.#pool.open.filter(({ nodeId }) => !avoid.has(nodeId))
     const leaderId = this.#topology.leader?.nodeId
     const leader = open.find(({ nodeId }) => nodeId === leaderId)
