@@ -11,7 +11,10 @@ const fences = pages()
   .filter((page) => page.startsWith('docs/') || !page.includes('/'))
   .flatMap((page) => fencesOf(page))
 const code = [
-  ...fences.filter(({ language }) => language === 'ts' || language === 'js'),
+  // The example for Prisma needs a generated client: test/prisma/run.mjs runs it.
+  ...fences.filter(
+    ({ language, info }) => (language === 'ts' || language === 'js') && info !== 'prisma',
+  ),
   // Fragments use the result of `open()`; programs with imports can run on their own.
   ...fencesOf(USERS_PACKAGE).filter((fence) => fence.code.startsWith('import ')),
 ]

@@ -54,6 +54,15 @@ export { connect } from './connect.ts'
 export { toRow } from './encoding/decode-result.ts'
 export { MIGRATION_TIMEOUT_MS } from './limits.ts'
 export { administer, queryInProcess } from './remote-client.ts'
+export {
+  type AdapterOptions,
+  checkDatabase,
+  isRead,
+  runStatement,
+  type RunResult,
+  withBuffers,
+  withReadFrom,
+} from './scripts/run-statement.ts'
 export { applyMigration, type Migration } from './scripts/apply-migration.ts'
 export {
   type SplitStatement,

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import {
   applyMigration,
+  checkDatabase,
   type Client,
   type Database,
   MIGRATION_TIMEOUT_MS,
@@ -50,6 +51,7 @@ export async function migrate(
   source: MigrationSource,
   { onApplied, ...given }: MigrateOptions = {},
 ): Promise<MigrateResult> {
+  checkDatabase(db)
   const options = { ...given, timeoutMs: given.timeoutMs ?? MIGRATION_TIMEOUT_MS }
   const migrations = await loadMigrations(source)
   const applied: string[] = []

@@ -1,0 +1,89 @@
+import { type AdapterOptions, checkDatabase, type Database, withReadFrom } from '@quorumlite/client'
+import {
+  createTableRelationsHelpers,
+  DefaultLogger,
+  type DrizzleConfig,
+  extractTablesRelationalConfig,
+  type ExtractTablesWithRelations,
+  NoopLogger,
+  type RelationalSchemaConfig,
+} from 'drizzle-orm'
+import type { BatchItem, BatchResponse } from 'drizzle-orm/batch'
+import { NoopCache } from 'drizzle-orm/cache/core'
+import { BaseSQLiteDatabase, SQLiteAsyncDialect } from 'drizzle-orm/sqlite-core'
+import {
+  type QuorumliteRunResult,
+  QuorumliteSession,
+  type QuorumliteTransactionConfig,
+  type Schema,
+  type TransactionWork,
+} from './session.ts'
+
+export interface QuorumliteDrizzleConfig<S extends Schema = Record<string, never>>
+  extends DrizzleConfig<S>, AdapterOptions {}
+
+/**
+ * Runs Drizzle's queries on a cluster. Drizzle wraps the error of a query: the QuorumliteError is its `cause`.
+ *
+ * @param database `db` of `open()`, the client of `connect()`, or one of their databases
+ * @throws QuorumliteError INVALID_ARGUMENT
+ * @example
+ * const db = drizzle(node.db, { schema, consistency: 'session' })
+ */
+export function drizzle<S extends Schema = Record<string, never>>(
+  database: Database,
+  config: QuorumliteDrizzleConfig<S> = {},
+): QuorumliteDatabase<S> {
+  checkDatabase(database)
+  return new QuorumliteDatabase(database, config)
+}
+
+export class QuorumliteDatabase<
+  S extends Schema = Record<string, never>,
+> extends BaseSQLiteDatabase<'async', QuorumliteRunResult, S> {
+  readonly $client: Database
+  readonly #session: QuorumliteSession<S>
+
+  constructor(database: Database, config: QuorumliteDrizzleConfig<S>) {
+    const { schema: tables, casing, logger, cache = new NoopCache(), ...options } = config
+    const dialect = new SQLiteAsyncDialect(casing && { casing })
+    const schema = tables && toRelationalSchema(tables)
+    const session = new QuorumliteSession<S>(database, {
+      database,
+      dialect,
+      schema,
+      cache,
+      logger: logger === true ? new DefaultLogger() : logger || new NoopLogger(),
+      options: withReadFrom(options),
+    })
+    super('async', dialect, session, schema)
+    this.#session = session
+    this.$client = database
+    this.$cache = Object.assign(cache, { invalidate: cache.onMutate.bind(cache) })
+  }
+
+  /** Also takes the options of quorumlite's transactions, such as `retries` and `readOnly`. */
+  override transaction<T>(
+    work: TransactionWork<S, T>,
+    config?: QuorumliteTransactionConfig,
+  ): Promise<T> {
+    return super.transaction(work, config)
+  }
+
+  /** Executes the queries as one write: in one transaction and one round trip, exactly once. */
+  batch<U extends BatchItem<'sqlite'>, T extends Readonly<[U, ...U[]]>>(
+    queries: T,
+  ): Promise<BatchResponse<T>> {
+    return this.#session.batch(queries) as Promise<BatchResponse<T>>
+  }
+}
+
+function toRelationalSchema<S extends Schema>(
+  fullSchema: S,
+): RelationalSchemaConfig<ExtractTablesWithRelations<S>> {
+  const { tables, tableNamesMap } = extractTablesRelationalConfig<ExtractTablesWithRelations<S>>(
+    fullSchema,
+    createTableRelationsHelpers,
+  )
+  return { fullSchema, schema: tables, tableNamesMap }
+}

@@ -1,0 +1,3 @@
+export { drizzle, type QuorumliteDrizzleConfig, QuorumliteDatabase } from './database.ts'
+export { migrate } from './migrate.ts'
+export type { QuorumliteRunResult, QuorumliteTransactionConfig } from './session.ts'

@@ -1,0 +1,161 @@
+import {
+  type AdapterOptions,
+  type Database,
+  type Row,
+  type RunResult,
+  runStatement,
+  type SqlStatement,
+  toRow,
+  type Transaction,
+  type TransactionOptions,
+  withBuffers,
+} from '@quorumlite/client'
+import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import {
+  DrizzleQueryError,
+  type ExtractTablesWithRelations,
+  type Logger,
+  type Query,
+  type RelationalSchemaConfig,
+} from 'drizzle-orm'
+import type { BatchItem } from 'drizzle-orm/batch'
+import type { Cache } from 'drizzle-orm/cache/core'
+import {
+  type SQLiteAsyncDialect,
+  SQLiteSession,
+  SQLiteTransaction,
+  type SQLiteTransactionConfig,
+} from 'drizzle-orm/sqlite-core'
+import { type RemoteCallback, RemotePreparedQuery } from 'drizzle-orm/sqlite-proxy'
+
+/** The result of a query without `returning()`: `changes` and `lastInsertRowid`. */
+export type QuorumliteRunResult = RunResult<SqlValue[]>
+
+/** `behavior` makes no difference: a transaction holds the writer from its start, unless it is `readOnly`. */
+export interface QuorumliteTransactionConfig extends SQLiteTransactionConfig, TransactionOptions {}
+
+export type Schema = Record<string, unknown>
+
+export type TransactionWork<S extends Schema, T> = (
+  tx: SQLiteTransaction<'async', QuorumliteRunResult, S, ExtractTablesWithRelations<S>>,
+) => Promise<T>
+
+/** What the sessions of a database and of its transactions share. */
+export interface SessionContext<S extends Schema> {
+  readonly database: Database
+  readonly dialect: SQLiteAsyncDialect
+  readonly schema: RelationalSchemaConfig<ExtractTablesWithRelations<S>> | undefined
+  readonly logger: Logger
+  readonly cache: Cache
+  readonly options: AdapterOptions
+}
+
+type PrepareParameters = Parameters<SQLiteSession<'async', unknown, Schema, never>['prepareQuery']>
+
+/** Drizzle's declarations leave out this method of a `BatchItem`. */
+interface Preparable {
+  _prepare(): { getQuery(): Query; mapResult(result: unknown, isFromBatch: true): unknown }
+}
+
+/** Runs queries on a database, or in one transaction. */
+export class QuorumliteSession<S extends Schema> extends SQLiteSession<
+  'async',
+  QuorumliteRunResult,
+  S,
+  ExtractTablesWithRelations<S>
+> {
+  readonly #target: Database | Transaction
+  readonly #context: SessionContext<S>
+
+  constructor(target: Database | Transaction, context: SessionContext<S>) {
+    super(context.dialect)
+    this.#target = target
+    this.#context = context
+  }
+
+  prepareQuery(...parameters: PrepareParameters): RemotePreparedQuery {
+    const [query, fields, method, isArrayMode, mapper, metadata, cacheConfig] = parameters
+    const { logger, cache, options } = this.#context
+    const isRaw = !fields && !mapper
+    const run: RemoteCallback = (sql, params, called) => {
+      const values = !isRaw || called === 'values' || called === 'run'
+      return runStatement(this.#target, sql, params, { ...options, values })
+    }
+    return new PreparedQuery(
+      run,
+      query,
+      logger,
+      cache,
+      metadata,
+      cacheConfig,
+      fields,
+      method,
+      isArrayMode,
+      mapper,
+    )
+  }
+
+  /** Within a transaction it nests, by a savepoint. */
+  transaction<T>(
+    work: TransactionWork<S, T>,
+    config: QuorumliteTransactionConfig = {},
+  ): Promise<T> {
+    const context = { ...this.#context, options: { ...this.#context.options, ...config } }
+    return this.#target.transaction((tx) => {
+      const session = new QuorumliteSession(tx, context)
+      return Promise.resolve(
+        work(new QuorumliteTransaction<S>('async', context.dialect, session, context.schema)),
+      ).catch(unwrapLoss)
+    }, context.options)
+  }
+
+  async batch(items: readonly BatchItem<'sqlite'>[]): Promise<unknown[]> {
+    const { database, logger, options } = this.#context
+    const prepared = items.map((item) => (item as unknown as Preparable)._prepare())
+    const queries = prepared.map((each) => each.getQuery())
+    for (const { sql, params } of queries) logger.logQuery(sql, params)
+    const results = await database.batch(queries as SqlStatement[], { ...options, values: true })
+    return results.map((result, i) =>
+      prepared[i]!.mapResult({ ...result, rows: withBuffers(result.rows) }, true),
+    )
+  }
+
+  // Drizzle calls these three for `db.all()`, `db.get()` and `db.values()` in a batch.
+
+  extractRawAllValueFromBatchResult({ columns, rows }: QuorumliteRunResult): Row[] {
+    return rows.map((row) => toRow(columns, row))
+  }
+
+  extractRawGetValueFromBatchResult({
+    columns,
+    rows: [row],
+  }: QuorumliteRunResult): Row | undefined {
+    return row && toRow(columns, row)
+  }
+
+  extractRawValuesValueFromBatchResult({ rows }: QuorumliteRunResult): SqlValue[][] {
+    return rows
+  }
+}
+
+/** Drizzle wraps the errors of queries. The driver has to recognize a lost transaction, for `retries`. */
+function unwrapLoss(error: unknown): never {
+  const cause = error instanceof DrizzleQueryError && error.cause
+  const code = cause instanceof QuorumliteError && cause.code
+  throw code === 'TRANSACTION_LOST' || code === 'TRANSACTION_TIMEOUT' ? cause : error
+}
+
+class QuorumliteTransaction<S extends Schema> extends SQLiteTransaction<
+  'async',
+  QuorumliteRunResult,
+  S,
+  ExtractTablesWithRelations<S>
+> {}
+
+/** Drizzle's proxy expects only one row for `get()`. Here it gets all, because `get()` and `all()` share entries of the cache. */
+class PreparedQuery extends RemotePreparedQuery {
+  override mapGetResult(result: unknown, isFromBatch?: boolean): unknown {
+    const rows = isFromBatch ? (result as QuorumliteRunResult).rows : (result as unknown[])
+    return super.mapGetResult(rows[0])
+  }
+}

@@ -1,0 +1,121 @@
+import { setImmediate } from 'node:timers/promises'
+import {
+  type AdapterOptions,
+  type Database,
+  isRead,
+  type OpenTransaction,
+  runStatement,
+  withBuffers,
+} from '@quorumlite/client'
+import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
+
+// These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by identity.
+export const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
+export const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
+export const COMMIT: CompiledQuery = CompiledQuery.raw('commit')
+export const ROLLBACK: CompiledQuery = CompiledQuery.raw('rollback')
+
+/** Kysely passes it since 0.29. */
+interface Abortable {
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Runs one query at a time: in its transaction if one is open, otherwise on the database. */
+export class QuorumliteConnection implements DatabaseConnection {
+  readonly #database: Database
+  readonly #options: AdapterOptions
+  #transaction: OpenTransaction | undefined
+  #cancellation: AbortController | undefined
+  #isReleased = false
+
+  constructor(database: Database, options: AdapterOptions) {
+    this.#database = database
+    this.#options = options
+  }
+
+  async executeQuery<R>(query: CompiledQuery, { signal }: Abortable = {}): Promise<QueryResult<R>> {
+    if (query === BEGIN || query === BEGIN_READ_ONLY) await this.#begin(query === BEGIN_READ_ONLY)
+    else if (query === COMMIT) await this.#commit()
+    else if (query === ROLLBACK) await this.#rollback()
+    else return await this.#run(query, signal)
+    return { rows: [] }
+  }
+
+  /** Within a transaction, and for RETURNING, the node sends all rows at once. */
+  async *streamQuery<R>(
+    query: CompiledQuery,
+    _chunkSize?: number,
+    { signal }: Abortable = {},
+  ): AsyncIterableIterator<QueryResult<R>> {
+    const { sql, parameters } = query
+    if (this.#transaction || !isRead(sql)) return yield await this.#run(query, undefined)
+    const stream = this.#database.stream<R & object>(
+      sql,
+      parameters as SqlParameters,
+      this.#optionsWith(signal),
+    )
+    for await (const rows of stream.batches()) yield { rows: withBuffers(rows) }
+  }
+
+  /** For the abort strategy `cancel query`. A statement of a transaction runs to its end. */
+  async cancelQuery(): Promise<void> {
+    this.#cancellation?.abort()
+  }
+
+  release(): void {
+    this.#isReleased = true
+  }
+
+  async #run<R>(
+    { sql, parameters }: CompiledQuery,
+    signal: AbortSignal | undefined,
+  ): Promise<QueryResult<R>> {
+    if (this.#isReleased) {
+      throw new QuorumliteError('CLOSED', 'the transaction or connection has ended', {
+        hint: 'Await all of its queries within its function.',
+      })
+    }
+    // The signal only ends Kysely's wait. Its abort strategy decides whether the query is cancelled.
+    this.#cancellation = signal && new AbortController()
+    const options = this.#optionsWith(this.#cancellation?.signal)
+    const target = this.#transaction ?? this.#database
+    const { rows, columns, changes, lastInsertRowid } = await runStatement<R & object>(
+      target,
+      sql,
+      parameters,
+      options,
+    )
+    if (columns.length > 0) return { rows }
+    const insertId = lastInsertRowid !== undefined && { insertId: BigInt(lastInsertRowid) }
+    return { rows, numAffectedRows: BigInt(changes), ...insertId }
+  }
+
+  async #begin(readOnly: boolean): Promise<void> {
+    if (this.#transaction) {
+      throw new QuorumliteError('INVALID_ARGUMENT', 'this connection has an open transaction')
+    }
+    this.#transaction = await this.#database.begin({ ...this.#options, readOnly })
+  }
+
+  /** After a failure the ended transaction stays until the rollback, and rejects all queries. */
+  async #commit(): Promise<void> {
+    await this.#transaction!.commit()
+    this.#transaction = undefined
+  }
+
+  async #rollback(): Promise<void> {
+    // An error here would replace the cause of the rollback. Nothing is committed in either case.
+    await this.#transaction?.rollback().catch(() => undefined)
+    // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to fail on the ended transaction
+    // first: afterwards each would be committed by itself.
+    await setImmediate()
+    this.#transaction = undefined
+  }
+
+  #optionsWith(signal: AbortSignal | undefined): AdapterOptions {
+    if (!signal) return this.#options
+    const shared = this.#options.signal
+    return { ...this.#options, signal: shared ? AbortSignal.any([shared, signal]) : signal }
+  }
+}

@@ -1,0 +1,58 @@
+import type { AdapterOptions, Database } from '@quorumlite/client'
+import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
+import { BEGIN, BEGIN_READ_ONLY, COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
+
+/** There is no pool: a connection is only the state of a transaction, and all share the sockets of the client. */
+export class QuorumliteDriver implements Driver {
+  readonly #database: Database
+  readonly #options: AdapterOptions
+
+  constructor(database: Database, options: AdapterOptions) {
+    this.#database = database
+    this.#options = options
+  }
+
+  async init(): Promise<void> {}
+
+  async destroy(): Promise<void> {}
+
+  async acquireConnection(): Promise<QuorumliteConnection> {
+    return new QuorumliteConnection(this.#database, this.#options)
+  }
+
+  async releaseConnection(connection: QuorumliteConnection): Promise<void> {
+    connection.release()
+  }
+
+  /** Transactions are serializable, which satisfies every isolation level. */
+  async beginTransaction(
+    connection: QuorumliteConnection,
+    settings: TransactionSettings,
+  ): Promise<void> {
+    await connection.executeQuery(settings.accessMode === 'read only' ? BEGIN_READ_ONLY : BEGIN)
+  }
+
+  async commitTransaction(connection: QuorumliteConnection): Promise<void> {
+    await connection.executeQuery(COMMIT)
+  }
+
+  async rollbackTransaction(connection: QuorumliteConnection): Promise<void> {
+    await connection.executeQuery(ROLLBACK)
+  }
+
+  async savepoint(connection: QuorumliteConnection, name: string): Promise<void> {
+    await connection.executeQuery(savepointCommand('savepoint', name))
+  }
+
+  async rollbackToSavepoint(connection: QuorumliteConnection, name: string): Promise<void> {
+    await connection.executeQuery(savepointCommand('rollback to', name))
+  }
+
+  async releaseSavepoint(connection: QuorumliteConnection, name: string): Promise<void> {
+    await connection.executeQuery(savepointCommand('release', name))
+  }
+}
+
+function savepointCommand(command: string, name: string): CompiledQuery {
+  return CompiledQuery.raw(`${command} "${name.replaceAll('"', '""')}"`)
+}

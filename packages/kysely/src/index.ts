@@ -1,0 +1,1 @@
+export { QuorumliteDialect, type QuorumliteDialectConfig } from './dialect.ts'

@@ -1,0 +1,136 @@
+import {
+  DriverAdapterError,
+  type IsolationLevel,
+  type SqlDriverAdapter,
+  type SqlDriverAdapterFactory,
+  type SqlQuery,
+  type SqlQueryable,
+  type SqlResultSet,
+  type Transaction,
+} from '@prisma/driver-adapter-utils'
+import {
+  type AdapterOptions,
+  checkDatabase,
+  type Database,
+  type OpenTransaction,
+  type RunResult,
+  runStatement,
+  withReadFrom,
+} from '@quorumlite/client'
+import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { throwForPrisma } from './errors.ts'
+import { type TimestampFormat, toParameter, toResultSet } from './values.ts'
+
+export interface PrismaQuorumliteOptions extends Omit<AdapterOptions, 'integers'> {
+  /** How DateTime is stored. Default: `iso8601`. Files that Prisma wrote without an adapter have `unixepoch-ms`. */
+  readonly timestampFormat?: TimestampFormat
+}
+
+const ADAPTER_NAME = '@quorumlite/prisma'
+
+/**
+ * Runs Prisma's queries on a cluster. `$disconnect()` does not close the database.
+ *
+ * @example
+ * const prisma = new PrismaClient({ adapter: new PrismaQuorumlite(node.db) })
+ */
+export class PrismaQuorumlite implements SqlDriverAdapterFactory {
+  readonly provider = 'sqlite'
+  readonly adapterName: string = ADAPTER_NAME
+  readonly #adapter: Adapter
+
+  /**
+   * @param database `db` of `open()`, the client of `connect()`, or one of their databases
+   * @throws QuorumliteError INVALID_ARGUMENT
+   */
+  constructor(
+    database: Database,
+    { timestampFormat = 'iso8601', ...options }: PrismaQuorumliteOptions = {},
+  ) {
+    checkDatabase(database)
+    if (timestampFormat !== 'iso8601' && timestampFormat !== 'unixepoch-ms') {
+      throw new QuorumliteError(
+        'INVALID_ARGUMENT',
+        "timestampFormat must be 'iso8601' or 'unixepoch-ms'",
+      )
+    }
+    this.#adapter = new Adapter(database, { ...withReadFrom(options), timestampFormat })
+  }
+
+  async connect(): Promise<SqlDriverAdapter> {
+    return this.#adapter
+  }
+}
+
+interface Settings extends AdapterOptions {
+  readonly timestampFormat: TimestampFormat
+}
+
+class Queryable<Target extends Database | OpenTransaction> implements SqlQueryable {
+  readonly provider = 'sqlite'
+  readonly adapterName = ADAPTER_NAME
+  protected readonly target: Target
+  protected readonly settings: Settings
+
+  constructor(target: Target, settings: Settings) {
+    this.target = target
+    this.settings = settings
+  }
+
+  async queryRaw(query: SqlQuery): Promise<SqlResultSet> {
+    return toResultSet(await this.#run(query))
+  }
+
+  async executeRaw(query: SqlQuery): Promise<number> {
+    return (await this.#run(query)).changes
+  }
+
+  async executeScript(sql: string): Promise<void> {
+    await this.#run({ sql, args: [], argTypes: [] })
+  }
+
+  #run({ sql, args, argTypes }: SqlQuery): Promise<RunResult<SqlValue[]>> {
+    const params = args.map((arg, i) =>
+      toParameter(arg, argTypes[i], this.settings.timestampFormat),
+    )
+    const options = { ...this.settings, values: true, integers: 'mixed' } as const
+    return runStatement<SqlValue[]>(this.target, sql, params, options).catch(throwForPrisma)
+  }
+}
+
+class Adapter extends Queryable<Database> implements SqlDriverAdapter {
+  async startTransaction(level: IsolationLevel = 'SERIALIZABLE'): Promise<Transaction> {
+    if (level !== 'SERIALIZABLE')
+      throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level })
+    const transaction = await this.target.begin(this.settings).catch(throwForPrisma)
+    return new AdapterTransaction(transaction, this.settings)
+  }
+
+  async dispose(): Promise<void> {}
+}
+
+class AdapterTransaction extends Queryable<OpenTransaction> implements Transaction {
+  /** Prisma calls `commit` and `rollback` without sending them as SQL first. */
+  readonly options = { usePhantomQuery: true }
+
+  commit(): Promise<void> {
+    return this.target.commit().catch(throwForPrisma)
+  }
+
+  /** An error here would replace the cause of the rollback. Nothing is committed in either case. */
+  rollback(): Promise<void> {
+    return this.target.rollback().catch(() => undefined)
+  }
+
+  createSavepoint(name: string): Promise<void> {
+    return this.executeScript(`savepoint ${name}`)
+  }
+
+  rollbackToSavepoint(name: string): Promise<void> {
+    return this.executeScript(`rollback to ${name}`)
+  }
+
+  releaseSavepoint(name: string): Promise<void> {
+    return this.executeScript(`release ${name}`)
+  }
+}

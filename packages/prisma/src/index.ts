@@ -1,0 +1,3 @@
+export { PrismaQuorumlite, type PrismaQuorumliteOptions } from './adapter.ts'
+export { migrate } from './migrate.ts'
+export type { TimestampFormat } from './values.ts'

@@ -1,0 +1,95 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import {
+  applyMigration,
+  checkDatabase,
+  type Database,
+  type Migration,
+  MIGRATION_TIMEOUT_MS,
+  type OperationOptions,
+  sql,
+} from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+
+const CREATE_TABLE = `create table if not exists _prisma_migrations (
+  id text primary key not null,
+  checksum text not null,
+  finished_at datetime,
+  migration_name text not null,
+  logs text,
+  rolled_back_at datetime,
+  started_at datetime not null default current_timestamp,
+  applied_steps_count integer unsigned not null default 0
+)`
+
+/**
+ * Does what `prisma migrate deploy` does, which cannot use driver adapters: applies the migrations that are not in Prisma's table
+ * yet. Each is one transaction, and all processes of a service may call this at once.
+ *
+ * @returns the names of the migrations that this call has applied
+ * @throws QuorumliteError INVALID_MIGRATIONS; the error of a failed statement, with file and line; the errors of any write
+ * @example
+ * await migrate(node.db, './prisma/migrations')
+ */
+export async function migrate(
+  database: Database,
+  directory: string | URL,
+  given: OperationOptions = {},
+): Promise<{ applied: string[] }> {
+  checkDatabase(database)
+  const options = { timeoutMs: MIGRATION_TIMEOUT_MS, ...given }
+  const migrations = await readMigrations(
+    typeof directory === 'string' ? directory : fileURLToPath(directory),
+  )
+  const recorded = await readRecorded(database, options)
+  const applied: string[] = []
+  for (const migration of migrations) {
+    const { name } = migration
+    if (recorded.has(name)) continue
+    const checksum = createHash('sha256').update(migration.sql).digest('hex')
+    // Names are not unique in the table. If another process was first, the id is NULL, which violates a constraint as well.
+    const insert = sql`insert into _prisma_migrations (id, checksum, migration_name, started_at, finished_at, applied_steps_count)
+      select iif(count(*) = 0, ${randomUUID()}, null), ${checksum}, ${name}, unixepoch() * 1000, unixepoch() * 1000, 1
+      from _prisma_migrations where migration_name = ${name} and rolled_back_at is null`
+    const record = { createTable: CREATE_TABLE, insert }
+    if (await applyMigration(database, migration, record, options)) applied.push(name)
+  }
+  return { applied }
+}
+
+async function readMigrations(directory: string): Promise<Migration[]> {
+  const migrations: Migration[] = []
+  try {
+    const entries = await readdir(directory, { withFileTypes: true })
+    const names = entries.filter((entry) => !entry.isFile()).map(({ name }) => name)
+    if (names.length === 0) throw new Error(`${directory} has none`)
+    for (const name of names.toSorted()) {
+      migrations.push({ name, sql: await readFile(join(directory, name, 'migration.sql'), 'utf8') })
+    }
+  } catch (cause) {
+    const message = `the migrations cannot be read: ${(cause as Error).message}`
+    const hint = "Give the directory that 'prisma migrate dev' writes, usually prisma/migrations."
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { cause, hint })
+  }
+  return migrations
+}
+
+/** The names of the applied migrations. An imported database may have one that Prisma did not finish. */
+async function readRecorded(database: Database, options: OperationOptions): Promise<Set<unknown>> {
+  const select =
+    'select migration_name as name, finished_at from _prisma_migrations where rolled_back_at is null'
+  const { rows } = await database.execute<{ name: string; finished_at: unknown }>(
+    `${CREATE_TABLE}; ${select}`,
+    [],
+    options,
+  )
+  const failed = rows.find((row) => row.finished_at === null)
+  if (failed) {
+    throw new QuorumliteError('INVALID_MIGRATIONS', `migration ${failed.name} was not finished`, {
+      hint: 'Complete or undo it, then set finished_at or rolled_back_at in _prisma_migrations.',
+    })
+  }
+  return new Set(rows.map(({ name }) => name))
+}

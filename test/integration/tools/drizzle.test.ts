@@ -1,0 +1,206 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { drizzle, migrate, type QuorumliteDatabase } from '@quorumlite/drizzle'
+import { eq, gt, relations, sql, sum, TransactionRollbackError } from 'drizzle-orm'
+import { blob, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
+import { describe, expect, expectTypeOf, onTestFinished, test } from 'vitest'
+import { type ClusterContext, useSharedCluster } from '../../support/shared-cluster.ts'
+
+const port = sqliteTable('port', { id: integer().primaryKey(), name: text().notNull() })
+const ship = sqliteTable('ship', {
+  name: text().primaryKey(),
+  homePort: integer(),
+  tons: integer(),
+})
+const schema = {
+  port,
+  ship,
+  ofPort: relations(port, ({ many }) => ({ ships: many(ship) })),
+  ofShip: relations(ship, ({ one }) => ({
+    home: one(port, { fields: [ship.homePort], references: [port.id] }),
+  })),
+}
+type Db = QuorumliteDatabase<typeof schema>
+
+const runOnCluster = useSharedCluster(74)
+
+function run(body: (db: Db, context: ClusterContext) => Promise<void>): Promise<void> {
+  return runOnCluster(async (context) => {
+    await context.db.execute(`
+      create table port (id integer primary key, name text not null unique);
+      create table ship (name text primary key, home_port references port on delete cascade, tons integer);
+      insert into port (name) values ('Oslo'), ('Riga');
+      insert into ship values ('Fram', 1, 400), ('Maud', 1, 290)`)
+    await body(drizzle(context.db, { schema, casing: 'snake_case' }), context)
+  })
+}
+
+const addPort = (db: Pick<Db, 'insert'>, name: string) => db.insert(port).values({ name })
+
+async function addedPorts(db: Pick<Db, 'select'>): Promise<string[]> {
+  return (await db.select().from(port).where(gt(port.id, 2)).orderBy(port.id)).map(
+    ({ name }) => name,
+  )
+}
+
+describe('queries', () => {
+  test('writes report ids, counts and returned rows', () =>
+    run(async (db) => {
+      expect(await addPort(db, 'Kiel')).toMatchObject({ changes: 1, lastInsertRowid: 3 })
+      const upsert = addPort(db, 'Kiel').onConflictDoUpdate({ target: port.name, set: { id: 9 } })
+      expect(await upsert.returning().get()).toEqual({ id: 9, name: 'Kiel' })
+      expect(await db.update(ship).set({ homePort: 2 })).toMatchObject({ changes: 2 })
+      expect(
+        await db.delete(ship).orderBy(ship.tons).limit(1).returning({ name: ship.name }),
+      ).toEqual([{ name: 'Maud' }])
+      await expect(addPort(db, 'Oslo')).rejects.toMatchObject({
+        cause: { code: 'CONSTRAINT_UNIQUE' },
+      })
+    }))
+
+  test('all modes of columns are read as they were written', () =>
+    run(async (db) => {
+      await db.run(sql`create table modes (flag, at, doc, bytes, big)`)
+      const modes = sqliteTable('modes', {
+        flag: integer({ mode: 'boolean' }),
+        at: integer({ mode: 'timestamp_ms' }),
+        doc: blob({ mode: 'json' }),
+        bytes: blob({ mode: 'buffer' }),
+        big: blob({ mode: 'bigint' }),
+      })
+      const row = {
+        flag: true,
+        at: new Date(1e12),
+        doc: { a: [1] },
+        bytes: Buffer.of(0, 255),
+        big: 2n ** 70n,
+      }
+      await db.insert(modes).values(row)
+      expect(await db.select().from(modes)).toEqual([row])
+    }))
+
+  test('joins keep columns with the same name apart', () =>
+    run(async (db) => {
+      const joined = db.select().from(port).leftJoin(ship, eq(ship.homePort, port.id))
+      expect(await joined.orderBy(ship.tons).limit(2)).toMatchObject([
+        { port: { name: 'Riga' }, ship: null },
+        { port: { name: 'Oslo' }, ship: { name: 'Maud' } },
+      ])
+    }))
+
+  test('relations, subqueries, aggregates and placeholders', () =>
+    run(async (db) => {
+      const first = await db.query.port.findFirst({
+        columns: {},
+        with: { ships: { columns: { name: true } } },
+      })
+      expectTypeOf(first).toEqualTypeOf<{ ships: { name: string }[] } | undefined>()
+      expect(first).toEqual({ ships: [{ name: 'Fram' }, { name: 'Maud' }] })
+      const fleet = db.$with('fleet').as(db.select().from(ship))
+      expect(
+        await db
+          .with(fleet)
+          .select({ tons: sum(fleet.tons) })
+          .from(fleet),
+      ).toEqual([{ tons: '690' }])
+      const byId = db
+        .select()
+        .from(port)
+        .where(eq(port.id, sql.placeholder('id')))
+        .prepare()
+      expect(await byId.get({ id: 2 })).toEqual({ id: 2, name: 'Riga' })
+      expect(await byId.get({ id: 7 })).toBeUndefined()
+    }))
+
+  test('have the same results alone and in a batch', () =>
+    run(async (db) => {
+      const raw = sql`select id from port order by id`
+      const queries = [
+        db.all(raw),
+        db.get(raw),
+        db.values(raw),
+        db.query.port.findFirst(),
+        db.query.port.findFirst({ where: sql`false` }),
+      ] as const
+      const expected = [
+        [{ id: 1 }, { id: 2 }],
+        { id: 1 },
+        [[1], [2]],
+        { id: 1, name: 'Oslo' },
+        undefined,
+      ]
+      expect(await Promise.all(queries)).toEqual(expected)
+      expect(await db.batch(queries)).toEqual(expected)
+    }))
+
+  test('a batch is one transaction', () =>
+    run(async (db) => {
+      await expect(db.batch([addPort(db, 'Hull'), addPort(db, 'Oslo')])).rejects.toThrow('UNIQUE')
+      expect(await db.batch([addPort(db, 'Kiel'), addPort(db, 'Cork').returning()])).toMatchObject([
+        { changes: 1 },
+        [{ id: 4 }],
+      ])
+      expect(await addedPorts(db)).toEqual(['Kiel', 'Cork'])
+    }))
+})
+
+describe('transactions', () => {
+  test('nest, and are not visible before their commit', () =>
+    run(async (db) => {
+      await db.transaction(async (tx) => {
+        await tx.transaction((inner) => addPort(inner, 'Kiel'))
+        const undone = tx.transaction(async (inner) => {
+          await addPort(inner, 'Hull')
+          inner.rollback()
+        })
+        await expect(undone).rejects.toThrow(TransactionRollbackError)
+        expect(await addedPorts(tx)).toEqual(['Kiel'])
+        expect(await addedPorts(db)).toEqual([])
+      })
+      expect(await addedPorts(db)).toEqual(['Kiel'])
+    }))
+
+  test('with `retries` run again when their leader is lost', () =>
+    run(async (db, { cluster }) => {
+      let attempts = 0
+      await db.transaction(
+        async (tx) => {
+          await addPort(tx, `attempt ${++attempts}`)
+          if (attempts === 1) cluster.crash(cluster.leader()!)
+          await addPort(tx, 'Kiel')
+        },
+        { retries: 1 },
+      )
+      expect(await addedPorts(db)).toEqual(['attempt 2', 'Kiel'])
+    }))
+})
+
+test('the migrator runs each migration once for three processes, and keeps the children of a rebuilt table', () =>
+  run(async (db) => {
+    const rebuild = [
+      'PRAGMA foreign_keys=OFF;',
+      'create table copy (id integer primary key, name text);',
+      'insert into copy select * from port;',
+      'drop table port;',
+      'alter table copy rename to port;',
+      'PRAGMA foreign_keys=ON;',
+    ].join('--> statement-breakpoint\n')
+    const scripts = [rebuild, "insert into port (name) values ('Kiel')"]
+    await Promise.all([1, 2, 3].map(() => migrate(db, writeMigrations(scripts))))
+    const failing = writeMigrations([...scripts, 'delete from ship;\nnonsense'])
+    await expect(migrate(db, failing)).rejects.toThrow('migration 0002_step failed at line 2')
+    expect(await addedPorts(db)).toEqual(['Kiel'])
+    expect(await db.$count(ship)).toBe(2)
+  }))
+
+/** A folder as drizzle-kit writes it. */
+function writeMigrations(scripts: readonly string[]): { migrationsFolder: string } {
+  const folder = mkdtempSync(join(tmpdir(), 'quorumlite-drizzle-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const entries = scripts.map((_, idx) => ({ idx, when: 1e12 + idx, tag: `000${idx}_step` }))
+  for (const { idx, tag } of entries) writeFileSync(join(folder, `${tag}.sql`), scripts[idx]!)
+  mkdirSync(join(folder, 'meta'))
+  writeFileSync(join(folder, 'meta/_journal.json'), JSON.stringify({ entries }))
+  return { migrationsFolder: folder }
+}

@@ -1,0 +1,95 @@
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { drizzle } from '@quorumlite/drizzle'
+import { QuorumliteDialect } from '@quorumlite/kysely'
+import { createSecretFile } from '@quorumlite/transport'
+import { Kysely, sql } from 'kysely'
+import { freeAddresses, migrate, open, type Quorumlite } from 'quorumlite'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+
+// The tools on three nodes of open(), with real files and sockets.
+
+const CLI = fileURLToPath(new URL('../../../packages/quorumlite/dist/cli/main.js', import.meta.url))
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-tools-'))
+const secret = { file: join(directory, 'cluster.secret') }
+let nodes: Quorumlite[] = []
+
+beforeAll(async () => {
+  await createSecretFile(secret.file)
+  const peers = await freeAddresses(3)
+  const shared = { peers, secret, client: { timeoutMs: 120_000, waitForMajority: true } }
+  nodes = await Promise.all(
+    peers.map((address, i) =>
+      open({
+        ...shared,
+        threads: 'inline',
+        dataDir: join(directory, `node-${i}`),
+        listen: [address],
+      }),
+    ),
+  )
+})
+
+afterAll(async () => {
+  await Promise.all(nodes.map((node) => node.close()))
+  rmSync(directory, { recursive: true })
+})
+
+function folderWith(files: Record<string, string | Uint8Array>): string {
+  const folder = mkdtempSync(join(directory, 'migrations-'))
+  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content)
+  return folder
+}
+
+test('stale reads of the adapters are answered by the node of their process', async () => {
+  const scan = 'select count(*) from sqlite_schema'
+  for (const { db, node } of nodes) {
+    using query = vi.spyOn(db, 'query')
+    const dialect = new QuorumliteDialect({ database: db, consistency: 'stale' })
+    await sql.raw(scan).execute(new Kysely({ dialect }))
+    await drizzle(db, { consistency: 'stale' }).all(scan)
+    expect(query.mock.settledResults.map(({ value }) => value.nodeId)).toEqual([
+      node.nodeId,
+      node.nodeId,
+    ])
+  }
+})
+
+test('a node instead of its database is refused', () => {
+  expect(() => drizzle(nodes[0] as never)).toThrow('not a database')
+})
+
+test('the migrate command applies a directory, after a dry run that does not', async () => {
+  const folder = folderWith({ '1-a.sql': '\uFEFFcreate table a (n)', 'README.md': 'not SQL' })
+  const connection = [
+    '-c',
+    nodes[0]!.node.addresses[0]!,
+    '-s',
+    secret.file,
+    '--timeout-ms',
+    '120000',
+  ]
+  const run = async (option: string) =>
+    (await promisify(execFile)(process.execPath, [CLI, 'migrate', ...connection, option, folder]))
+      .stdout
+  expect(await run('--dry-run')).toBe('would apply 1-a.sql\nmain would be at version 1\n')
+  expect(JSON.parse(await run('--json'))).toEqual({
+    applied: ['1-a.sql'],
+    version: 1,
+    dryRun: false,
+  })
+  expect(await nodes[1]!.db.query('select * from a')).toEqual([])
+})
+
+test('a directory that is missing, empty or not in UTF-8 is refused', async () => {
+  const { db } = nodes[0]!
+  await expect(migrate(db, join(directory, 'missing'))).rejects.toThrow('missing cannot be read')
+  await expect(migrate(db, folderWith({}))).rejects.toThrow('has no .sql files')
+  await expect(migrate(db, folderWith({ '1.sql': Uint8Array.of(0xe4) }))).rejects.toThrow(
+    '1.sql cannot be read',
+  )
+})

@@ -1,0 +1,223 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { Prisma, PrismaClient } from '@prisma/client'
+import { migrate, PrismaQuorumlite } from '@quorumlite/prisma'
+import { connect, freeAddresses, generateSecret, open } from 'quorumlite'
+import { writeMigration } from './schema-engine.js'
+
+const peers = await freeAddresses(3)
+const secret = generateSecret()
+const patience = { timeoutMs: 120_000, waitForMajority: true }
+const nodes = await Promise.all(
+  peers.map((address, i) =>
+    open({ dataDir: `node-${i}`, peers, listen: [address], secret, client: patience }),
+  ),
+)
+const client = await connect({ addresses: peers, secret, ...patience })
+
+const prismaOf = (database, options) =>
+  new PrismaClient({
+    adapter: new PrismaQuorumlite(database, options),
+    transactionOptions: { maxWait: 120_000, timeout: 120_000 },
+  })
+const prisma = prismaOf(client)
+const embedded = nodes.map(({ db }) => prismaOf(db))
+const addPort = (db, name) => db.port.create({ data: { name } })
+const portNames = async () =>
+  (await prisma.port.findMany({ orderBy: { id: 'asc' } })).map(({ name }) => name)
+
+/** Runs a test on empty tables. */
+function check(name, body) {
+  return test(name, async () => {
+    await prisma.$transaction([prisma.port.deleteMany(), prisma.cargo.deleteMany()])
+    await body()
+  })
+}
+
+await test("migrations of Prisma's engine run once for three processes, and keep the children of a rebuilt table", async () => {
+  const adapter = new PrismaQuorumlite(client)
+  const schema = readFileSync('prisma/schema.prisma', 'utf8')
+  const older = schema.replace(/.*depth.*\n/, '')
+  const migrateAll = async () =>
+    (await Promise.all(nodes.map(({ db }) => migrate(db, 'prisma/migrations')))).flatMap(
+      ({ applied }) => applied,
+    )
+  await writeMigration(adapter, '20260101_init', undefined, older)
+  assert.deepEqual(await migrateAll(), ['20260101_init'])
+  await client.execute("insert into Port values (1, 'Oslo'); insert into Ship values ('Fram', 1)")
+  assert.match(await writeMigration(adapter, '20260102_depth', older, schema), /DROP TABLE "Port"/)
+  assert.deepEqual(await migrateAll(), ['20260102_depth'])
+  assert.deepEqual(await prisma.port.findMany({ include: { ships: true } }), [
+    { id: 1, name: 'Oslo', depth: 10, ships: [{ name: 'Fram', homeId: 1 }] },
+  ])
+  await client.execute('update _prisma_migrations set finished_at = null')
+  await assert.rejects(migrateAll(), /was not finished/)
+})
+
+await check('creates, reads, updates and deletes', async () => {
+  const oslo = await addPort(embedded[0], 'Oslo')
+  const where = { name: 'Oslo' }
+  assert.deepEqual(await embedded[1].port.findUnique({ where }), oslo)
+  assert.equal(
+    (await embedded[2].port.update({ where, data: { depth: { increment: 2 } } })).depth,
+    12,
+  )
+  assert.equal(
+    (await prisma.port.upsert({ where, create: where, update: { depth: 1 } })).id,
+    oslo.id,
+  )
+  await prisma.port.delete({ where })
+  await assert.rejects(prisma.port.delete({ where }), { code: 'P2025' })
+})
+
+await check('writes many rows, and filters, pages and aggregates them', async () => {
+  const data = Array.from({ length: 3000 }, (_, i) => ({ name: `port ${i}`, depth: i % 2 }))
+  assert.deepEqual(await prisma.port.createMany({ data }), { count: 3000 })
+  assert.equal(
+    (await prisma.port.findMany({ where: { name: { in: data.map(({ name }) => name) } } })).length,
+    3000,
+  )
+  const page = { cursor: { name: 'port 7' }, skip: 1, take: 1, select: { name: true } }
+  assert.deepEqual(await prisma.port.findMany(page), [{ name: 'port 8' }])
+  assert.deepEqual(await prisma.port.aggregate({ _avg: { depth: true }, _count: true }), {
+    _avg: { depth: 0.5 },
+    _count: 3000,
+  })
+  const having = { depth: { _sum: { gt: 0 } } }
+  assert.deepEqual(await prisma.port.groupBy({ by: 'depth', _count: true, having }), [
+    { depth: 1, _count: 1500 },
+  ])
+  assert.deepEqual(
+    await prisma.port.updateMany({ where: { name: { endsWith: '999' } }, data: { depth: 5 } }),
+    { count: 3 },
+  )
+})
+
+for (const [timestampFormat, stored] of [
+  ['iso8601', '2001-09-09T01:46:40.000+00:00'],
+  ['unixepoch-ms', 1e12],
+]) {
+  await check(`reads all types as they were written, with ${timestampFormat}`, async () => {
+    const { cargo } = prismaOf(client, { timestampFormat })
+    const data = {
+      id: 1,
+      serial: 2n ** 63n - 1n,
+      tons: 0.1,
+      price: new Prisma.Decimal('19.99'),
+      insured: true,
+      loadedAt: new Date(1e12),
+      seal: Uint8Array.of(0, 255),
+      papers: { pages: [1, null] },
+      state: 'LIQUID',
+    }
+    const small = { ...data, id: 2, serial: 1n, tons: 2, insured: false, papers: 7 }
+    assert.deepEqual(await cargo.createManyAndReturn({ data: [data, small] }), [data, small])
+    const { papers: _, ...where } = data
+    assert.deepEqual(await cargo.findMany({ where }), [data])
+    assert.deepEqual(await cargo.aggregate({ _max: { loadedAt: true } }), {
+      _max: { loadedAt: data.loadedAt },
+    })
+    assert.equal((await client.query('select loadedAt from Cargo'))[0].loadedAt, stored)
+  })
+}
+
+await check('writes and reads relations', async () => {
+  const ships = { create: [{ name: 'Fram', cargo: { create: { id: 1 } } }, { name: 'Maud' }] }
+  await prisma.port.create({ data: { name: 'Oslo', ships } })
+  await prisma.ship.update({
+    where: { name: 'Maud' },
+    data: { cargo: { connect: { id: 1 }, create: { id: 2 } } },
+  })
+  const found = await prisma.ship.findMany({
+    where: { cargo: { some: { id: 2 } } },
+    select: {
+      home: { select: { name: true } },
+      cargo: { select: { _count: true }, orderBy: { id: 'asc' } },
+    },
+  })
+  assert.deepEqual(found, [
+    { home: { name: 'Oslo' }, cargo: [{ _count: { ships: 2 } }, { _count: { ships: 1 } }] },
+  ])
+  await prisma.port.deleteMany()
+  assert.equal(await prisma.ship.count(), 0)
+})
+
+await check('transactions are atomic and isolated, and nest', async () => {
+  await assert.rejects(prisma.$transaction([addPort(prisma, 'Hull'), addPort(prisma, 'Hull')]), {
+    code: 'P2002',
+  })
+  await prisma.$transaction(async (tx) => {
+    await tx.$transaction((inner) => addPort(inner, 'Oslo'))
+    const undone = tx.$transaction(async (inner) => {
+      await addPort(inner, 'Riga')
+      throw new Error('undo')
+    })
+    await assert.rejects(undone, /undo/)
+    assert.deepEqual(await portNames(), [])
+  })
+  assert.deepEqual(await portNames(), ['Oslo'])
+})
+
+await check('concurrent transactions lose no update', async () => {
+  await addPort(prisma, 'Oslo')
+  async function dredge(tx) {
+    const { depth } = await tx.port.findFirst()
+    await tx.port.updateMany({ data: { depth: depth + 1 } })
+  }
+  await Promise.all([...embedded, ...embedded].map((each) => each.$transaction(dredge)))
+  assert.equal((await prisma.port.findFirst()).depth, 16)
+})
+
+await check('runs raw SQL', async () => {
+  assert.equal(await prisma.$executeRaw`insert into Port (name) values (${'Oslo'}), (${'Riga'})`, 2)
+  assert.deepEqual(
+    await prisma.$queryRaw`delete from Port where name = ${'Riga'} returning depth`,
+    [{ depth: 10 }],
+  )
+  const [big, bytes] = [2n ** 60n + 1n, Uint8Array.of(7)]
+  assert.deepEqual(
+    await prisma.$queryRaw`select ${big} big, ${bytes} bytes, ${1.5} real, null none`,
+    [{ big, bytes, real: 1.5, none: null }],
+  )
+  assert.deepEqual(await prisma.$queryRaw`select 1 v union all select 0.5 union all select 'a'`, [
+    { v: 1 },
+    { v: 0.5 },
+    { v: 'a' },
+  ])
+})
+
+await check("errors have Prisma's codes, or keep ours", async () => {
+  await addPort(prisma, 'Oslo')
+  await assert.rejects(addPort(prisma, 'Oslo'), { code: 'P2002', message: /`name`/ })
+  await assert.rejects(prisma.ship.create({ data: { name: 'Fram', homeId: -1 } }), {
+    code: 'P2003',
+  })
+  await assert.rejects(prisma.$queryRaw`nonsense`, { code: 'P2010' })
+  await client.createDatabase('other')
+  const other = client.database('other')
+  await assert.rejects(prismaOf(other).port.findMany(), { code: 'P2021' })
+  await other.execute('create table Port (id)')
+  await assert.rejects(prismaOf(other).port.findMany(), { code: 'P2022' })
+  await assert.rejects(
+    addPort(prismaOf(client, { signal: AbortSignal.abort() }), 'Riga'),
+    (error) => error.code === 'ABORTED' && error.meta.cause.outcome === 'not-executed',
+  )
+})
+
+await check(
+  'a transaction that loses its leader fails with P2034, and later writes succeed',
+  async () => {
+    const lost = prisma.$transaction(async (tx) => {
+      await addPort(tx, 'Oslo')
+      await nodes.find(({ node }) => node.nodeId === client.leaderId).close()
+      await assert.rejects(addPort(tx, 'Kiel'), { code: 'P2034' })
+    })
+    await assert.rejects(lost, { code: 'P2034' })
+    await addPort(prisma, 'Riga')
+    assert.deepEqual(await portNames(), ['Riga'])
+  },
+)
+
+await client.close()
+await Promise.all(nodes.map((node) => node.close()))
