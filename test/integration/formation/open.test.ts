@@ -46,7 +46,7 @@ test('nodes on all interfaces are known by their entries, and open waits for the
     const listen = [entry.replace('localhost', '0.0.0.0')]
     return { dataDir: join(directory, `${i}`), peers, secret, listen, threads: 'inline' }
   })
-  await expectWait({ ...all[0]!, threads: 'workers' }, 'not all listed nodes answer')
+  await expectWait(all[0]!, 'not all listed nodes answer')
   const nodes = await Promise.all(all.map(open))
   try {
     const members = await nodes[0]!.cluster.nodes({ timeoutMs: 60_000 })

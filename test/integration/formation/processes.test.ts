@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
@@ -61,4 +62,21 @@ test(
       expect(new Set(await cluster.checksums(client)).size).toBe(1)
     }
   },
+)
+
+test(
+  'a process reports what it waits for, and stops at SIGTERM',
+  async () => {
+    await using cluster = await ProcessCluster.prepare(3)
+    const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
+      timeout: ROUND_TIMEOUT_MS,
+      killSignal: 'SIGKILL',
+    })
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      if (line.startsWith('{"waiting":"not all listed nodes answer') && !child.killed)
+        child.kill('SIGTERM')
+    })
+    expect(await once(child, 'exit')).toEqual([0, null])
+  },
+  2 * ROUND_TIMEOUT_MS,
 )

@@ -26,9 +26,13 @@ export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<U
   const file = joinPath(dataDir, SECRET_FILE)
   if (!existsSync(file)) {
     if (!bootstrap) {
-      throw new QuorumliteError('INVALID_ARGUMENT', 'a node with peers needs the cluster secret', {
-        hint: 'Give all nodes the same one. For a new cluster, create it with `quorumlite secret FILE`.',
-      })
+      throw new QuorumliteError(
+        'INVALID_ARGUMENT',
+        `the cluster secret is not given, and there is no ${file}`,
+        {
+          hint: 'Copy the secret of another node. For a new cluster, create it with `quorumlite secret FILE`.',
+        },
+      )
     }
     await createSecretFile(file)
   }
