@@ -108,7 +108,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     // An error here would replace the cause of the rollback. Nothing is committed in either case.
     await this.#transaction?.rollback().catch(() => undefined)
     // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to fail on the ended transaction
-    // first: afterwards each would be committed by itself.
+    // first. Older versions of Kysely would still run them afterwards, and each would be committed by itself.
     await setImmediate()
     this.#transaction = undefined
   }
