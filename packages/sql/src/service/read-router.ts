@@ -8,12 +8,17 @@ import { beginReadTransaction } from '../reader/read-transaction.ts'
 import type { ReaderThreads } from '../reader/reader-threads.ts'
 import type { ReadServices } from '../reader/snapshot-registry.ts'
 
+/** A trap in this thread costs a verification of all pages, a trap in a reader thread does not. */
+const PAUSE_AFTER_TRAP_MS = 5_000
+
 /** Decides which thread runs a read. */
 export class ReadRouter {
   readonly #engine: Engine
   readonly #services: ReadServices
   readonly #queries: QueryRunner
   readonly #threads: ReaderThreads | undefined
+  /** Until then all queries go to reader threads, so that expensive attempts do not add up and delay writes. */
+  #pausedUntilMs = -Infinity
 
   /** Without `threads` all reads run in this thread. */
   constructor(
@@ -45,13 +50,7 @@ export class ReadRouter {
       return this.#services.report({ kind: 'refused', requestId, failure: why })
     }
     if (!threads) return this.#queries.start(requestId, readers, statement, credit)
-    if (threads.mayBeShort(statement.sql)) {
-      const { limits } = this.#services
-      this.#engine.setTimeLimit(limits.shortReadMs)
-      const isAnswered = this.#queries.tryShort(requestId, readers, statement)
-      this.#engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
-      if (isAnswered) return
-    }
+    if (threads.mayBeShort(statement.sql) && this.#tryShort(requestId, readers, statement)) return
     threads.query(requestId, store, statement, credit)
   }
 
@@ -59,5 +58,21 @@ export class ReadRouter {
   begin(requestId: number, transaction: number, { readers, store }: Database): void {
     if (this.#threads) this.#threads.begin(requestId, transaction, store)
     else beginReadTransaction(this.#services, requestId, transaction, readers)
+  }
+
+  #tryShort(requestId: number, readers: Database['readers'], statement: Statement): boolean {
+    const { limits, scheduler } = this.#services
+    const engine = this.#engine
+    const { traps } = engine
+    const startedMs = scheduler.clock.nowMs()
+    if (startedMs < this.#pausedUntilMs) return false
+    engine.setTimeLimit(limits.shortReadMs)
+    const isAnswered = this.#queries.tryShort(requestId, readers, statement)
+    engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
+    if (engine.traps > traps) this.#pausedUntilMs = startedMs + PAUSE_AFTER_TRAP_MS
+    if (isAnswered) return true
+    const tookMs = scheduler.clock.nowMs() - startedMs
+    if (tookMs > limits.sliceMs) this.#pausedUntilMs = startedMs + 2 * tookMs
+    return false
   }
 }

@@ -23,3 +23,12 @@ test('a reader thread sees all cancellations, not only the last one', async () =
   const threads = start.mock.calls.map(([setup]) => setup.cancelled)
   expect(queries.filter((id) => threads.some((slots) => isCancelled(slots, id)))).toEqual(queries)
 })
+
+test('a query that traps is not tried in the SQL worker again', async () => {
+  using worker = (await openLeaderWithReaders({ limits: { shortReadMs: 60_000 } })).worker
+  const overflow = `SELECT 'a'${' COLLATE nocase'.repeat(50_000)}`
+  const queries = [worker.query(overflow), worker.query(overflow)]
+  await worker.clock.advance(20)
+  for (const requestId of queries) expect(worker.refusal(requestId).code).toBe('ENGINE_FAILED')
+  expect(worker.engine.traps).toBe(1)
+})
