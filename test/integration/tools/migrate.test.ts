@@ -96,6 +96,25 @@ test.each([
   }),
 )
 
+test.each([
+  ['begin; delete from t;', 'BEGIN has no COMMIT'],
+  [`begin\n${INCREMENT}; commit;`, 'syntax error'],
+  [`pragma foreign_keys = off\n${INCREMENT};`, 'syntax error'],
+])('an incomplete migration is neither applied nor recorded: %j', (sql, message) =>
+  run(async ({ db }) => {
+    await expect(migrate(db, list(CREATE, sql))).rejects.toThrow(message)
+    await migrate(db, list(CREATE, INCREMENT))
+    expect(await db.query('select n from t')).toEqual([{ n: 1 }])
+  }),
+)
+
+test('a migration can use savepoints after BEGIN', () =>
+  run(async ({ db }) => {
+    const sql = `begin; ${INCREMENT}; savepoint s; delete from t; rollback to s; commit;`
+    await migrate(db, list(CREATE, sql))
+    expect(await db.query('select n from t')).toEqual([{ n: 1 }])
+  }))
+
 test('foreign keys that were off are checked before the commit', () =>
   run(async ({ db }) => {
     const migrations = list(FAMILY, `pragma foreign_keys = off; ${rebuild('id = 1')}`)

@@ -21,10 +21,10 @@ export interface MigrationRecord {
 }
 
 const SQLITE_CONSTRAINT = 19
-const TRANSACTION_VERBS: ReadonlySet<string> = new Set(['begin', 'commit', 'end'])
 const COMMENT = /--.*|\/\*[^]*?\*\//g
+/** Matches a whole statement: after a missing semicolon, the next one must not be left out with it. */
 const FOREIGN_KEYS_SETTING =
-  /^\s*pragma\s+(?:main\s*\.\s*)?["'`[]?foreign_keys["'`\]]?\s*[=(][\s'"]*(\w+)/i
+  /^\s*pragma\s+(?:\W?main\W?\s*\.\s*)?["'`[]?foreign_keys["'`\]]?\s*[=(][\s'"]*(\w+)[\s'")]*$/i
 const ON = /^(on|yes|true|[1-9]\d*)$/i
 
 /**
@@ -67,7 +67,7 @@ interface ScriptStatement {
   readonly offset: number
 }
 
-/** Leaves out BEGIN, COMMIT and `PRAGMA foreign_keys`: the batch does these for the whole script. */
+/** Leaves out `PRAGMA foreign_keys`: the batch sets it for the whole script. */
 function parseScript(script: string): { statements: ScriptStatement[]; foreignKeysOff: boolean } {
   const statements: ScriptStatement[] = []
   let foreignKeysOff = false
@@ -77,7 +77,7 @@ function parseScript(script: string): { statements: ScriptStatement[]; foreignKe
     end = offset + text.length
     const setting = verb === 'pragma' && FOREIGN_KEYS_SETTING.exec(text.replace(COMMENT, ' '))?.[1]
     if (setting) foreignKeysOff ||= !ON.test(setting)
-    else if (!TRANSACTION_VERBS.has(verb)) statements.push({ sql: text, offset })
+    else statements.push({ sql: text, offset })
   }
   return { statements, foreignKeysOff }
 }
