@@ -101,6 +101,17 @@ describe('inside transaction()', () => {
     expect(await on.rows('select v from t')).toEqual([[1]])
   })
 
+  test('a write after tx.rollback() is not refused', async () => {
+    await on.run(
+      on.db.transaction(async (tx) => {
+        await tx.execute('insert into t values (2)')
+        await tx.rollback()
+        await on.db.execute('insert into t values (3)')
+      }),
+    )
+    expect(await on.rows('select v from t')).toEqual([[1], [3]])
+  })
+
   test('reads, other databases, other callers and later writes are not refused', async () => {
     let onOpen: () => void
     const other = new Promise<void>((resolve) => (onOpen = resolve)).then(() =>

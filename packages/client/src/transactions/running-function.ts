@@ -10,13 +10,15 @@ let runningCount = 0
 export class RunningFunction implements Disposable {
   readonly #owner: object
   readonly #name: string
+  readonly #hasReleased: () => boolean
   #outer = current.getStore()
   #isRunning = true
 
-  /** `owner` and `name` identify what the function holds. */
-  constructor(owner: object, name: string = '') {
+  /** `owner` and `name` identify what the function holds. It can release that before it returns, by a rollback. */
+  constructor(owner: object, name: string = '', hasReleased: () => boolean = () => false) {
     this.#owner = owner
     this.#name = name
+    this.#hasReleased = hasReleased
     runningCount++
     // Transactions that each start the next one must not keep all earlier ones in memory.
     while (this.#outer && !this.#outer.#isRunning) this.#outer = this.#outer.#outer
@@ -26,7 +28,8 @@ export class RunningFunction implements Disposable {
   static holds(owner: object, name: string = ''): boolean {
     if (runningCount === 0) return false
     for (let each = current.getStore(); each; each = each.#outer) {
-      if (each.#isRunning && each.#owner === owner && each.#name === name) return true
+      const isSame = each.#owner === owner && each.#name === name
+      if (isSame && each.#isRunning && !each.#hasReleased()) return true
     }
     return false
   }

@@ -91,9 +91,14 @@ export class TransactionRunner {
     )
   }
 
-  async #callAsWriter<T>(database: string, work: () => Promise<T>, scope: Deadline): Promise<T> {
-    using running = new RunningFunction(this, database)
-    return await scope.race(running.call(work))
+  async #callAsWriter<T>(
+    database: string,
+    work: (tx: Transaction) => Promise<T>,
+    tx: InteractiveTransaction,
+    scope: Deadline,
+  ): Promise<T> {
+    using running = new RunningFunction(this, database, () => tx.ended !== undefined)
+    return await scope.race(running.call(() => callWork(work, tx)))
   }
 
   async #runOnce<T>(
@@ -107,7 +112,7 @@ export class TransactionRunner {
     try {
       const result = await (options.readOnly
         ? scope.race(callWork(work, tx))
-        : this.#callAsWriter(database, () => callWork(work, tx), scope))
+        : this.#callAsWriter(database, work, tx, scope))
       await tx.commit()
       return result
     } catch (error) {
