@@ -80,3 +80,38 @@ test('a dump with a virtual table is refused with a hint to `load`, which restor
   await on.run(on.client.importDatabase(on.db.name, await runScript(dump)))
   expect(await on.rows("select * from note('red')")).toEqual([['red apples']])
 })
+
+describe('a script for `load`', () => {
+  test.each([
+    ['drizzle', '', ''],
+    ['drizzle', 'begin;', 'commit;'],
+    ['prisma', 'begin;', 'commit;'],
+  ])('loses no row in the migrations of %s %s', async (tool, begin, commit) => {
+    const [create, rebuild] = scriptsOf(tool)
+    const script = ['pragma foreign_keys = on;', create, ROWS, begin, rebuild, commit].join('\n')
+    await on.run(on.client.importDatabase(on.db.name, await runScript(script)))
+    await expectAllRows()
+  })
+
+  test('can turn foreign keys on after BEGIN', async () => {
+    const script = `pragma synchronous = off; pragma encoding = 'UTF-8'; pragma page_size;
+      create table t (id integer primary key, parent references t);
+      begin; /* now */ pragma "main".[foreign_keys] ('ON'); insert into t values (1, 2); commit;`
+    await expect(runScript(script)).rejects.toThrow('FOREIGN KEY')
+  })
+
+  test.each([
+    ['foreign_key', 'off'],
+    ['foreign_keys', 'of'],
+    ['page_size', '8192'],
+    ['encoding', "'UTF-16'"],
+    ['auto_vacuum', 'full'],
+    ['journal_mode', 'off'],
+    ['locking_mode', 'exclusive'],
+  ])('is refused with PRAGMA %s = %s', async (name, value) => {
+    await expect(runScript(`pragma ${name} = ${value}; create table t (v)`)).rejects.toMatchObject({
+      code: 'STATEMENT_REFUSED',
+      message: expect.stringContaining(`PRAGMA ${name}`),
+    })
+  })
+})

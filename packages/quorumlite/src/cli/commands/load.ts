@@ -4,6 +4,7 @@ import { createEngine, exportDatabase } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CONNECT_HELP, CONNECT_OPTIONS, text, usage, type Command } from '../command.ts'
 import { connectBy } from '../connection.ts'
+import { LocalScript } from '../local-script.ts'
 import { toJson } from '../output.ts'
 import { decodeLines } from '../utf8-lines.ts'
 
@@ -101,13 +102,14 @@ export async function runScript(script: string): Promise<Uint8Array> {
     profile: 'unrestricted',
   })
   store.setMaxTransactionBytes(2 ** 31)
-  connection.set('foreign_keys', false)
+  const local = new LocalScript(connection)
   try {
     for (const statement of connection.statements(script)) {
-      statement.run()
+      local.run(statement)
       store.publish(store.speculativeCount)
     }
   } catch (cause) {
+    if (cause instanceof QuorumliteError) throw cause
     const message = cause instanceof Error ? cause.message : String(cause)
     throw new QuorumliteError('SQL_ERROR', `the script failed: ${message}`, { cause })
   }
