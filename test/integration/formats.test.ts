@@ -106,7 +106,7 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       const key = (await keysOf(rows, 'checkpoint'))[0]!
       const row = (await rows.get(key))!
       const at = 36 + new DataView(row.buffer, row.byteOffset).getUint32(32, true)
-      expect([row[at], row[at + 1]]).toEqual([0x08, 2])
+      expect([row[at], row[at + 1]]).toEqual([0x08, 3])
       row[at + 1] = format
       await rows.put(key, seal(key, row))
     })

@@ -1,9 +1,9 @@
 import { malformed, QuorumliteError } from './errors.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 1
+export const PROTOCOL_VERSION = 2
 /** The lowest one that it accepts from a peer. */
-export const PROTOCOL_VERSION_MIN = 1
+export const PROTOCOL_VERSION_MIN = 2
 
 export interface VersionRange {
   readonly version: number

@@ -298,7 +298,12 @@ describe('a handshake is refused', () => {
       channel.send = (bytes) => {
         const frame = decodeHandshakeFrame(bytes)
         if (frame.kind !== 'hello') return send(bytes)
-        return send(encodeHandshakeFrame({ ...frame, value: { ...frame.value, version: 2 } }))
+        return send(
+          encodeHandshakeFrame({
+            ...frame,
+            value: { ...frame.value, version: PROTOCOL_VERSION + 1 },
+          }),
+        )
       }
       return initiate(channel)
     }, accept)

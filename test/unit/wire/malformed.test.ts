@@ -132,7 +132,7 @@ describe('very many small fields', () => {
 
   test('are accepted in a replicated state, which has all sessions of the cluster', () => {
     const state = generated.ReplicatedState.encode({
-      format: 2,
+      format: 3,
       confState: {},
       removedNodes: Array.from({ length: MANY }, () => 1),
     }).finish()
@@ -211,7 +211,7 @@ describe('invalid messages', () => {
       () =>
         decodeReplicatedState(
           generated.ReplicatedState.encode({
-            format: 2,
+            format: 3,
             confState: {},
             databases: [{ checksum: new Uint8Array(7) }],
           }).finish(),
@@ -239,7 +239,7 @@ describe('invalid messages', () => {
   test.each([
     ['an entry without a body', () => decodeEntryPayload(Uint8Array.from([0x08, 0x01]))],
     ['an entry with a body of unknown kind', () => decodeEntryPayload(Uint8Array.from([0x7a, 0]))],
-    ...[1, 3].map((format): [string, () => unknown] => [
+    ...[2, 4].map((format): [string, () => unknown] => [
       `a state of format ${format}`,
       () =>
         decodeReplicatedState(generated.ReplicatedState.encode({ format, confState: {} }).finish()),

@@ -22,7 +22,7 @@ import {
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
 
 /** The format version of the replicated state. */
-export const REPLICATED_STATE_FORMAT = 2
+export const REPLICATED_STATE_FORMAT = 3
 
 export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
   return encodeMessage(
