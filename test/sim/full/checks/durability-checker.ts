@@ -55,6 +55,13 @@ export class DurabilityChecker {
     if (index > (this.#configurations.at(-1) ?? 0)) this.#configurations.push(index)
   }
 
+  /** A node applies a configuration change only when its commit index is durable. */
+  onConfigurationApplied(node: number, index: number): void {
+    const claims = this.#of(node)
+    claims.commit = Math.max(claims.commit, index)
+    this.onConfiguration(index)
+  }
+
   /** A node starts with this storage. */
   onStorage(storage: Pick<NodeStorage, 'identity' | 'group'>): void {
     const { identity } = storage

@@ -187,7 +187,7 @@ export class NodeObserver implements ClusterObserver {
       coverage.count('read confirmed', ready.readStates.length)
       coverage.count('read dropped', ready.droppedReads.length)
       for (const { type, index } of ready.committedEntries)
-        if (type === EntryType.confChange) this.#durability.onConfiguration(index)
+        if (type === EntryType.confChange) this.#durability.onConfigurationApplied(raft.id, index)
       for (const event of events) this.onRaftEvent(machine, event)
       return ready
     }

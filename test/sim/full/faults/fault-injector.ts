@@ -193,7 +193,9 @@ export class FaultInjector {
   onRaftEvent(i: number, event: RaftEvent): void {
     if (this.#isOver) return
     if (event === 'election') this.#repeatToNewLeader(i)
-    if (!this.#crashAfter.delete(event)) return
+    // Configuration changes are too rare to wait until this fault is drawn for one.
+    const isDrawnNow = event === 'configuration' && this.#random.chance(0.05)
+    if (!this.#crashAfter.delete(event) && !isDrawnNow) return
     const { cluster, clock } = this.#machines
     const { node } = cluster.machines[i]!
     clock.setTimer(this.#random.scale(0.01, 20), () => {
