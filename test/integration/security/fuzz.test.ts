@@ -122,11 +122,14 @@ async function sendClientRequests(
   })
   const requests = drawClientRequests(random, ROUND_MESSAGES, { session, transaction, timelineId })
   for (const request of requests) {
-    expect(client.closed).toBe(false)
     const frame = encodeClientRequest(request)
     // A malformed frame ends the stream.
     client.channel.send(request === requests.at(-1) ? damage(random, frame) : frame)
     await cluster.clock.advance(2)
+    if (!client.closed || request === requests.at(-1)) continue
+    // So do coalesced writes whose sequence numbers overflow.
+    expect(request.body).toMatchObject({ value: { operation: { value: { count: 2 } } } })
+    break
   }
   cluster.network.kill(name)
   expect(internalErrors).toEqual([])
