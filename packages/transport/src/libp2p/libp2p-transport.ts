@@ -12,6 +12,7 @@ import { toDialError } from './libp2p-errors.ts'
 import { createLibp2pByteStream } from './libp2p-stream.ts'
 import { batchWindowUpdates, withBatchedWrites } from './libp2p-tuning.ts'
 import { noiseCrypto } from './noise-crypto.ts'
+import { paceDisconnects } from './paced-disconnects.ts'
 import { StrangerConnections } from './stranger-connections.ts'
 import {
   CONNECTION_CLOSE_TIMEOUT_MS,
@@ -108,6 +109,8 @@ function startLibp2p(
         },
       }),
     ],
+    // Only a service gets the internal events of libp2p.
+    services: { pacing: ({ events }) => paceDisconnects(events, systemClock) },
     connectionGater: strangers
       ? { denyInboundConnection: (socket) => !strangers.admit(socket) }
       : {},
