@@ -6,8 +6,11 @@ const options = {
   client: { timeoutMs: 120_000, waitForMajority: true },
 }
 
-test.each([1, 2, 5])('starts with %d voters', async (nodes) => {
+test.each([1, 2, 5])('starts with %d voters, which have the schema', async (nodes) => {
   await using cluster = await createTestCluster({ ...options, nodes })
+  for (let index = 0; index < nodes; index++) {
+    expect(cluster.node(index).db.local.query('select * from job')).toEqual([])
+  }
   const members = await cluster.node(nodes - 1).cluster.nodes()
   expect(members.filter(({ voter }) => voter)).toHaveLength(nodes)
 })

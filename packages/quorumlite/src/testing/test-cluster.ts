@@ -54,10 +54,13 @@ export async function createTestCluster(options: TestClusterOptions = {}): Promi
   const { addresses, secret, clock, links } = network
   const machines = addresses.map((_, index) => new MemoryMachine(index, network, options))
   try {
-    await Promise.all(machines.map((machine) => machine.start()))
+    const services = await Promise.all(machines.map((machine) => machine.start()))
     const transport = links.createTransport('client', { listen: false })
     const db = await connect({ ...options.client, addresses, secret, transport, clock })
     if (migrations !== undefined) await migrate(db, migrations)
+    // Local and stale reads of every node see the schema from the start.
+    const { position } = await db.query('select 1')
+    await Promise.all(services.map((service) => service.db.local.waitFor(position)))
     return new MemoryCluster(db, machines, network)
   } catch (error) {
     await closeMachines(machines, network)
