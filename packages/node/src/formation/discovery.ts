@@ -92,19 +92,25 @@ export class Discovery {
 
   /** Resolves all names again, and asks all addresses at the same time. `onFound` gets each answer without waiting for the others. */
   async survey(onFound?: (node: FoundNode) => void): Promise<Survey> {
+    const { peers, size } = this.#options
     const own: Endpoint[] = []
-    const ask = async (endpoint: Endpoint): Promise<FoundNode | CallFailure> => {
-      const result = await this.#ask(endpoint)
-      if ('error' in result) return result
-      if (result.self.peerId === this.#caller.transport.peerId) own.push(endpoint)
-      else onFound?.(result)
-      return result
+    const askEntry = async (listed: string): Promise<(FoundNode | CallFailure)[]> => {
+      const endpoints = await this.#endpointsOf(listed)
+      const answers = await Promise.all(
+        endpoints.map(async (endpoint) => {
+          const answer = await this.#ask(endpoint)
+          if ('self' in answer && !this.#isSelf(answer)) onFound?.(answer)
+          return answer
+        }),
+      )
+      const here = endpoints.filter((_, i) => this.#isSelf(answers[i]!))
+      // On its own machine, a name often has addresses that lead other machines elsewhere, such as 127.0.1.1.
+      const isOwnName = here.length === endpoints.length && size === peers.length
+      own.push(...here.map((each) => (isOwnName ? toSoleEndpoint(listed, each.resolved) : each)))
+      return answers
     }
-    const entries = this.#options.peers.map((entry) =>
-      this.#endpointsOf(entry).then(
-        (endpoints) => Promise.all(endpoints.map(ask)),
-        (cause: unknown) => [toCallFailure(entry, cause)],
-      ),
+    const entries = peers.map((listed) =>
+      askEntry(listed).catch((cause: unknown) => [toCallFailure(listed, cause)]),
     )
     const results = (await Promise.all(entries)).flat()
     // Of several entries that lead here, the earlier choice is kept, so that the recorded address does not alternate.
@@ -113,6 +119,10 @@ export class Discovery {
       nodes: results.filter((result) => 'self' in result),
       failures: results.filter((result) => 'error' in result),
     }
+  }
+
+  #isSelf(answer: FoundNode | CallFailure): boolean {
+    return 'self' in answer && answer.self.peerId === this.#caller.transport.peerId
   }
 
   async #endpointsOf(listed: string): Promise<Endpoint[]> {
@@ -124,7 +134,7 @@ export class Discovery {
     return all.map((resolved) =>
       isShared && resolved !== listed
         ? { resolved, address: resolved, entry: `${name} at ${entry}` }
-        : { resolved, address: listed, entry },
+        : toSoleEndpoint(listed, resolved),
     )
   }
 
@@ -163,6 +173,11 @@ export class Discovery {
     const self = { ...this.self, nodeId, provisional: false }
     return { phase: identity ? 'member' : this.phase, self, clusterId, founders }
   }
+}
+
+/** For an entry that stands for one machine. */
+function toSoleEndpoint(listed: string, resolved: string): Endpoint {
+  return { resolved, address: listed, entry: withoutPeer(listed) }
 }
 
 /** A node that listens on all interfaces has a loopback address too, which leads other machines to themselves. */
