@@ -52,6 +52,13 @@ export class ConnectionPool {
     return [...this.#connections.values()]
   }
 
+  /** The targets of the topology, and connected nodes that it lacks: all members that it knows may have been replaced. */
+  targets(): Target[] {
+    const { topology } = this.#options
+    const unknown = this.open.filter(({ nodeId }) => !topology.isMember(nodeId))
+    return [...topology.targets(), ...unknown.map(({ nodeId }) => topology.target(nodeId))]
+  }
+
   get inProcessNodeId(): number | undefined {
     return this.#options.transport.inProcessNodeId
   }

@@ -102,7 +102,7 @@ export class LeaderSearch {
       answers++
       return this.#leaderReportedBy(connection, status)
     }
-    const probes = this.#topology.targets().map((target) => {
+    const probes = this.#pool.targets().map((target) => {
       const probing = probe(target)
       probing.then(
         () => errors.delete(target),

@@ -119,7 +119,7 @@ export class Router {
   async any(avoid: ReadonlySet<number>, deadline: Deadline): Promise<NodeConnection> {
     for (let attempt = 0; ; attempt++) {
       const isAvoided = ({ nodeId }: Target): boolean => nodeId !== undefined && avoid.has(nodeId)
-      const all = shuffled(this.#topology.targets(), this.#random)
+      const all = shuffled(this.#pool.targets(), this.#random)
       let permanent: Error | undefined
       for (const target of all.toSorted((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))) {
         this.#throwIfEnded(deadline)
