@@ -177,3 +177,32 @@ test('a removal needs force also if another voter has lost its power just now', 
   })
   await cluster.inline.run(client.close())
 })
+
+test.each(KINDS)(
+  'with %s, the next disk can be replaced as soon as a wiped machine is ready',
+  async (kind) => {
+    const servers = await start(kind)
+    const { inline } = cluster
+    const client = await cluster.connect()
+    await inline.run(client.execute('create table t as select 7 as a'))
+    for (const server of servers) {
+      cluster.wipe(server)
+      await cluster.start(server)
+      await inline.until(() => cluster.healthOf(server)?.ready === true, 'readiness', 20_000)
+    }
+    expect(await inline.run(client.query('select a from t'))).toEqual([{ a: 7 }])
+    await inline.run(client.close())
+  },
+)
+
+test('a machine whose own name has several addresses is known by the name', async () => {
+  const [, b] = await start()
+  const { inline } = cluster
+  cluster.wipe(b)
+  inline.network.setName(b.name, [b.host, b.host])
+  await cluster.start(b)
+  await inline.clock.advance(6_000)
+  expect(memberIds()).toEqual([1, 3, 4])
+  const { addresses } = inline.node(0).server.replica.state.members.require(4)
+  expect(addresses).toEqual([expect.stringContaining(b.name)])
+})

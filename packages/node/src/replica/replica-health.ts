@@ -1,6 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { formatAddress } from '@quorumlite/transport'
+import type { Member } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 import type { DatabaseAvailability } from './checkpoint/database-availability.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
@@ -63,7 +64,25 @@ export class ReplicaHealth {
     const { raft, databases } = this.#options
     if (raft.leader === 0) return this.#whyNoLeader()
     if (databases.corruption) return databases.corruption.message
-    return this.#catchUp === 'done' ? undefined : 'the node is catching up with the leader'
+    if (this.#catchUp !== 'done') return 'the node is catching up with the leader'
+    const predecessor = this.#findPredecessor()
+    return predecessor && `the node is taking over the vote of node ${predecessor.nodeId}`
+  }
+
+  /**
+   * The old id of this machine, while it still counts as a voter. Rolling replacements go on when a node is ready, and the loss of
+   * the next disk would then leave no majority.
+   */
+  #findPredecessor(): Member | undefined {
+    const { raft, state, network } = this.#options
+    const { voters, votersOutgoing } = state.confState
+    const oldVoters = votersOutgoing.length > 0 ? votersOutgoing : voters
+    const self = state.members.get(raft.id)
+    if (!self || self.staysLearner || oldVoters.includes(raft.id)) return undefined
+    return oldVoters
+      .filter((nodeId) => !network.isConnected(nodeId))
+      .map((nodeId) => state.members.get(nodeId))
+      .find((voter) => voter?.entry === self.entry)
   }
 
   #whyNoLeader(): string {
