@@ -105,7 +105,7 @@ async function restartFollower(cluster: BenchCluster): Promise<Record<string, nu
   const beganMs = performance.now()
   await cluster.startNode(index)
   const readyMs = performance.now() - beganMs
-  // The process has reported that it is ready. The first read confirms it.
+  // The process has reported that it has started. The first read confirms it.
   const readFrom = cluster.nodes[index]!.nodeId
   await client.query('SELECT max(k) FROM kv', [], { consistency: 'stale', readFrom })
   return { firstReadMs: performance.now() - beganMs, readyMs }

@@ -80,3 +80,23 @@ test(
   },
   2 * ROUND_TIMEOUT_MS,
 )
+
+test(
+  'a process reports the end of its wait',
+  async () => {
+    await using cluster = await ProcessCluster.prepare(2)
+    const child = spawn(process.execPath, [CLI, 'start', ...cluster.argumentsOf(0)], {
+      timeout: ROUND_TIMEOUT_MS,
+      killSignal: 'SIGKILL',
+    })
+    const exited = once(child, 'exit')
+    const lines = createInterface({ input: child.stderr })
+    lines.on('line', (line) => line === '{"ready":true}' && child.kill('SIGTERM'))
+    await new Promise((resolve) => {
+      lines.on('line', (line) => line.includes('not all listed nodes answer') && resolve(line))
+    })
+    await cluster.startNode(1)
+    expect(await exited).toEqual([0, null])
+  },
+  2 * ROUND_TIMEOUT_MS,
+)

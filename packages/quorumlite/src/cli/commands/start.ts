@@ -1,6 +1,14 @@
-import { openNode, type NodeLimits } from '@quorumlite/node'
+import { openNode, type MonitoredNode, type NodeLimits } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import { count, text, texts, usage, type Command, type OptionValues } from '../command.ts'
+import {
+  count,
+  text,
+  texts,
+  usage,
+  type Command,
+  type CommandIo,
+  type OptionValues,
+} from '../command.ts'
 import { toJson } from '../output.ts'
 
 export const startCommand: Command = {
@@ -9,8 +17,9 @@ export const startCommand: Command = {
 
 Runs a node that stores its data in DIR. Use the same --peers on every machine, at every start. The nodes found a cluster when
 all of them answer, each with an empty directory. If one has data, the others join it. An ADDRESS is host:port or a multiaddr.
-When the node is a member and answers requests, it prints one line of JSON: {"ready":true,"nodeId":..,"addresses":[..],..}.
+When the node is a member, with or without a leader, it prints one line of JSON: {"started":true,"nodeId":..,"addresses":[..],..}.
 What it waits for, and events, are lines of JSON on standard error: {"waiting":".."}, {"event":{"kind":"damaged",..}}.
+{"ready":true} follows there when a wait is over.
 SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
 
   -d, --data DIR           the node's directory; created if it does not exist
@@ -57,6 +66,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     const secret = text(options, 'secret')
     const name = text(options, 'name')
     const health = text(options, 'health')
+    const waits = createWaitLog(io)
     await using node = await openNode({
       dataDir,
       advertise: texts(options, 'advertise'),
@@ -72,7 +82,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       onProgress: ({ pages, pagesTotal }) =>
         io.progress?.(`loading: ${pages} of ${pagesTotal} pages`),
       onEvent: (event) => io.err(toJson({ event })),
-      onWaiting: (waiting) => io.err(toJson({ waiting })),
+      onWaiting: (waiting) => waits.report(waiting),
       signal: io.signal,
     }).catch((cause: unknown) => {
       if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
@@ -81,7 +91,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     if (!node) return 0
     io.progress?.('')
     const { nodeId, peerId, addresses, clusterId } = node.info
-    io.out(toJson({ ready: true, nodeId, peerId, addresses, clusterId, pid: process.pid }))
+    io.out(toJson({ started: true, nodeId, peerId, addresses, clusterId, pid: process.pid }))
+    waits.watch(node)
     const stopped = new Promise<undefined>((resolve) => {
       if (io.signal.aborted) resolve(undefined)
       io.signal.addEventListener('abort', () => resolve(undefined))
@@ -90,6 +101,27 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     if (failure) throw failure
     return 0
   },
+}
+
+/** Prints what a node waits for, and the end of each wait. Otherwise the last line of a healthy node could name an outage. */
+function createWaitLog(io: CommandIo): {
+  report(waiting: string): void
+  watch(node: MonitoredNode): void
+} {
+  let watch!: (node: MonitoredNode) => void
+  const started = new Promise<MonitoredNode>((resolve) => (watch = resolve))
+  let end: Promise<void> | undefined
+  const reportEnd = async (): Promise<void> => {
+    await (await started).whenReady()
+    end = undefined
+    io.err(toJson({ ready: true }))
+  }
+  const report = (waiting: string): void => {
+    io.err(toJson({ waiting }))
+    // Rejects if the node stops or fails, which the command reports.
+    end ??= reportEnd().catch(() => undefined)
+  }
+  return { report, watch }
 }
 
 const MIB = 1024 * 1024

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** What `quorumlite start` prints when the node is ready. */
+/** What `quorumlite start` prints when the node has started. */
 export interface ReadyLine {
   readonly nodeId: number
   readonly peerId: string
@@ -34,7 +34,7 @@ export class NodeProcess {
   }
 
   /**
-   * Resolves when the node is ready.
+   * Resolves when the node has started.
    *
    * @param args the arguments of `quorumlite start`
    * @param options `wrapper` is a command that runs the node, for example strace
