@@ -68,6 +68,9 @@ test('two wiped nodes found no cluster while the third is down, and then all nam
   expect(
     await cluster.inline.run(client.query('select a from t', [], { consistency: 'stale' })),
   ).toEqual([{ a: 7 }])
+  await expect(cluster.inline.run(client.databases())).rejects.toMatchObject({
+    hint: expect.not.stringContaining('Raise the timeout'),
+  })
   await cluster.inline.run(client.close())
 })
 

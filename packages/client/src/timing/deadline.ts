@@ -145,8 +145,12 @@ function aborted(signal: AbortSignal): QuorumliteError {
 /** The same error with a cause, whose message is appended: it says why the operation did not finish in time. */
 export function withCause(reason: QuorumliteError, cause: unknown): QuorumliteError {
   if (!(cause instanceof Error) || cause === reason) return reason
+  // A longer timeout does not help while nodes are down.
+  const isOutage =
+    cause instanceof QuorumliteError && (cause.code === 'NO_LEADER' || cause.code === 'UNAVAILABLE')
   return new QuorumliteError(reason.code, `${reason.message}: ${cause.message}`, {
     cause,
     details: reason.details,
+    hint: isOutage && reason.code === 'TIMEOUT' ? cause.hint : reason.hint,
   })
 }
