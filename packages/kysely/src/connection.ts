@@ -63,8 +63,10 @@ export class QuorumliteConnection implements DatabaseConnection {
     this.#cancellation?.abort()
   }
 
-  release(): void {
+  /** A transaction that was left open would block all writers until its timeout. */
+  async release(): Promise<void> {
     this.#isReleased = true
+    await this.#transaction?.rollback().catch(() => undefined)
   }
 
   async #run<R>(

@@ -21,7 +21,7 @@ export class QuorumliteDriver implements Driver {
   }
 
   async releaseConnection(connection: QuorumliteConnection): Promise<void> {
-    connection.release()
+    await connection.release()
   }
 
   /** Transactions are serializable, which satisfies every isolation level. */

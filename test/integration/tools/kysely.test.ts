@@ -209,6 +209,18 @@ describe('transactions', () => {
       expect(await addedPorts(db)).toEqual([])
     }))
 
+  test('that are left open are rolled back when their connection ends', () =>
+    run(async (db) => {
+      const leaked = await db.connection().execute(async (connection) => {
+        const tx = await connection.startTransaction().execute()
+        await addPort(tx, 'Kiel')
+        return tx
+      })
+      await addPort(db, 'Hull')
+      await expect(leaked.commit().execute()).rejects.toMatchObject({ code: 'CLOSED' })
+      expect(await addedPorts(db)).toEqual(['Hull'])
+    }))
+
   test('that are lost do not commit the queries that were queued', () =>
     run((db, { cluster }) =>
       db.connection().execute(async (connection) => {
