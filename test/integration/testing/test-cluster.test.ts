@@ -51,6 +51,15 @@ test('a leader that is cut off answers only stale reads, until the partition hea
   expect(await db.query('select * from job')).toEqual([{ id: 1 }])
 })
 
+test("the client of a node reads from that node with readFrom: 'any', as with open()", async () => {
+  await using cluster = await createTestCluster({ ...options, nodes: 5 })
+  const stale = { consistency: 'stale', readFrom: 'any' } as const
+  for (let index = 0; index < 5; index++) {
+    const { db, node } = cluster.node(index)
+    expect((await db.query('select * from job', [], stale)).nodeId).toBe(node.nodeId)
+  }
+})
+
 test('a node that is killed while it starts can start again', async () => {
   await using cluster = await createTestCluster(options)
   for (const turns of [1, 2, 4, 8, 16]) {

@@ -82,7 +82,9 @@ export class MemoryMachine {
       if (isNew) await node.whenReady()
       // The client of the previous node may still be closing.
       links.kill(clientId)
-      const transport = links.createTransport(clientId, { listen: false })
+      const transport = Object.assign(links.createTransport(clientId, { listen: false }), {
+        inProcessNodeId: node.info.nodeId,
+      })
       return (this.#service = await connectToNode(node, transport, this.#options, life.signal))
     } catch (error) {
       life.abort()
