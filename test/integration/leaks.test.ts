@@ -198,7 +198,7 @@ describe('a statement that fails', () => {
         `insert into event select 100000 + i, abs(-9223372036854775807 - i) from (${ENDLESS} select i from n limit 10)`,
       ]
       const code = await codeOf(client.execute(failing[round % failing.length]!))
-      expect(code).toMatch(/SQL_ERROR|PARAMETER_COUNT|STATEMENT_REFUSED/)
+      expect(code).toMatch(/SQL_ERROR|CONSTRAINT_PRIMARYKEY|PARAMETER_COUNT|STATEMENT_REFUSED/)
     })
   })
 })

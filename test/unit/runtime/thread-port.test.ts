@@ -54,6 +54,8 @@ const COMMANDS: readonly SqlCommand[] = [
     kind: 'execute',
     requestId: 2 ** 53 - 1,
     database: 3,
+    session: 7,
+    stream: 5,
     count: 2,
     statements: bytes(100),
   },
@@ -71,7 +73,15 @@ const COMMANDS: readonly SqlCommand[] = [
     credit: 2,
   },
   { kind: 'query', requestId: 7, database: 2, statement: bytes(31), credit: 8 },
-  { kind: 'execute', requestId: 2, database: 3, count: 1, statements: bytes(200_000) },
+  {
+    kind: 'execute',
+    requestId: 2,
+    database: 3,
+    session: 8,
+    stream: 6,
+    count: 1,
+    statements: bytes(200_000),
+  },
   { kind: 'setLeadership', term: 4, epochs: [{ database: 1, epoch: 2 }] },
 ]
 
@@ -104,24 +114,24 @@ const REPORTS: readonly SqlReport[] = [
 
 describe('a port between threads', () => {
   test('delivers the commands of a tick as one batch, in order', async () => {
-    const [consensus, sql] = open()
-    for (const command of COMMANDS) consensus.post(command)
+    const [replica, sql] = open()
+    for (const command of COMMANDS) replica.post(command)
     expect(await nextBatch(sql)).toEqual(COMMANDS)
   })
 
   test('delivers the reports of a tick as one batch, in order', async () => {
-    const [consensus, sql] = open()
+    const [replica, sql] = open()
     for (const report of REPORTS) sql.post(report)
-    expect(await nextBatch(consensus)).toEqual(REPORTS)
+    expect(await nextBatch(replica)).toEqual(REPORTS)
   })
 
   test('delivers batches in which some, all or no messages are packed', async () => {
     const seed = Date.now() % 1_000_000
     const random = new SeededRandom(seed)
     for (let round = 0; round < 50; round++) {
-      const [consensus, sql] = open()
+      const [replica, sql] = open()
       const posted = Array.from({ length: 1 + random.below(20) }, () => random.pick(COMMANDS))
-      for (const command of posted) consensus.post(command)
+      for (const command of posted) replica.post(command)
       const brought = await nextBatch(sql)
       expect(isDeepStrictEqual(brought, posted), `seed ${seed}, round ${round}`).toBe(true)
     }
