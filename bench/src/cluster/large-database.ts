@@ -57,18 +57,18 @@ export interface CatchingUp {
 }
 
 export interface CatchingUpEvents {
-  readonly onLook?: (leader: NodeStatus) => void
+  readonly onPoll?: (leader: NodeStatus) => void
 }
 
 /** Polling interval. Each status request takes processor time from what is measured. */
-const LOOK_MS = 200
+const POLL_MS = 200
 
-/** Resolves when the node votes and has applied everything that was committed at the start. */
+/** Resolves when the node has applied everything that was committed at the start. */
 export async function untilCaughtUp(
   client: Client,
   nodeId: number,
   sinceMs: number,
-  { onLook }: CatchingUpEvents = {},
+  { onPoll }: CatchingUpEvents = {},
 ): Promise<CatchingUp> {
   const snapshots = new Transfers()
   let term = 0
@@ -78,19 +78,19 @@ export async function untilCaughtUp(
     const leader = status.nodes.find(({ member }) => member.nodeId === status.leaderId)?.status
     const report = status.nodes.find(({ member }) => member.nodeId === nodeId)
     term = Math.max(term, status.term)
-    if (leader) onLook?.(leader)
+    if (leader) onPoll?.(leader)
     target ??= leader?.commitIndex
     const peer = leader?.peers.find((each) => each.nodeId === nodeId)
     snapshots.see(peer?.snapshot)
     snapshots.see(report?.status?.receiving)
     const applied = report?.status?.appliedIndex ?? 0
     const isClose = leader && applied + CAUGHT_UP_ENTRIES >= leader.commitIndex
-    if (peer && report?.voter && isClose && target !== undefined && applied >= target) {
+    if (peer && isClose && target !== undefined && applied >= target) {
       const seconds = (performance.now() - sinceMs) / 1000
       const { bytes: snapshotBytes } = snapshots
       return { seconds, bytes: snapshotBytes + peer.sentBytes, snapshotBytes, term }
     }
-    await pause(LOOK_MS)
+    await pause(POLL_MS)
   }
 }
 

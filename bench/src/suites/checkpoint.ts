@@ -112,7 +112,7 @@ async function measure(
     const management = clusterOf(client)
     for (;;) {
       const { nodes } = await management.status()
-      if (nodes.some(({ member, voter }) => voter && member.nodeId === nodeId)) break
+      if (nodes.some(({ member }) => member.nodeId === nodeId && !member.provisional)) break
       await pause(100)
     }
     untilMs = performance.now() + 1000

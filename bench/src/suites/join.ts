@@ -39,7 +39,7 @@ async function measure(
   await cluster.startNode(i)
   const { nodeId } = cluster.nodes[i]!
   const joined = await untilCaughtUp(client, nodeId, beganMs, {
-    onLook: (leader) => {
+    onPoll: (leader) => {
       senderBytes = Math.max(senderBytes, anonymousBytes(sender.child.pid!))
       pinnedBytes = Math.max(pinnedBytes, leader.memory.pinnedBytes)
     },
