@@ -47,7 +47,8 @@ test('a client without a leader asks each node about once a second', async () =>
   const { leaderWaiters } = cluster.node(0).server.replica
   const ask = leaderWaiters.wait.bind(leaderWaiters)
   leaderWaiters.wait = (request, answer) => {
-    asked++
+    // Probes of a silent connection do not wait, and are not part of the search.
+    if (request.waitForLeaderMs) asked++
     ask(request, answer)
   }
   const write = cluster.run(driver.execute('create table t (a)', [], { timeoutMs: 60_000 }))

@@ -61,7 +61,7 @@ export interface CatchingUpEvents {
 }
 
 /** Polling interval. Each status request takes processor time from what is measured. */
-const POLL_MS = 200
+const CATCH_UP_POLL_MS = 200
 
 /** Resolves when the node has applied everything that was committed at the start. */
 export async function untilCaughtUp(
@@ -90,7 +90,7 @@ export async function untilCaughtUp(
       const { bytes: snapshotBytes } = snapshots
       return { seconds, bytes: snapshotBytes + peer.sentBytes, snapshotBytes, term }
     }
-    await pause(POLL_MS)
+    await pause(CATCH_UP_POLL_MS)
   }
 }
 
