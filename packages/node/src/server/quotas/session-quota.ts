@@ -1,11 +1,15 @@
-import { limitExceeded } from '@quorumlite/wire'
+import { limitExceeded, type QuorumliteError } from '@quorumlite/wire'
 import type { Replica } from '../../replica/replica.ts'
+
+/** How often refused clients cause a log entry that lets sessions expire. */
+const EXPIRY_INTERVAL_MS = 1000
 
 /** Opens sessions within their limits. Sessions whose entries are not applied yet count, too. */
 export class SessionQuota {
   readonly #replica: Replica
   readonly #openingByPeer = new Map<string, number>()
   #opening = 0
+  #nextExpiryMs = -Infinity
 
   constructor(replica: Replica) {
     this.#replica = replica
@@ -19,7 +23,11 @@ export class SessionQuota {
   async open(peer: string, ttlMs: number): Promise<number> {
     const { state, limits, writes } = this.#replica
     // Any other node has to answer NOT_LEADER: its table may be outdated.
-    if (writes.isOpen) this.#checkLimits(peer)
+    const refusal = writes.isOpen ? this.#refusal(peer) : undefined
+    if (refusal) {
+      await this.#expireSessions()
+      throw refusal
+    }
     const replacesUnused = state.sessions.count + this.#opening >= limits.sessionsMax
     this.#addOpening(peer, 1)
     try {
@@ -32,25 +40,33 @@ export class SessionQuota {
     }
   }
 
-  #checkLimits(peer: string): void {
+  /** Sessions expire only when an entry is applied. If abandoned ones fill the table, no client can cause an entry. */
+  async #expireSessions(): Promise<void> {
+    const { clock, writes } = this.#replica
+    if (clock.nowMs() < this.#nextExpiryMs) return
+    this.#nextExpiryMs = clock.nowMs() + EXPIRY_INTERVAL_MS
+    await writes.proposeInternal({
+      kind: 'keepSessions',
+      value: { sessions: [], lowWatermarks: [] },
+    })
+  }
+
+  #refusal(peer: string): QuorumliteError | undefined {
     const { state, limits } = this.#replica
     const { clients, count, unusedCount } = state.sessions
     const own = (clients.get(peer)?.sessions ?? 0) + (this.#openingByPeer.get(peer) ?? 0)
     const hint =
       'Share one client, and close clients that are no longer needed. Their sessions expire otherwise.'
     if (own >= limits.sessionsPerClientMax) {
-      throw limitExceeded(
+      return limitExceeded(
         'TOO_MANY_REQUESTS',
         'sessionsPerClientMax',
         `this client has ${own} sessions`,
         { hint },
       )
     }
-    if (count - unusedCount + this.#opening >= limits.sessionsMax) {
-      throw limitExceeded('TOO_MANY_REQUESTS', 'sessionsMax', `${count} sessions are open`, {
-        hint,
-      })
-    }
+    if (count - unusedCount + this.#opening < limits.sessionsMax) return undefined
+    return limitExceeded('TOO_MANY_REQUESTS', 'sessionsMax', `${count} sessions are open`, { hint })
   }
 
   #addOpening(peer: string, count: number): void {
