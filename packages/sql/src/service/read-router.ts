@@ -11,6 +11,9 @@ import type { ReadServices } from '../reader/snapshot-registry.ts'
 /** A trap in this thread costs a verification of all pages, a trap in a reader thread does not. */
 const PAUSE_AFTER_TRAP_MS = 5_000
 
+/** Time that failed attempts may take in a row. A pause after each one would queue short queries behind the slow one. */
+const ATTEMPTS_BURST_MS = 500
+
 /** Decides which thread runs a read. */
 export class ReadRouter {
   readonly #engine: Engine
@@ -65,14 +68,18 @@ export class ReadRouter {
     const engine = this.#engine
     const { traps } = engine
     const startedMs = scheduler.clock.nowMs()
-    if (startedMs < this.#pausedUntilMs) return false
+    if (startedMs <= this.#pausedUntilMs) return false
     engine.setTimeLimit(limits.shortReadMs)
     const isAnswered = this.#queries.tryShort(requestId, readers, statement)
     engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
     if (engine.traps > traps) this.#pausedUntilMs = startedMs + PAUSE_AFTER_TRAP_MS
     if (isAnswered) return true
     const tookMs = scheduler.clock.nowMs() - startedMs
-    if (tookMs > limits.sliceMs) this.#pausedUntilMs = startedMs + 2 * tookMs
+    // Beyond the burst, expensive attempts get half of the time of this thread.
+    if (tookMs > limits.sliceMs) {
+      this.#pausedUntilMs =
+        Math.max(this.#pausedUntilMs, startedMs - ATTEMPTS_BURST_MS) + 2 * tookMs
+    }
     return false
   }
 }

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
+import { QueryRunner } from '../../../../packages/sql/src/reader/query-runner.ts'
 import { isCancelled } from '../../../../packages/sql/src/reader/reader-threads.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 
@@ -31,4 +32,17 @@ test('a query that traps is not tried in the SQL worker again', async () => {
   await worker.clock.advance(20)
   for (const requestId of queries) expect(worker.refusal(requestId).code).toBe('ENGINE_FAILED')
   expect(worker.engine.traps).toBe(1)
+})
+
+test('short queries queue behind slow ones only after many expensive attempts', async () => {
+  using worker = (await openLeaderWithReaders()).worker
+  let nowMs = worker.clock.nowMs()
+  vi.spyOn(worker.clock, 'nowMs').mockImplementation(() => nowMs)
+  using attempts = vi.spyOn(QueryRunner.prototype, 'tryShort').mockImplementation(() => {
+    nowMs += 100
+    return false
+  })
+  for (let i = 0; i < 20; i++) worker.query(`SELECT ${i}`)
+  await worker.runPending()
+  expect(attempts).toHaveBeenCalledTimes(5)
 })
