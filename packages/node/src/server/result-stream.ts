@@ -168,8 +168,8 @@ export class ResultStream {
   #sendRows(rows: Rows): void {
     if (this.#hasFailed) return
     const chunks = rowChunkCount(rows.cells.length)
-    // A read that has begun is bounded by its credit, except for large rows.
-    const isBounded = this.#bytesSent > 0 && chunks === 1
+    // A read that has begun is bounded by its credit, except for rows that exceed all of it.
+    const isBounded = this.#bytesSent > 0 && chunks <= CHUNKS_AHEAD_MAX
     const refusal = isBounded
       ? undefined
       : this.#quotas.unreadBytes.refusal(this.#responder.stream.id)
