@@ -1,3 +1,5 @@
+import { spawnSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { expect, it } from 'vitest'
@@ -19,4 +21,13 @@ it('computes the same shared keys as the default implementation of Noise', () =>
 it('refuses a public key that leads to a predictable secret', () => {
   const { privateKey } = noiseCrypto.generateX25519KeyPair()
   expect(() => noiseCrypto.generateX25519SharedKey(privateKey, new Uint8Array(32))).toThrow()
+})
+
+it('generates keys without a deadlock while garbage is collected', () => {
+  const script = fileURLToPath(new URL('fixtures/generate-keys.mjs', import.meta.url))
+  const { status } = spawnSync(process.execPath, ['--max-semi-space-size=1', script], {
+    timeout: 200_000,
+    killSignal: 'SIGKILL',
+  })
+  expect(status).toBe(0)
 })

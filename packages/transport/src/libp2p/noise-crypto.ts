@@ -1,4 +1,11 @@
-import { createPublicKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto'
+import {
+  createPrivateKey,
+  createPublicKey,
+  diffieHellman,
+  generateKeyPairSync,
+  type JsonWebKey,
+  type KeyObject,
+} from 'node:crypto'
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
 import { defaultCrypto } from '../vendor/libp2p.ts'
 
@@ -13,10 +20,10 @@ export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
 
   generateX25519KeyPair() {
-    const key = generateKeyPairSync('x25519').privateKey
-    const { x = '', d = '' } = key.export({ format: 'jwk' })
+    const key = generatePrivateKey()
+    const { x = '', d = '' } = key
     const privateKey = Buffer.from(d, 'base64url')
-    privateKeys.set(privateKey, key)
+    privateKeys.set(privateKey, createPrivateKey({ key, format: 'jwk' }))
     return { publicKey: Buffer.from(x, 'base64url'), privateKey }
   },
 
@@ -27,4 +34,15 @@ export const noiseCrypto: ICryptoInterface = {
     const publicKey = createPublicKey({ key: { kty: 'OKP', crv: 'X25519', x }, format: 'jwk' })
     return diffieHellman({ privateKey, publicKey })
   },
+}
+
+/**
+ * Lets the generator export the key. A later `KeyObject.export` can deadlock the thread: it holds the lock of the key while it
+ * allocates, and a garbage collection of the finished generator takes the same lock.
+ */
+function generatePrivateKey(): JsonWebKey {
+  const jwk = { format: 'jwk' }
+  const pair = generateKeyPairSync('x25519', { publicKeyEncoding: jwk, privateKeyEncoding: jwk })
+  // Node's types lack this encoding.
+  return pair.privateKey as unknown as JsonWebKey
 }
