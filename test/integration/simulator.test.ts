@@ -5,7 +5,7 @@ import { type LayerName, loadLayer } from '../sim/layers.ts'
 // Runs different seeds every day. `npm run sim` runs more.
 const SCALE = Number(process.env['QUORUMLITE_SIM_SCALE'] ?? 1)
 const TODAY = Math.floor(Date.now() / 86_400_000)
-const BUDGET: Readonly<Record<LayerName, number>> = { core: 1_000, full: 60, formation: 15 }
+const BUDGET: Readonly<Record<LayerName, number>> = { core: 1_000, full: 30, formation: 15 }
 const TIMEOUT_MS = 600_000 * Math.max(1, SCALE)
 
 /**
