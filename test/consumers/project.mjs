@@ -24,8 +24,10 @@ const ENVIRONMENT = {
 export class Project {
   constructor(folder, packages) {
     this.folder = folder
+    // Yarn 1 installs every resolution, and would miss the tools that the adapters need.
+    const needed = packages.filter(({ manifest }) => !manifest.peerDependencies)
     const tarballs = Object.fromEntries(
-      packages.map(({ name, tarball }) => [name, `file:${tarball}`]),
+      needed.map(({ name, tarball }) => [name, `file:${tarball}`]),
     )
     mkdirSync(folder)
     this.run('npm init --yes')
