@@ -172,7 +172,7 @@ const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  format: fc.constant(2),
+  format: fc.constant(3),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,
