@@ -17,7 +17,8 @@ const REGRESSIONS: Readonly<Record<LayerName, readonly number[]>> = {
   core: [2078452999, 2078457005],
   // A stale read at a node that had not applied the schema yet was reported as a violation.
   full: [73_003, 795_835_972],
-  formation: [],
+  // A lost majority was not reported: after a join, in a joint configuration, and by a learner.
+  formation: [2081250814, 2081251257, 2081251454],
 }
 
 test.each(Object.entries(BUDGET) as [LayerName, number][])(

@@ -86,12 +86,19 @@ export class ReplicaHealth {
   }
 
   #whyNoLeader(): string {
-    const { state, network } = this.#options
-    const { voters } = state.confState
-    const missing = network.peers
-      .filter(({ nodeId }) => voters.includes(nodeId) && !network.isConnected(nodeId))
-      .map(({ nodeId, addresses }) => `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`)
-    if (missing.length === 0 || missing.length * 2 < voters.length) return 'no leader is known yet'
-    return `there is no majority without ${missing.join(', ')}. ${NO_MAJORITY_REMEDY}`
+    const { raft, state, network } = this.#options
+    const { voters, votersOutgoing } = state.confState
+    // A joint configuration needs both majorities.
+    for (const group of [voters, votersOutgoing]) {
+      const missing = network.peers
+        .filter(({ nodeId }) => group.includes(nodeId) && !network.isConnected(nodeId))
+        .map(({ nodeId, addresses }) => `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`)
+      if (missing.length > 0 && missing.length * 2 >= group.length) {
+        return `there is no majority without ${missing.join(', ')}. ${NO_MAJORITY_REMEDY}`
+      }
+    }
+    if (voters.includes(raft.id)) return 'no leader is known yet'
+    // A learner may not know the voters yet. It sends them nothing, so it may not notice that their connections are dead.
+    return `no leader is known yet. If this lasts, the majority may be down. ${NO_MAJORITY_REMEDY}`
   }
 }
