@@ -10,7 +10,7 @@ import { crc32 } from 'node:zlib'
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
 import { ClassicLevel } from 'classic-level'
 import { open } from 'quorumlite'
-import { verifyCommand } from '../../packages/quorumlite/src/cli/commands/verify.ts'
+import { verifyCommand } from '../../packages/quorumlite/src/cli/commands/node/verify.ts'
 import { withRecords } from '../support/node-journal.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { readImage } from '../../../packages/quorumlite/src/cli/commands/load.ts'
+import { readImage } from '../../../packages/quorumlite/src/cli/commands/data/load.ts'
 import { exportToFile } from '../../../packages/quorumlite/src/cli/database-file.ts'
 import { useCluster } from './support.ts'
 

@@ -1,5 +1,5 @@
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
-import { runScript } from '../commands/load.ts'
+import { runScript } from '../commands/data/load.ts'
 
 const CUSTOMERS = 4_000
 const PRODUCTS = 1_000

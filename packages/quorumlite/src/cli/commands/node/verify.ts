@@ -1,6 +1,6 @@
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
-import { text, usage, type Command } from '../command.ts'
-import { table, toJson } from '../output.ts'
+import { text, usage, type Command } from '../../command.ts'
+import { table, toJson } from '../../output.ts'
 
 export const verifyCommand: Command = {
   name: 'verify',

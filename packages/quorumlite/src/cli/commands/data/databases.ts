@@ -1,9 +1,15 @@
 import type { Client, DatabaseInfo, OperationOptions } from '@quorumlite/client'
 import type { SqlValue } from '@quorumlite/wire'
-import { CONNECT_HELP, CONNECT_OPTIONS, usage, type Command, type CommandIo } from '../command.ts'
-import { connectBy } from '../connection.ts'
-import { table, toJson } from '../output.ts'
-import { pagesToMib, parseSize } from '../size.ts'
+import {
+  CONNECT_HELP,
+  CONNECT_OPTIONS,
+  usage,
+  type Command,
+  type CommandIo,
+} from '../../command.ts'
+import { connectBy } from '../../connection.ts'
+import { table, toJson } from '../../output.ts'
+import { pagesToMib, parseSize } from '../../size.ts'
 
 interface Action {
   /** The possible numbers of arguments. */

@@ -6,10 +6,10 @@ import {
   text,
   usage,
   type Command,
-} from '../command.ts'
-import { connectBy } from '../connection.ts'
-import { exportToFile } from '../database-file.ts'
-import { toJson } from '../output.ts'
+} from '../../command.ts'
+import { connectBy } from '../../connection.ts'
+import { exportToFile } from '../../database-file.ts'
+import { toJson } from '../../output.ts'
 
 const MIB = 1 << 20
 

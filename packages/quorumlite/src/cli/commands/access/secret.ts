@@ -1,5 +1,5 @@
 import { createSecretFile, generateSecret } from '@quorumlite/transport'
-import { usage, type Command } from '../command.ts'
+import { usage, type Command } from '../../command.ts'
 
 export const secretCommand: Command = {
   name: 'secret',

@@ -1,9 +1,9 @@
 import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
 import type { Member, NodeStatus, SnapshotProgress, SqlValue } from '@quorumlite/wire'
-import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../command.ts'
-import { connectBy } from '../connection.ts'
-import { table, toJson } from '../output.ts'
-import { pagesToMib, toMib } from '../size.ts'
+import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../../command.ts'
+import { connectBy } from '../../connection.ts'
+import { table, toJson } from '../../output.ts'
+import { pagesToMib, toMib } from '../../size.ts'
 
 export const statusCommand: Command = {
   name: 'status',

@@ -1,8 +1,8 @@
 import { MIGRATION_TIMEOUT_MS } from '@quorumlite/client'
-import { dryRunMigrations, migrate } from '../../migrations/migrate.ts'
-import { type Command, CONNECT_HELP, CONNECT_OPTIONS, count, text, usage } from '../command.ts'
-import { connectBy } from '../connection.ts'
-import { toJson } from '../output.ts'
+import { dryRunMigrations, migrate } from '../../../migrations/migrate.ts'
+import { type Command, CONNECT_HELP, CONNECT_OPTIONS, count, text, usage } from '../../command.ts'
+import { connectBy } from '../../connection.ts'
+import { toJson } from '../../output.ts'
 
 export const migrateCommand: Command = {
   name: 'migrate',

@@ -1,8 +1,8 @@
 import { clusterOf, nodeIdOf } from '@quorumlite/cluster'
 import { requireNode } from './add.ts'
-import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../command.ts'
-import { connectBy } from '../connection.ts'
-import { toJson } from '../output.ts'
+import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../../command.ts'
+import { connectBy } from '../../connection.ts'
+import { toJson } from '../../output.ts'
 
 export const removeCommand: Command = {
   name: 'remove',

@@ -10,13 +10,13 @@ import {
   type Command,
   type CommandIo,
   type OptionValues,
-} from '../command.ts'
-import { connectBy, connectOptions } from '../connection.ts'
-import { table, toJson } from '../output.ts'
-import { historyFile } from '../shell/history.ts'
-import { OUTPUT_MODES, type OutputMode } from '../shell/rendering/output-modes.ts'
-import { READING_VERBS } from '../shell/run-statement.ts'
-import { runShell } from '../shell/shell.ts'
+} from '../../command.ts'
+import { connectBy, connectOptions } from '../../connection.ts'
+import { table, toJson } from '../../output.ts'
+import { historyFile } from '../../shell/history.ts'
+import { OUTPUT_MODES, type OutputMode } from '../../shell/rendering/output-modes.ts'
+import { READING_VERBS } from '../../shell/run-statement.ts'
+import { runShell } from '../../shell/shell.ts'
 
 export const sqlCommand: Command = {
   name: 'sql',

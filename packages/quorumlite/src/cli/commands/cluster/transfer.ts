@@ -1,8 +1,8 @@
 import { clusterOf } from '@quorumlite/cluster'
-import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../command.ts'
+import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../../command.ts'
 import { requireNode } from './add.ts'
-import { connectBy } from '../connection.ts'
-import { toJson } from '../output.ts'
+import { connectBy } from '../../connection.ts'
+import { toJson } from '../../output.ts'
 
 export const transferCommand: Command = {
   name: 'transfer',

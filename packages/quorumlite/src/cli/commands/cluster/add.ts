@@ -1,7 +1,7 @@
 import { clusterOf, nodeIdOf, type NodeReference } from '@quorumlite/cluster'
-import { CONNECT_HELP, CONNECT_OPTIONS, usage, type Command } from '../command.ts'
-import { connectBy } from '../connection.ts'
-import { toJson } from '../output.ts'
+import { CONNECT_HELP, CONNECT_OPTIONS, usage, type Command } from '../../command.ts'
+import { connectBy } from '../../connection.ts'
+import { toJson } from '../../output.ts'
 
 export const addCommand: Command = {
   name: 'add',

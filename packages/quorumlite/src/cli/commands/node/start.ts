@@ -8,8 +8,8 @@ import {
   type Command,
   type CommandIo,
   type OptionValues,
-} from '../command.ts'
-import { toJson } from '../output.ts'
+} from '../../command.ts'
+import { toJson } from '../../output.ts'
 
 export const startCommand: Command = {
   name: 'start',
