@@ -13,6 +13,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'formation',
     'server',
     'server/quotas',
+    'replica/wiring',
     'replica',
     'replica/snapshot',
     'replica/integrity',

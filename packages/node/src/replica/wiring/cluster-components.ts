@@ -1,0 +1,67 @@
+import { HeartbeatMonitor } from '../leadership/heartbeat-monitor.ts'
+import { LeaderActivation } from '../leadership/leader-activation.ts'
+import { LeaderFailureDetector } from '../leadership/leader-failure-detector.ts'
+import { LeaderWaiters } from '../leadership/leader-waiters.ts'
+import { LeadershipTransfer } from '../leadership/leadership-transfer.ts'
+import { StepDown } from '../leadership/step-down.ts'
+import { AdminQueue } from '../membership/admin-queue.ts'
+import { Decommission } from '../membership/decommission.ts'
+import { MembershipChanges } from '../membership/membership-changes.ts'
+import { MembershipReconciler } from '../membership/membership-reconciler.ts'
+import { ReplicaHealth } from '../replica-health.ts'
+import type { ReplicaCore } from './replica-core.ts'
+import type { RequestComponents } from './request-components.ts'
+
+/** Members and leadership. */
+export interface ClusterComponents {
+  readonly membership: MembershipChanges
+  readonly reconciler: MembershipReconciler
+  readonly leadership: LeadershipTransfer
+  readonly leader: LeaderActivation
+  readonly stepDown: StepDown
+  readonly detector: LeaderFailureDetector
+  readonly heartbeats: HeartbeatMonitor
+  readonly leaderWaiters: LeaderWaiters
+  readonly decommission: Decommission
+  readonly health: ReplicaHealth
+}
+
+export function createClusterComponents(core: ReplicaCore & RequestComponents): ClusterComponents {
+  const { nodeId, options, network, state, raft, loop, clock, random, timing, limits } = core
+  const { writes, messages, databases, shutdown, onFailure } = core
+  const { electionTimeoutMs, tickMs } = timing
+  const admin = { ...core, queue: new AdminQueue(clock) }
+  const membership = new MembershipChanges(admin)
+  const reconciler = new MembershipReconciler({
+    raft,
+    state,
+    network,
+    membership,
+    clock,
+    electionTimeoutMs,
+    peers: options.peers,
+    size: options.size,
+    joinExpiryMs: limits.joinExpiryMs,
+  })
+  const leadership = new LeadershipTransfer(admin)
+  const leader = new LeaderActivation(raft, state, writes, databases)
+  const stepDown = new StepDown({ ...core, leadership, electionTimeoutMs, tickMs })
+  const detector = new LeaderFailureDetector(raft, clock, random, loop)
+  const heartbeats = new HeartbeatMonitor({ raft, messages, detector, clock, timing })
+  const leaderWaiters = new LeaderWaiters(raft, clock)
+  const decommission = new Decommission(nodeId, state, network, clock, onFailure)
+  const health = new ReplicaHealth(core)
+  shutdown.add(() => detector.stop())
+  return {
+    membership,
+    reconciler,
+    leadership,
+    leader,
+    stepDown,
+    detector,
+    heartbeats,
+    leaderWaiters,
+    decommission,
+    health,
+  }
+}

@@ -1,0 +1,166 @@
+import { type PublishedIndex, SqlClient } from '@quorumlite/sql'
+import { encodeRaftFrames } from '@quorumlite/wire'
+import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
+import { ReadConsistency } from '../reads/read-consistency.ts'
+import { describeStatus } from '../replica-status.ts'
+import { FOUNDING_TERM, type Replica } from '../replica.ts'
+import { Shutdown } from '../shutdown.ts'
+import { createClusterComponents, type ClusterComponents } from './cluster-components.ts'
+import { createPageComponents, type PageComponents } from './page-components.ts'
+import { restoreCore, type ReplicaCore } from './replica-core.ts'
+import type { ReplicaOptions } from './replica-options.ts'
+import { createRequestComponents, type RequestComponents } from './request-components.ts'
+
+type Components = ReplicaCore & RequestComponents & ClusterComponents & PageComponents
+
+/**
+ * Opens one Raft group on this node: restores the last checkpoint, replays the log and connects the peers. `Replica.start` has to be
+ * called afterwards. Every object is complete when its constructor returns, and uses only those that are built before it.
+ * @throws the cause if the state on disk cannot be restored
+ */
+export async function openReplica(options: ReplicaOptions): Promise<Replica> {
+  const sql = new SqlClient(options.sqlPort)
+  const shutdown = new Shutdown(sql, options.onFailure)
+  try {
+    return await Promise.race([shutdown.failed, open(options, sql, shutdown)])
+  } catch (cause) {
+    await shutdown.stop()
+    throw cause
+  }
+}
+
+async function open(options: ReplicaOptions, sql: SqlClient, shutdown: Shutdown): Promise<Replica> {
+  const core = await restoreCore(options, sql, shutdown)
+  const withRequests = { ...core, ...createRequestComponents(core) }
+  const withCluster = { ...withRequests, ...createClusterComponents(withRequests) }
+  const components = { ...withCluster, ...createPageComponents(withCluster) }
+  await replayLog(components)
+  await connectPeers(components)
+  await components.diskSpace.start()
+  return createReplica(components)
+}
+
+/** Starts the Ready loop. Resolves when the databases are consistent and published. */
+async function replayLog(components: Components): Promise<void> {
+  const { sql, state, published, recovery, loop, wake, group, network } = components
+  const { proposals, writes, readIndexes, leader, leaderWaiters, applier, snapshots } = components
+  sql.on('batchEnd', wake)
+  loop.start({
+    propose: () => {
+      leader.endIfLost()
+      proposals.flush()
+      readIndexes.flush()
+    },
+    expectsEntries: () => writes.isBusy,
+    onSoftState: () => {
+      leader.endIfLost()
+      leaderWaiters.refresh()
+      components.health.refresh()
+    },
+    send: (to, messages) => {
+      for (const frame of encodeRaftFrames({ group, messages })) network.send(to, frame)
+    },
+    sendSnapshot: (message) => snapshots.send(message),
+    apply: (entries) => applier.apply(entries),
+    whenApplied: (acknowledge) => applier.whenApplied(acknowledge),
+    onReadStates: (states) => {
+      if (readIndexes.onReadStates(states)) wake()
+    },
+    onDroppedReads: (contexts) => readIndexes.onDroppedReads(contexts),
+    install: (snapshot, hardState) => {
+      applier.clear()
+      return snapshots.install(snapshot, hardState)
+    },
+  })
+  recovery.checkFinished(state)
+  await recovery.finished
+  // If the SQL worker finds corruption instead, the node fails.
+  await whenPublished(published, state.appliedIndex)
+}
+
+async function connectPeers(components: Components): Promise<void> {
+  const { network, raft, shutdown, messages, snapshots, detector, decommission } = components
+  components.onMembersChanged()
+  await network.connect({
+    onFrame: (peer, frame) => {
+      if (!shutdown.hasBegun) messages.onFrame(peer, frame)
+    },
+    onConnected: () => {
+      // A new cluster need not wait for an election timeout. Only one founder campaigns, so that the votes are not split.
+      if (raft.term !== FOUNDING_TERM || components.state.confState.voters[0] !== raft.id) return
+      raft.campaign()
+      components.wake()
+    },
+    onDisconnected: (peer) => {
+      raft.reportUnreachable(peer)
+      snapshots.onDisconnected(peer)
+    },
+    onProcessGone: (peer) => detector.suspect(peer),
+    onRefused: (peer, error) => {
+      if (error.code === 'REMOVED') decommission.onRefused(peer)
+      else if (error.code === 'STORAGE_ID_MISMATCH') shutdown.fail(error)
+    },
+  })
+}
+
+function createReplica(components: Components): Replica {
+  const { options, clock, sql, shutdown, messages, snapshots, databases, checkpointer } = components
+  const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
+  const reads = new ReadConsistency({
+    ...components,
+    stalenessMs: () => messages.stalenessMs,
+    outOfService: () => databases.corruption,
+    whenLoaded: (run) => snapshots.whenLoaded(run),
+  })
+  const sources = { ...components, memory }
+  return {
+    ...components,
+    reads,
+    memory,
+    get outOfService() {
+      return databases.corruption
+    },
+    status: ({ withoutDatabases = false } = {}) => describeStatus(sources, withoutDatabases),
+    start: () => Promise.race([shutdown.failed, start(components)]),
+    checkpoint: () => checkpointer.checkpoint(),
+    beforeClose: (close) => shutdown.add(close),
+    stop: () => shutdown.stop(),
+  }
+}
+
+async function start(components: Components): Promise<void> {
+  const { nodeId, raft, state, published, serving, repair, scrubber, shutdown } = components
+  serving.hasBegun = true
+  repair.start()
+  scrubber.start()
+  tick(components)
+  const { voters } = state.confState
+  // No other node can win an election.
+  if (voters.length === 1 && voters.includes(nodeId)) raft.campaign()
+  await whenPublished(published, raft.commit)
+  // A removed node runs only until the others know of the removal. `Decommission` ends it.
+  if (state.members.isRemoved(nodeId)) await shutdown.failed
+}
+
+/** Runs periodic work, now and at each interval. If the process was paused, there is one tick afterwards, not many. */
+function tick(components: Components): void {
+  const { options, clock, raft, checkpointer, stepDown, decommission, shutdown } = components
+  if (shutdown.hasBegun) return
+  const failure = options.storageFailure()
+  if (failure) return shutdown.fail(failure)
+  clock.setTimer(options.timing.tickMs, () => tick(components))
+  raft.tick()
+  components.heartbeats.tick()
+  checkpointer.tick()
+  stepDown.tick()
+  decommission.tick()
+  components.reconciler.tick()
+  components.health.refresh()
+  components.readIndexes.expire()
+  components.published.expire(clock.nowMs())
+  components.wake()
+}
+
+function whenPublished(published: PublishedIndex, index: number): Promise<void> {
+  return new Promise((resolve) => published.whenPublished(index, resolve))
+}

@@ -1,0 +1,100 @@
+import { RawNode, type RaftStorage } from '@quorumlite/raft'
+import { PublishedIndex, type SqlClient, type Started } from '@quorumlite/sql'
+import { MESSAGE_BYTES_MAX, PEER_QUEUE_BYTES_MAX, failureToError } from '@quorumlite/wire'
+import type { NodeEventListener } from '../../api/events.ts'
+import { Checkpointer } from '../checkpoint/checkpointer.ts'
+import { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
+import { LogRetention } from '../checkpoint/log-retention.ts'
+import { Recovery } from '../checkpoint/recovery.ts'
+import { ReadyLoop } from '../raft/ready-loop.ts'
+import { FIRST_GROUP } from '../replica.ts'
+import type { Shutdown } from '../shutdown.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { ReplicaOptions } from './replica-options.ts'
+
+/** What all other components of a replica build on. */
+export interface ReplicaCore extends ReplicaOptions {
+  readonly options: ReplicaOptions
+  readonly group: number
+  readonly sql: SqlClient
+  readonly state: StateMachine
+  readonly raft: RawNode
+  readonly loop: ReadyLoop
+  readonly published: PublishedIndex
+  readonly loader: EvictedDatabaseLoader
+  readonly blank: Started
+  readonly recovery: Recovery
+  readonly retention: LogRetention
+  readonly checkpointer: Checkpointer
+  readonly databases: DatabaseAvailability
+  readonly shutdown: Shutdown
+  readonly startMs: number
+  readonly serving: { hasBegun: boolean }
+  /** Starts a turn of the Ready loop. */
+  readonly wake: () => void
+  /** Fails the replica. */
+  readonly onFailure: (cause: unknown) => void
+}
+
+/** Loads the last checkpoint, with its pages into the SQL worker, and a Raft node that continues from there. */
+export async function restoreCore(
+  options: ReplicaOptions,
+  sql: SqlClient,
+  shutdown: Shutdown,
+): Promise<ReplicaCore> {
+  const { storage, clock, limits } = options
+  const onFailure = shutdown.fail
+  const startMs = clock.nowMs()
+  // Peers can only help a node that serves requests: `Repair` handles corruption from then on.
+  const serving = { hasBegun: false }
+  sql.on('corruption', ({ failure }) => {
+    if (!serving.hasBegun) onFailure(failureToError(failure))
+  })
+  sql.on('sqlFailed', ({ failure }) => onFailure(failureToError(failure)))
+  sql.on('workerExited', ({ cause }) => onFailure(cause))
+  const started = new Promise<Started>((resolve) => sql.on('started', resolve))
+  const published = new PublishedIndex(0)
+  sql.on('applied', ({ index }) => published.advance(index))
+  const loader = new EvictedDatabaseLoader(storage, sql, onFailure)
+  const blank = await started
+  const recovery = new Recovery(storage, sql)
+  const state = recovery.readState(options.clusterId)
+  const unfinished = await recovery.loadPages(state, options.onProgress)
+  options.onApplied(state)
+  sql.send({ kind: 'markApplied', index: state.appliedIndex })
+  const raft = createRaftNode(options, recovery.log, state.appliedIndex)
+  const loop = new ReadyLoop(raft, storage, clock, onFailure)
+  const retention = new LogRetention(storage, raft, clock, limits)
+  const core = { ...options, group: FIRST_GROUP, sql, state, raft, loop, published, onFailure }
+  const checkpointer = new Checkpointer({ ...core, retention })
+  await checkpointer.adopt(unfinished)
+  const databases = new DatabaseAvailability(checkpointer)
+  const restored = { loader, blank, recovery, retention, checkpointer, databases }
+  const wake = (): void => loop.wake()
+  const onEvent: NodeEventListener = (event) => {
+    if (!shutdown.hasBegun) options.onEvent(event)
+  }
+  shutdown.add(() => loop.stop())
+  return { ...core, ...restored, options, shutdown, serving, startMs, wake, onEvent }
+}
+
+function createRaftNode(
+  { nodeId, random, timing, limits }: ReplicaOptions,
+  storage: RaftStorage,
+  applied: number,
+): RawNode {
+  return new RawNode({
+    id: nodeId,
+    storage,
+    random: () => random.next(),
+    applied,
+    electionTicks: Math.round(timing.electionTimeoutMs / timing.tickMs),
+    heartbeatTicks: Math.max(1, Math.round(timing.heartbeatMs / timing.tickMs)),
+    maxUncommittedBytes: limits.uncommittedBytesMax,
+    deferCommits: true,
+    maxBytesPerMessage: MESSAGE_BYTES_MAX,
+    // Entries in flight have to fit into the peer's outbox. Otherwise a peer that catches up would lose them repeatedly.
+    maxInflightBytes: PEER_QUEUE_BYTES_MAX / 2,
+  })
+}
