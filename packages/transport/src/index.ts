@@ -8,12 +8,16 @@ export {
   acceptHandshake,
   type AcceptOptions,
   type Credential,
+  type FindToken,
   type HandshakeResult,
   type HandshakeSide,
   initiateHandshake,
   type InitiateOptions,
 } from './handshake/handshake.ts'
 export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './handshake/relay.ts'
+export { ScramKeys, tokenIdOf } from './handshake/scram.ts'
+export { type KeySource, looksLikeKey } from './keys/generated-key.ts'
+export { generateToken, loadToken } from './keys/token.ts'
 export type { Identity } from './libp2p/identity.ts'
 export { createIdentity, loadOrCreateIdentity, openLibp2pTransport } from './libp2p/load-libp2p.ts'
 export * from './limits.ts'

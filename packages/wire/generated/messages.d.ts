@@ -6396,6 +6396,9 @@ export namespace quorumlite {
         /** Proof mac. */
         mac: Uint8Array;
 
+        /** Proof tokenId. */
+        tokenId: string;
+
         /**
          * Encodes the specified Proof message. Does not implicitly {@link quorumlite.Proof.verify|verify} messages.
          * @param message Proof message or plain object to encode
@@ -6422,6 +6425,9 @@ export namespace quorumlite {
 
             /** Proof mac */
             mac?: (Uint8Array|null|undefined);
+
+            /** Proof tokenId */
+            tokenId?: (string|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -9913,6 +9913,7 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         Proof.prototype.mac = $util.newBuffer([]);
+        Proof.prototype.tokenId = "";
 
         Proof.encode = function (message, writer, _depth) {
             if (!writer)
@@ -9923,6 +9924,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 throw $Error("max depth exceeded");
             if (message.mac != null && $Object.hasOwnProperty.call(message, "mac") && message.mac.length)
                 writer.uint32(10).bytes(message.mac);
+            if (message.tokenId != null && $Object.hasOwnProperty.call(message, "tokenId") && message.tokenId !== "")
+                writer.uint32(402).string(message.tokenId);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9963,6 +9966,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.mac = value;
                         else
                             delete message.mac;
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.tokenId = value;
+                        else
+                            delete message.tokenId;
                         continue;
                     }
                 }

@@ -17,9 +17,10 @@
 // - The responder sends a proof only after it has verified that of the initiator.
 // - Each side sends its ids only after it has verified the proof of the other.
 // All other frames are authenticated by the peer id.
+//
+// With a token instead of the secret, the two proofs are the ClientProof and the ServerSignature of SCRAM (scram.ts).
 
 import assert from 'node:assert'
-import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
   encodeHandshakeFrame,
   negotiate,
@@ -27,11 +28,14 @@ import {
   OWN_VERSIONS,
   QuorumliteError,
   FRAME_BYTES_MAX,
+  type Proof,
+  type TokenVerifier,
 } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
 import type { Channel } from '../transport.ts'
 import { exchange, expectFrame, type FrameExchange } from './frame-exchange.ts'
+import { hmac, isClientProof, isSameMac, type ScramKeys } from './scram.ts'
 
 /** The identity that one side claims. */
 export interface HandshakeSide {
@@ -49,6 +53,20 @@ export interface Credential {
   readonly key: Uint8Array
 }
 
+export interface TokenCredential {
+  readonly role: string
+  readonly token: ScramKeys
+}
+
+/**
+ * Resolves with the verifier of the token with this id, if the token is valid and `isProven` accepts the verifier. `id` is any text
+ * that a stranger has sent, and an error is sent to the stranger.
+ */
+export type FindToken = (
+  id: string,
+  isProven: (verifier: TokenVerifier) => boolean,
+) => Promise<TokenVerifier | undefined>
+
 /** The proven identity of the other side. */
 export interface HandshakeResult {
   readonly remote: HandshakeSide & { readonly peerId: string }
@@ -56,6 +74,8 @@ export interface HandshakeResult {
   readonly version: number
   /** The role of the credential that the initiator proved. */
   readonly role: string
+  /** For the responder: set if the initiator has proven a token. */
+  readonly tokenId?: string
 }
 
 export interface HandshakeOptions {
@@ -71,12 +91,14 @@ export interface HandshakeOptions {
 }
 
 export interface InitiateOptions extends HandshakeOptions {
-  readonly credential: Credential
+  readonly credential: Credential | TokenCredential
 }
 
 export interface AcceptOptions extends HandshakeOptions {
   /** The initiator has to prove one of them. */
   readonly credentials: readonly Credential[]
+  /** Without it, all tokens are refused. */
+  readonly findToken?: FindToken | undefined
 }
 
 /**
@@ -103,10 +125,10 @@ export async function initiateHandshake(
       initiatorHello: own,
       responderHello: received.bytes,
     }
-    const mac = proofOf(credential.key, 'initiator', transcript)
-    frames.sendFrame({ kind: 'proof', value: { mac } })
+    frames.sendFrame({ kind: 'proof', value: initiatorProof(credential, transcript) })
     const proof = expectFrame((await frames.receive()).frame, 'proof')
-    if (!isProof(proof.mac, credential.key, 'responder', transcript)) {
+    const key = 'key' in credential ? credential.key : credential.token.verifier.serverKey
+    if (!isSameMac(proof.mac, hmac(key, messageOf('responder', transcript)))) {
       throw new QuorumliteError(
         'AUTHENTICATION_FAILED',
         `peer ${channel.remotePeer} accepts our secret without knowing it`,
@@ -151,22 +173,14 @@ export async function acceptHandshake(
       responderHello: own,
     }
     const proof = expectFrame((await frames.receive()).frame, 'proof')
-    const credential = options.credentials.find(({ key }) =>
-      isProof(proof.mac, key, 'initiator', transcript),
-    )
-    if (credential === undefined) {
-      throw new QuorumliteError(
-        'AUTHENTICATION_FAILED',
-        `peer ${channel.remotePeer} does not know the secret`,
-      )
-    }
-    const mac = proofOf(credential.key, 'responder', transcript)
+    const { key, ...proven } = await verifyInitiator(proof, transcript, options)
+    const mac = hmac(key, messageOf('responder', transcript))
     frames.sendFrame({ kind: 'proof', value: { mac } })
     frames.sendFrame({ kind: 'identity', value: side })
     const result = {
       remote: await receiveIdentity(channel, frames),
       version,
-      role: credential.role,
+      ...proven,
     }
     checkAdmission(result, options)
     channel.limitFrames(FRAME_BYTES_MAX)
@@ -186,12 +200,36 @@ interface Transcript {
   readonly responderHello: Uint8Array
 }
 
-function proofOf(
-  key: Uint8Array,
-  label: 'initiator' | 'responder',
+function initiatorProof(credential: InitiateOptions['credential'], transcript: Transcript): Proof {
+  const message = messageOf('initiator', transcript)
+  if ('key' in credential) return { mac: hmac(credential.key, message) }
+  return { mac: credential.token.clientProof(message), tokenId: credential.token.id }
+}
+
+/** Returns what the initiator has proven, and the key for the proof of the responder. */
+async function verifyInitiator(
+  { mac, tokenId }: Proof,
   transcript: Transcript,
-): Uint8Array {
-  const mac = createHmac('sha256', key)
+  { credentials, findToken }: AcceptOptions,
+): Promise<Credential & Pick<HandshakeResult, 'tokenId'>> {
+  const message = messageOf('initiator', transcript)
+  if (tokenId === undefined) {
+    const credential = credentials.find(({ key }) => isSameMac(mac, hmac(key, message)))
+    if (credential) return credential
+    throw new QuorumliteError(
+      'AUTHENTICATION_FAILED',
+      `peer ${transcript.initiatorPeer} does not know the secret`,
+    )
+  }
+  const verifier = await findToken?.(tokenId, (each) => isClientProof(mac, each, message))
+  if (verifier) return { role: 'token', key: verifier.serverKey, tokenId }
+  throw new QuorumliteError('AUTHENTICATION_FAILED', 'the token was not accepted', {
+    hint: 'It is unknown, revoked, expired, or of another cluster. Ask an administrator for a new one.',
+  })
+}
+
+/** What the proof of one side covers. */
+function messageOf(label: 'initiator' | 'responder', transcript: Transcript): Uint8Array {
   const parts = [
     `quorumlite handshake ${label}`,
     transcript.protocol,
@@ -200,24 +238,15 @@ function proofOf(
     transcript.initiatorHello,
     transcript.responderHello,
   ]
-  for (const part of parts) {
-    const bytes = typeof part === 'string' ? Buffer.from(part) : part
-    // The length prefix keeps the parts separate.
-    const length = Buffer.alloc(4)
-    length.writeUInt32LE(bytes.byteLength)
-    mac.update(length).update(bytes)
-  }
-  return mac.digest()
-}
-
-function isProof(
-  mac: Uint8Array,
-  key: Uint8Array,
-  label: 'initiator' | 'responder',
-  transcript: Transcript,
-): boolean {
-  const expected = proofOf(key, label, transcript)
-  return mac.byteLength === expected.byteLength && timingSafeEqual(mac, expected)
+  return Buffer.concat(
+    parts.flatMap((part) => {
+      const bytes = typeof part === 'string' ? Buffer.from(part) : part
+      // The length prefix keeps the parts separate.
+      const length = Buffer.alloc(4)
+      length.writeUInt32LE(bytes.byteLength)
+      return [length, bytes]
+    }),
+  )
 }
 
 function encodeHello({ random }: HandshakeOptions): Uint8Array {

@@ -33,7 +33,10 @@ const FRAMES: {
     versionMin: readNumber(value.versionMin),
     nonce: exactly(readBytes(value.nonce), NONCE_BYTES, 'a nonce'),
   }),
-  proof: (value) => ({ mac: exactly(readBytes(value.mac), MAC_BYTES, 'a proof') }),
+  proof: (value) => ({
+    mac: exactly(readBytes(value.mac), MAC_BYTES, 'a proof'),
+    ...(value.tokenId && { tokenId: value.tokenId }),
+  }),
   identity: (value) => ({
     clusterId: readBytes(value.clusterId),
     nodeId: readNumber(value.nodeId),

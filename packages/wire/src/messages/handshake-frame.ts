@@ -25,6 +25,14 @@ export interface Hello {
 /** HMAC-SHA256, keyed by the secret. */
 export interface Proof {
   readonly mac: Uint8Array
+  /** Set if the initiator proves a token. `mac` is then the ClientProof of SCRAM. */
+  readonly tokenId?: string
+}
+
+/** What the cluster stores of a token (RFC 5802). It verifies a proof, but cannot make one. Each key has 32 bytes. */
+export interface TokenVerifier {
+  readonly storedKey: Uint8Array
+  readonly serverKey: Uint8Array
 }
 
 /** Sent only to a side that has proven the secret. */

@@ -7,6 +7,7 @@ import {
   withoutPeer,
   type Peer,
   type Channel,
+  type FindToken,
   type HandshakeResult,
   type HandshakeSide,
   type PeerConnectionsOptions,
@@ -159,14 +160,15 @@ export class PeerNetwork {
     return channel
   }
 
-  /** Has a client or node at the other end of an incoming stream prove the cluster secret. Rejects, having closed it, if it fails. */
-  async admit(channel: Channel): Promise<void> {
+  /** Has the other end of an incoming stream prove the cluster secret, or with `findToken` a token. Rejects, having closed it, if it fails. */
+  async admit(channel: Channel, findToken?: FindToken): Promise<HandshakeResult> {
     const { transport, self, key, clock, random } = this.#options
-    await acceptHandshake(channel, {
+    return acceptHandshake(channel, {
       clock,
       random,
       localPeer: transport.peerId,
       side: self,
+      findToken,
       credentials: [{ role: 'member', key }],
       admit: ({ remote }) => {
         if (remote.nodeId > 0 && this.#members.isRemoved(remote.nodeId)) {

@@ -1,0 +1,76 @@
+// The text form of secrets and tokens: a prefix, 32 random bytes and a checksum.
+//
+// A stranger that answers at the address of a node receives a proof, and can test guesses against it offline. So only generated
+// keys are accepted. Their checksum tells them from chosen phrases and from damaged copies.
+
+import { createHash } from 'node:crypto'
+import { isUint8Array } from 'node:util/types'
+import type { Random } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { readPrivateFile } from '../private-file.ts'
+
+const RANDOM_BYTES = 32
+const CHECKSUM_BYTES = 4
+/** A key of any kind. */
+const KEY_TEXT = /^\s*ql[a-z]_[\w-]{40,}\s*$/
+
+export interface KeyKind {
+  /** Lets people and secret scanners recognise a key. */
+  readonly prefix: string
+  /** For error messages. */
+  readonly name: string
+  /** Where to get a valid one. */
+  readonly hint: string
+}
+
+/** The text of a key, its UTF-8 bytes, or a file that holds it. */
+export type KeySource = string | Uint8Array | { readonly file: string }
+
+export function generateKey(kind: KeyKind, random: Random): string {
+  return format(kind, random.bytes(RANDOM_BYTES))
+}
+
+/** Whether a text looks like a secret or token, and so must not be repeated in an error. */
+export function looksLikeKey(text: string): boolean {
+  return KEY_TEXT.test(text)
+}
+
+/** @throws QuorumliteError INVALID_ARGUMENT if `generateKey` did not make it, or the file is missing or open to others */
+export async function loadKey(kind: KeyKind, source: KeySource): Promise<Uint8Array> {
+  const { name, hint } = kind
+  if (typeof source === 'string' || isUint8Array(source)) return parse(kind, source, `the ${name}`)
+  // An environment variable that is not set arrives here as undefined.
+  if (typeof source?.file !== 'string') {
+    throw new QuorumliteError('INVALID_ARGUMENT', `the ${name} has to be text, bytes or { file }`)
+  }
+  if (looksLikeKey(source.file)) {
+    throw new QuorumliteError(
+      'INVALID_ARGUMENT',
+      `the ${name} was given instead of the name of its file`,
+      {
+        hint: 'Write it to a file with mode 600.',
+      },
+    )
+  }
+  const bytes = await readPrivateFile(source.file)
+  if (bytes === undefined) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `there is no ${name} file ${source.file}`, {
+      hint,
+    })
+  }
+  return parse(kind, bytes, `the ${name} in ${source.file}`)
+}
+
+function parse(kind: KeyKind, key: string | Uint8Array, what: string): Uint8Array {
+  const { prefix, name, hint } = kind
+  const text = Buffer.from(key).toString('utf8').trim()
+  const bytes = Buffer.from(text.slice(prefix.length), 'base64url').subarray(0, RANDOM_BYTES)
+  if (text === format(kind, bytes)) return new TextEncoder().encode(text)
+  const fault = text.startsWith(prefix) ? 'is incomplete or damaged' : `is not a generated ${name}`
+  throw new QuorumliteError('INVALID_ARGUMENT', `${what} ${fault}`, { hint })
+}
+
+function format({ prefix }: KeyKind, bytes: Uint8Array): string {
+  const checksum = createHash('sha256').update(bytes).digest().subarray(0, CHECKSUM_BYTES)
+  return prefix + Buffer.concat([bytes, checksum]).toString('base64url')
+}

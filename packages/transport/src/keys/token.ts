@@ -1,0 +1,21 @@
+// Tokens of clients. The cluster stores only their verifiers.
+
+import { type Random, systemRandom } from '@quorumlite/runtime'
+import { ScramKeys } from '../handshake/scram.ts'
+import { generateKey, type KeyKind, type KeySource, loadKey } from './generated-key.ts'
+
+const TOKEN: KeyKind = {
+  prefix: 'qlt_',
+  name: 'token',
+  hint: 'A token begins with qlt_. An administrator creates one with `quorumlite token create`.',
+}
+
+/** Returns a new token, which no cluster knows yet. */
+export function generateToken(random: Random = systemRandom): string {
+  return generateKey(TOKEN, random)
+}
+
+/** The keys for the handshake. @throws QuorumliteError INVALID_ARGUMENT as `loadSecret` */
+export async function loadToken(source: KeySource): Promise<ScramKeys> {
+  return new ScramKeys(await loadKey(TOKEN, source))
+}
