@@ -87,7 +87,7 @@ function expectNamed(
 const refusalsOfRows = (change: (rows: Rows) => Promise<void>): ReturnType<typeof refusalsOf> =>
   refusalsOf((copy) => withRows(copy, change))
 
-const OLDER_AND_NEWER = [1, 4]
+const OLDER_AND_NEWER = [1, 5]
 
 describe.each(OLDER_AND_NEWER)('format %i', (format) => {
   test.each(Object.keys(KINDS) as Kind[])('of a %s', async (kind) => {
@@ -106,7 +106,7 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       const key = (await keysOf(rows, 'checkpoint'))[0]!
       const row = (await rows.get(key))!
       const at = 36 + new DataView(row.buffer, row.byteOffset).getUint32(32, true)
-      expect([row[at], row[at + 1]]).toEqual([0x08, 3])
+      expect([row[at], row[at + 1]]).toEqual([0x08, 4])
       row[at + 1] = format
       await rows.put(key, seal(key, row))
     })

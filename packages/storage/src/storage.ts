@@ -51,6 +51,8 @@ export interface NodeIdentity {
   readonly members: readonly KnownMember[]
   /** The first members of the cluster, if this node is one of them. */
   readonly founders?: readonly Member[]
+  /** With `founders`: the cluster version of the first checkpoint. Absent: 1. */
+  readonly foundingVersion?: number
 }
 
 /** The replicated state at one log index, without the pages. */

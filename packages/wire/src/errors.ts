@@ -54,6 +54,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Upgrade the older side. The two have no common protocol version.',
   },
+  UPGRADE_REQUIRED: {
+    retryable: false,
+    hint: 'Finish the upgrade of all nodes. `quorumlite status` shows which ones hold the cluster version back.',
+  },
   AUTHENTICATION_FAILED: {
     retryable: false,
     hint: 'Use the secret of this cluster. The two sides have different ones.',
@@ -348,7 +352,7 @@ export function limitExceeded(
 export function unknownFormat(
   what: string,
   found: number | string,
-  known: number,
+  known: number | string,
 ): QuorumliteError {
   return new QuorumliteError(
     'FORMAT_VERSION',

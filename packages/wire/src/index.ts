@@ -44,7 +44,6 @@ export {
   decodeReplicatedState,
   encodeMemberChange,
   encodeReplicatedState,
-  REPLICATED_STATE_FORMAT,
 } from './codecs/state-codec.ts'
 export {
   canCoalesce,

@@ -1,9 +1,29 @@
-import { malformed, QuorumliteError } from './errors.ts'
+import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
+import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 2
+export const PROTOCOL_VERSION = 3
 /** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 2
+
+/** The formats that all members of a cluster have to understand. */
+export interface ClusterFormats {
+  /** Members speak at least this protocol version. Clients may speak an older one. */
+  readonly protocol: number
+  /** The format in which the replicated state is written. */
+  readonly stateFormat: number
+}
+
+/** From cluster version 1 on. Released rows never change. */
+const CLUSTER_FORMATS: readonly ClusterFormats[] = [
+  { protocol: 2, stateFormat: 3 },
+  { protocol: 3, stateFormat: 4 },
+]
+
+/** The highest cluster version of this code. */
+export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length
+/** The version of nodes and directories that state none. */
+export const FIRST_CLUSTER_VERSION = 1
 
 export interface VersionRange {
   readonly version: number
@@ -32,3 +52,96 @@ export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS
     { hint: `Upgrade ${older}.` },
   )
 }
+
+/** @throws QuorumliteError FORMAT_VERSION if this code does not know the version */
+export function formatsOf(clusterVersion: number): ClusterFormats {
+  const formats = CLUSTER_FORMATS[clusterVersion - FIRST_CLUSTER_VERSION]
+  if (formats) return formats
+  const message = `the cluster has version ${clusterVersion}; this node supports up to ${CLUSTER_VERSION}`
+  throw new QuorumliteError('FORMAT_VERSION', message)
+}
+
+/** @throws QuorumliteError FORMAT_VERSION if this code does not know the format */
+export function clusterVersionOfState(format: number): number {
+  const known = CLUSTER_FORMATS.map(({ stateFormat }) => stateFormat)
+  if (known.includes(format)) return known.indexOf(format) + FIRST_CLUSTER_VERSION
+  throw unknownFormat('the replicated state', format, known.join(' or '))
+}
+
+/**
+ * Guards a feature that puts something into the log which older nodes cannot apply. The leader calls it before it proposes.
+ *
+ * @throws QuorumliteError UPGRADE_REQUIRED
+ */
+export function requireClusterVersion(
+  { clusterVersion }: { readonly clusterVersion: number },
+  required: number,
+  feature: string,
+): void {
+  if (clusterVersion >= required) return
+  const message = `cluster version ${required} is required for ${feature}, and the cluster has version ${clusterVersion}`
+  throw new QuorumliteError('UPGRADE_REQUIRED', message)
+}
+
+/** The error for a node that speaks `protocol`, if that is too old for a member. */
+export function refuseOutdatedNode(
+  clusterVersion: number,
+  protocol: number,
+): QuorumliteError | undefined {
+  const required = formatsOf(clusterVersion).protocol
+  if (protocol >= required) return undefined
+  return new QuorumliteError(
+    'PROTOCOL_VERSION',
+    `the node is too old for cluster version ${clusterVersion}: it speaks protocol ${protocol}, members need ${required}`,
+    {
+      hint: 'Run the same release of quorumlite as the other members. The cluster version cannot be lowered.',
+    },
+  )
+}
+
+/**
+ * A node closes the stream at a request that it does not know, which fails all other requests on it.
+ *
+ * @throws QuorumliteError UPGRADE_REQUIRED if a node that speaks `protocol` does not know the request
+ */
+export function requireKnownRequest(
+  body: ClientRequestBody,
+  protocol: number,
+  nodeId: number,
+): void {
+  if (protocol === PROTOCOL_VERSION) return
+  const kind = body.kind === 'write' ? body.value.operation.kind : body.kind
+  if (REQUESTS_OF_PROTOCOL_2.has(kind)) return
+  const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
+  throw new QuorumliteError('UPGRADE_REQUIRED', message)
+}
+
+const REQUESTS_OF_PROTOCOL_2 = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
+  'openSession',
+  'keepSessions',
+  'closeSession',
+  'query',
+  'begin',
+  'step',
+  'commit',
+  'rollback',
+  'outcome',
+  'cancel',
+  'listDatabases',
+  'status',
+  'join',
+  'changeRole',
+  'removeNode',
+  'transferLeadership',
+  'importChunk',
+  'waitFor',
+  'export',
+  'grantCredit',
+  'execute',
+  'createDatabase',
+  'dropDatabase',
+  'copyDatabase',
+  'import',
+  'executeUploaded',
+  'setSizeLimit',
+])

@@ -142,6 +142,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
     keepSessions,
     closeSession,
     notExecuted: fc.record({ request }),
+    raiseClusterVersion: fc.record({ version: uint32 }),
     createDatabase: fc.record({
       name: text,
       page1: bytes,
@@ -172,7 +173,7 @@ const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  format: fc.constant(3),
+  clusterVersion: fc.constantFrom(1, 2),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,

@@ -26,6 +26,7 @@ const nodeDescription: Arbitrary<wire.NodeDescription> = fc.record({
   self: arbitrary.member,
   clusterId: arbitrary.text,
   founders: fc.array(arbitrary.member, { maxLength: 5 }),
+  foundingVersion: fc.integer({ min: 1 }),
 })
 
 export const CODECS: readonly Codec[] = [

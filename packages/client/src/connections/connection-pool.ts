@@ -205,7 +205,7 @@ export class ConnectionPool {
   ): Promise<NodeConnection> {
     const { clock } = this.#options
     const connections = route === 'direct' ? this.#connections : this.#relayed
-    const nodeId = await this.#handshake(channel, address)
+    const { nodeId, protocol } = await this.#handshake(channel, address)
     if (this.#closing.signal.aborted) {
       channel.abort(closed())
       throw closed()
@@ -219,7 +219,7 @@ export class ConnectionPool {
     const onSilent = (silent: NodeConnection): void => {
       for (const listener of this.#silenceListeners) listener(silent)
     }
-    const connection = new NodeConnection({ channel, nodeId, address, clock, onSilent })
+    const connection = new NodeConnection({ channel, nodeId, address, protocol, clock, onSilent })
     connections.set(nodeId, connection)
     connection.onClosed(() => {
       if (connections.get(nodeId) === connection) connections.delete(nodeId)
@@ -227,10 +227,12 @@ export class ConnectionPool {
     return connection
   }
 
-  /** Returns the node's id. */
-  async #handshake(channel: Channel, address: string): Promise<number> {
+  async #handshake(
+    channel: Channel,
+    address: string,
+  ): Promise<Pick<NodeConnection, 'nodeId' | 'protocol'>> {
     const { transport, key, topology, clock, random } = this.#options
-    const { remote } = await initiateHandshake(channel, {
+    const { remote, version } = await initiateHandshake(channel, {
       localPeer: transport.peerId,
       side: { clusterId: topology.clusterId, nodeId: 0, storageId: '' },
       clock,
@@ -245,7 +247,7 @@ export class ConnectionPool {
       })
     }
     topology.pinCluster(remote.clusterId)
-    return remote.nodeId
+    return { nodeId: remote.nodeId, protocol: version }
   }
 }
 

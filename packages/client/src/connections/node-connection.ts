@@ -16,6 +16,7 @@ import {
   type LogPosition,
   QuorumliteError,
   type RecordedResult,
+  requireKnownRequest,
 } from '@quorumlite/wire'
 import {
   CONNECTION_REQUESTS_MAX,
@@ -43,6 +44,8 @@ export interface NodeConnectionOptions {
   readonly channel: Channel
   readonly nodeId: number
   readonly address: string
+  /** The version that the handshake has negotiated. */
+  readonly protocol: number
   readonly clock: Clock
   /** Called when the node is late with its answer to a probe. */
   readonly onSilent: (connection: NodeConnection) => void
@@ -83,6 +86,7 @@ interface PendingRequest {
 export class NodeConnection {
   readonly nodeId: number
   readonly address: string
+  readonly protocol: number
   readonly uploads: UploadSlots = new UploadSlots()
   readonly #channel: Channel
   readonly #clock: Clock
@@ -105,11 +109,12 @@ export class NodeConnection {
 
   readonly #silence: SilenceTimer
 
-  constructor({ channel, nodeId, address, clock, onSilent }: NodeConnectionOptions) {
+  constructor({ channel, nodeId, address, protocol, clock, onSilent }: NodeConnectionOptions) {
     this.#channel = channel
     this.#clock = clock
     this.nodeId = nodeId
     this.address = address
+    this.protocol = protocol
     this.#silence = new SilenceTimer(clock, () => this.#pending.size > 0, [
       { afterMs: SILENCE_MS, run: () => this.send(PROBE) },
       { afterMs: PROBE_OVERDUE_MS, run: () => onSilent(this) },
@@ -195,6 +200,7 @@ export class NodeConnection {
     return new Promise((resolve, reject) => {
       deadline.throwIfEnded()
       if (this.#closeError) throw this.#closeError
+      requireKnownRequest(body, this.protocol, this.nodeId)
       const id = this.#nextId++
       this.#enqueue({ id, timeoutMs, body })
       onSent?.(id)

@@ -1,4 +1,5 @@
 import {
+  CLUSTER_VERSION,
   ENTRY_PAGES_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
   TRANSACTION_BYTES_MAX,
@@ -90,6 +91,8 @@ export interface NodeLimits {
   readonly joinExpiryMs: number
   /** Timeout of reads and administrative requests that have none of their own. */
   readonly requestTimeoutMs: number
+  /** The cluster version does not rise above this while this node is a member, so that an upgrade can be rolled back. */
+  readonly clusterVersionMax: number
 }
 
 /** The address space of WebAssembly. */
@@ -136,6 +139,7 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   transferDrainMs: 1_000,
   joinExpiryMs: 3_600_000,
   requestTimeoutMs: 10_000,
+  clusterVersionMax: CLUSTER_VERSION,
 })
 
 /** Adds the defaults of the limits that are not given. */
@@ -197,5 +201,12 @@ function checked(limits: NodeLimits): NodeLimits {
     'the memory fits into the address space and is enough for SQLite',
   )
   assert(limits.diskReserveBytes >= 0 && limits.diskCheckMs > 0, 'the disk check has an interval')
+  const { clusterVersionMax } = limits
+  assert(
+    Number.isInteger(clusterVersionMax) &&
+      clusterVersionMax >= 1 &&
+      clusterVersionMax <= CLUSTER_VERSION,
+    'clusterVersionMax is a version that this release knows',
+  )
   return limits
 }

@@ -10,6 +10,7 @@ import {
 import {
   decodeNodeDescription,
   encodeNodeDescription,
+  FIRST_CLUSTER_VERSION,
   type FormationPhase,
   type NodeDescription,
 } from '@quorumlite/wire'
@@ -81,6 +82,13 @@ export class Discovery {
     const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
     const { storageId } = this.#storage
     return { peerId, storageId, addresses, name, entry, staysLearner: role === 'learner' }
+  }
+
+  /** See `NodeDescription`. */
+  get foundingVersion(): number {
+    const { identity } = this.#storage
+    if (!identity) return this.#options.limits.clusterVersionMax
+    return identity.foundingVersion ?? FIRST_CLUSTER_VERSION
   }
 
   listen(): Promise<void> {
@@ -171,7 +179,13 @@ export class Discovery {
     const { identity } = this.#storage
     const { nodeId = 0, clusterId = '', founders = [] } = identity ?? {}
     const self = { ...this.self, nodeId, provisional: false }
-    return { phase: identity ? 'member' : this.phase, self, clusterId, founders }
+    return {
+      phase: identity ? 'member' : this.phase,
+      self,
+      clusterId,
+      founders,
+      foundingVersion: this.foundingVersion,
+    }
   }
 }
 

@@ -6,7 +6,7 @@ import type { Founding } from './founding.ts'
 import { describeFailures } from './peer-call.ts'
 
 export type FormationStep =
-  | { readonly kind: 'found'; readonly nodes: readonly Applicant[] }
+  | { readonly kind: 'found'; readonly nodes: readonly Applicant[]; readonly version: number }
   /** Another node has founded a cluster with this one. */
   | { readonly kind: 'adopt'; readonly founding: Founding }
   | { readonly kind: 'join'; readonly addresses: readonly string[] }
@@ -54,7 +54,8 @@ export function planFormation(survey: Survey, self: Applicant, size: number): Fo
   // Safety does not depend on this choice. It avoids that founders block each other.
   if (nodes.some(({ peerId }) => peerId < self.peerId))
     return wait('another node founds the cluster', true)
-  return { kind: 'found', nodes }
+  const version = Math.min(...survey.nodes.map(({ foundingVersion }) => foundingVersion))
+  return { kind: 'found', nodes, version }
 }
 
 export function wait(reason: string, isReady = false): Wait {

@@ -70,7 +70,10 @@ async function claim(options: FormationOptions, step: FormationStep): Promise<No
   const second = await plan(options)
   if (second.kind === 'adopt') return toFounderIdentity(second.founding, discovery.self)
   if (second.kind === 'found' && step.kind === 'found' && areSame(step.nodes, second.nodes)) {
-    return toFounderIdentity(createFounding(second.nodes, caller.random), discovery.self)
+    return toFounderIdentity(
+      createFounding(second.nodes, second.version, caller.random),
+      discovery.self,
+    )
   }
   return wait('the listed nodes have changed')
 }

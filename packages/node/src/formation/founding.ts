@@ -1,6 +1,6 @@
 import type { Random } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
-import type { Member } from '@quorumlite/wire'
+import { FIRST_CLUSTER_VERSION, type Member } from '@quorumlite/wire'
 import { voterTargetFor } from '../replica/membership/membership-plan.ts'
 import { FIRST_GROUP, FOUNDING_TERM } from '../replica/replica.ts'
 import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
@@ -13,22 +13,29 @@ export interface Founding {
   /** Hexadecimal. */
   readonly clusterId: string
   readonly founders: readonly Member[]
+  /** The highest cluster version that all founders accept. */
+  readonly foundingVersion: number
 }
 
-export function createFounding(nodes: readonly Applicant[], random: Random): Founding {
+export function createFounding(
+  nodes: readonly Applicant[],
+  foundingVersion: number,
+  random: Random,
+): Founding {
   return {
     clusterId: Buffer.from(random.bytes(CLUSTER_ID_BYTES)).toString('hex'),
     founders: nodes.map((node, i) => ({ ...node, nodeId: i + 1, provisional: false })),
+    foundingVersion,
   }
 }
 
 /** `self` has to be one of the founders. */
 export function toFounderIdentity(
-  { clusterId, founders }: Founding,
+  { clusterId, founders, foundingVersion }: Founding,
   self: Applicant,
 ): NodeIdentity {
   const { nodeId, peerId } = founders.find((founder) => isSameNode(founder, self))!
-  return { nodeId, clusterId, peerId, members: founders, founders }
+  return { nodeId, clusterId, peerId, members: founders, founders, foundingVersion }
 }
 
 /**
@@ -37,13 +44,14 @@ export function toFounderIdentity(
  */
 export async function ensureFirstCheckpoint(
   storage: NodeStorage,
-  { clusterId, founders }: NodeIdentity,
+  { clusterId, founders, foundingVersion = FIRST_CLUSTER_VERSION }: NodeIdentity,
 ): Promise<void> {
   const group = storage.group(FIRST_GROUP)
   if (!founders || group.checkpoint) return
   const id = new Uint8Array(Buffer.from(clusterId, 'hex'))
   // The first timeline has the id of the cluster.
   const state = new StateMachine(id, id)
+  state.clusterVersion = foundingVersion
   for (const founder of founders) state.members.put(founder)
   state.members.voterTarget = voterTargetFor(founders.length)
   const voters = founders

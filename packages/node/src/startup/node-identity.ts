@@ -78,7 +78,8 @@ export function withRecordedPort(listen: readonly string[], { identity }: NodeSt
 
 async function foundAlone({ discovery, storage, caller }: FormationOptions): Promise<NodeIdentity> {
   const self = { ...discovery.self, staysLearner: false }
-  const identity = toFounderIdentity(createFounding([self], caller.random), self)
+  const founding = createFounding([self], discovery.foundingVersion, caller.random)
+  const identity = toFounderIdentity(founding, self)
   await storage.writeIdentity(identity)
   return identity
 }

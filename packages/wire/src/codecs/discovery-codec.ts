@@ -1,7 +1,8 @@
 import { malformed } from '../errors.ts'
 import type { FormationPhase, NodeDescription } from '../messages/node-description.ts'
-import { readList, readRequired, readText } from '../protobuf/fields.ts'
+import { readList, readNumber, readRequired, readText } from '../protobuf/fields.ts'
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
+import { FIRST_CLUSTER_VERSION } from '../version.ts'
 import { readMember } from './state-codec.ts'
 
 const PHASES: readonly FormationPhase[] = ['waiting', 'ready', 'claiming', 'member']
@@ -20,5 +21,6 @@ export function decodeNodeDescription(bytes: Uint8Array): NodeDescription {
     self: readRequired(description.self, readMember, 'the node of a description'),
     clusterId: readText(description.clusterId),
     founders: readList(description.founders, readMember),
+    foundingVersion: readNumber(description.foundingVersion) || FIRST_CLUSTER_VERSION,
   }
 }

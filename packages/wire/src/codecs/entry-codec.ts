@@ -116,6 +116,7 @@ const BODIES: {
     ordinal: readNumber(value.ordinal),
     pages: readBytes(value.pages),
   }),
+  raiseClusterVersion: (value) => ({ version: readNumber(value.version) }),
   openSession: readOpenSession,
   keepSessions: readKeepSessions,
   closeSession: readCloseSession,

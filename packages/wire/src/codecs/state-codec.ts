@@ -2,7 +2,7 @@
 
 import { checksumFromHex, checksumToHex } from '../checksum.ts'
 import { readConfState } from './raft-codec.ts'
-import { malformed, unknownFormat } from '../errors.ts'
+import { malformed } from '../errors.ts'
 import type {
   DatabaseState,
   Member,
@@ -20,14 +20,16 @@ import {
   readText,
 } from '../protobuf/fields.ts'
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
-
-/** The format version of the replicated state. */
-export const REPLICATED_STATE_FORMAT = 3
+import { clusterVersionOfState, formatsOf } from '../version.ts'
 
 export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
   return encodeMessage(
     pb.ReplicatedState,
-    { ...state, databases: state.databases.map(writeDatabaseState) },
+    {
+      ...state,
+      format: formatsOf(state.clusterVersion).stateFormat,
+      databases: state.databases.map(writeDatabaseState),
+    },
     stateCapacity(state),
   )
 }
@@ -40,11 +42,8 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
   const state = decodeMessage(pb.ReplicatedState, bytes, Infinity)
   const format = readNumber(state.format)
   if (format === 0) throw malformed('a replicated state without a format')
-  if (format !== REPLICATED_STATE_FORMAT) {
-    throw unknownFormat('the replicated state', format, REPLICATED_STATE_FORMAT)
-  }
   return {
-    format,
+    clusterVersion: clusterVersionOfState(format),
     appliedIndex: readNumber(state.appliedIndex),
     appliedTerm: readNumber(state.appliedTerm),
     confState: readRequired(state.confState, readConfState, 'the configuration of a state'),

@@ -13,6 +13,7 @@ export type EntryBody = OneOf<EntryBodies>
 export interface EntryBodies {
   readonly commit: Commit
   readonly groupCommit: GroupCommit
+  readonly raiseClusterVersion: RaiseClusterVersion
   readonly openSession: OpenSession
   readonly keepSessions: KeepSessions
   readonly closeSession: CloseSession
@@ -74,6 +75,11 @@ export interface Fragment {
   /** From 0. */
   readonly ordinal: number
   readonly pages: Uint8Array
+}
+
+/** Later entries and states may use the formats of this version. */
+export interface RaiseClusterVersion {
+  readonly version: number
 }
 
 export interface OpenSession {

@@ -17,4 +17,6 @@ export interface NodeDescription {
   readonly clusterId: string
   /** The first members of the cluster, if this node is one of them. */
   readonly founders: readonly Member[]
+  /** Of a founder: the cluster version of the first checkpoint. Before it is a member: the highest one that it accepts. */
+  readonly foundingVersion: number
 }

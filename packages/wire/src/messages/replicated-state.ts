@@ -3,7 +3,8 @@
 import type { ConfState } from '@quorumlite/raft'
 /** The state that results from applying the log, without the pages. */
 export interface ReplicatedState {
-  readonly format: number
+  /** Determines the format in which the state is encoded. */
+  readonly clusterVersion: number
   readonly appliedIndex: number
   readonly appliedTerm: number
   readonly confState: ConfState

@@ -11,7 +11,8 @@ import {
   DATABASES_MAX,
   decodeMemberChange,
   QuorumliteError,
-  REPLICATED_STATE_FORMAT,
+  FIRST_CLUSTER_VERSION,
+  formatsOf,
   checksumToHex,
   decodeReplicatedState,
   encodeRecordedResult,
@@ -102,6 +103,8 @@ export class StateMachine {
   appliedTerm = 0
   confState: ConfState = NO_MEMBERS
   logClockMs = 0
+  /** The log and the state use only formats of this version. It never decreases. */
+  clusterVersion: number = FIRST_CLUSTER_VERSION
 
   /** An empty state. */
   constructor(clusterId: Uint8Array, timelineId: Uint8Array) {
@@ -129,11 +132,12 @@ export class StateMachine {
     this.appliedTerm = state.appliedTerm
     this.confState = state.confState
     this.logClockMs = state.logClockMs
+    this.clusterVersion = state.clusterVersion
   }
 
   encode(): Uint8Array {
     return encodeReplicatedState({
-      format: REPLICATED_STATE_FORMAT,
+      clusterVersion: this.clusterVersion,
       appliedIndex: this.appliedIndex,
       appliedTerm: this.appliedTerm,
       confState: this.confState,
@@ -181,6 +185,11 @@ export class StateMachine {
         return this.#commit(entry, payload.body.value.commit, payload.body.value.others)
       case 'fragment':
         return this.#addFragment(entry, payload.body.value)
+      case 'raiseClusterVersion':
+        // Throws if this node is too old for the entries that follow.
+        formatsOf(payload.body.value.version)
+        this.clusterVersion = Math.max(this.clusterVersion, payload.body.value.version)
+        return NONE
       case 'openSession':
         this.sessions.open(entry.index, payload.body.value, this.logClockMs)
         return NONE
