@@ -4250,8 +4250,11 @@ export namespace quorumlite {
         /** EntryPayload groupCommit. */
         groupCommit?: (quorumlite.GroupCommit.$Properties|null|undefined);
 
+        /** EntryPayload raiseClusterVersion. */
+        raiseClusterVersion?: (quorumlite.RaiseClusterVersion.$Properties|null|undefined);
+
         /** EntryPayload body. */
-        body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit");
+        body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit"|"raiseClusterVersion");
 
         /**
          * Encodes the specified EntryPayload message. Does not implicitly {@link quorumlite.EntryPayload.verify|verify} messages.
@@ -4313,8 +4316,11 @@ export namespace quorumlite {
             /** EntryPayload groupCommit */
             groupCommit?: (quorumlite.GroupCommit.$Properties|null|undefined);
 
+            /** EntryPayload raiseClusterVersion */
+            raiseClusterVersion?: (quorumlite.RaiseClusterVersion.$Properties|null|undefined);
+
             /** EntryPayload body */
-            body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit");
+            body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit"|"raiseClusterVersion");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4334,9 +4340,10 @@ export namespace quorumlite {
           copyDatabase?: quorumlite.CopyDatabase.$Shape|null;
           setSizeLimit?: quorumlite.SetSizeLimit.$Shape|null;
           groupCommit?: quorumlite.GroupCommit.$Shape|null;
+          raiseClusterVersion?: quorumlite.RaiseClusterVersion.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "commit"; commit: quorumlite.Commit.$Shape; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "openSession"; commit?: null; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "keepSessions"; commit?: null; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "closeSession"; commit?: null; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "notExecuted"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted: quorumlite.NotExecuted.$Shape; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "createDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase: quorumlite.CreateDatabase.$Shape; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "dropDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabase.$Shape; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "fragment"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment: quorumlite.Fragment.$Shape; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null }|{ body?: "copyDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase: quorumlite.CopyDatabase.$Shape; setSizeLimit?: null; groupCommit?: null }|{ body?: "setSizeLimit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit: quorumlite.SetSizeLimit.$Shape; groupCommit?: null }|{ body?: "groupCommit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit: quorumlite.GroupCommit.$Shape })
+          ({ body?: undefined; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "commit"; commit: quorumlite.Commit.$Shape; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "openSession"; commit?: null; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "keepSessions"; commit?: null; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "closeSession"; commit?: null; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "notExecuted"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted: quorumlite.NotExecuted.$Shape; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "createDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase: quorumlite.CreateDatabase.$Shape; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "dropDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabase.$Shape; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "fragment"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment: quorumlite.Fragment.$Shape; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "copyDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase: quorumlite.CopyDatabase.$Shape; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "setSizeLimit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit: quorumlite.SetSizeLimit.$Shape; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "groupCommit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit: quorumlite.GroupCommit.$Shape; raiseClusterVersion?: null }|{ body?: "raiseClusterVersion"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion: quorumlite.RaiseClusterVersion.$Shape })
         );
     }
 
@@ -4725,6 +4732,63 @@ export namespace quorumlite {
 
         /** Shape of a Fragment. */
         type $Shape = quorumlite.Fragment.$Properties;
+    }
+
+    /**
+     * Properties of a RaiseClusterVersion.
+     * @deprecated Use quorumlite.RaiseClusterVersion.$Properties instead.
+     */
+    interface IRaiseClusterVersion extends quorumlite.RaiseClusterVersion.$Properties {
+    }
+
+    /** Represents a RaiseClusterVersion. */
+    class RaiseClusterVersion {
+
+        /**
+         * Constructs a new RaiseClusterVersion.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RaiseClusterVersion.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RaiseClusterVersion version. */
+        version: number;
+
+        /**
+         * Encodes the specified RaiseClusterVersion message. Does not implicitly {@link quorumlite.RaiseClusterVersion.verify|verify} messages.
+         * @param message RaiseClusterVersion message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RaiseClusterVersion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RaiseClusterVersion message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RaiseClusterVersion & quorumlite.RaiseClusterVersion.$Shape} RaiseClusterVersion
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RaiseClusterVersion & quorumlite.RaiseClusterVersion.$Shape;
+    }
+
+    namespace RaiseClusterVersion {
+
+        /** Properties of a RaiseClusterVersion. */
+        interface $Properties {
+
+            /** RaiseClusterVersion version */
+            version?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RaiseClusterVersion. */
+        type $Shape = quorumlite.RaiseClusterVersion.$Properties;
     }
 
     /**
@@ -6261,6 +6325,9 @@ export namespace quorumlite {
         /** NodeDescription founders. */
         founders: quorumlite.Member.$Properties[];
 
+        /** NodeDescription foundingVersion. */
+        foundingVersion: number;
+
         /**
          * Encodes the specified NodeDescription message. Does not implicitly {@link quorumlite.NodeDescription.verify|verify} messages.
          * @param message NodeDescription message or plain object to encode
@@ -6296,6 +6363,9 @@ export namespace quorumlite {
 
             /** NodeDescription founders */
             founders?: (readonly quorumlite.Member.$Properties[]|null|undefined);
+
+            /** NodeDescription foundingVersion */
+            foundingVersion?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

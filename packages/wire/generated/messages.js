@@ -6477,11 +6477,12 @@ export const quorumlite = $root.quorumlite = (() => {
         EntryPayload.prototype.copyDatabase = null;
         EntryPayload.prototype.setSizeLimit = null;
         EntryPayload.prototype.groupCommit = null;
+        EntryPayload.prototype.raiseClusterVersion = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(EntryPayload.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["commit", "openSession", "keepSessions", "closeSession", "notExecuted", "createDatabase", "dropDatabase", "fragment", "copyDatabase", "setSizeLimit", "groupCommit"]),
+            get: $oneOfGetter($oneOfFields = ["commit", "openSession", "keepSessions", "closeSession", "notExecuted", "createDatabase", "dropDatabase", "fragment", "copyDatabase", "setSizeLimit", "groupCommit", "raiseClusterVersion"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -6516,6 +6517,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.SetSizeLimit.encode(message.setSizeLimit, writer.uint32(90).fork(), _depth + 1).ldelim();
             if (message.groupCommit != null && $Object.hasOwnProperty.call(message, "groupCommit"))
                 $root.quorumlite.GroupCommit.encode(message.groupCommit, writer.uint32(98).fork(), _depth + 1).ldelim();
+            if (message.raiseClusterVersion != null && $Object.hasOwnProperty.call(message, "raiseClusterVersion"))
+                $root.quorumlite.RaiseClusterVersion.encode(message.raiseClusterVersion, writer.uint32(802).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -6633,6 +6636,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.groupCommit = $root.quorumlite.GroupCommit.decode(reader, reader.size(), $undefined, _depth + 1, message.groupCommit);
                         message.body = "groupCommit";
+                        continue;
+                    }
+                case 100: {
+                        if (wireType !== 2)
+                            break;
+                        message.raiseClusterVersion = $root.quorumlite.RaiseClusterVersion.decode(reader, reader.size(), $undefined, _depth + 1, message.raiseClusterVersion);
+                        message.body = "raiseClusterVersion";
                         continue;
                     }
                 }
@@ -7259,6 +7269,88 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return Fragment;
+    })();
+
+    quorumlite.RaiseClusterVersion = (function() {
+
+        const RaiseClusterVersion = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RaiseClusterVersion.prototype.version = 0;
+
+        RaiseClusterVersion.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.version != null && $Object.hasOwnProperty.call(message, "version") && message.version !== 0)
+                writer.uint32(8).uint32(message.version);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RaiseClusterVersion.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RaiseClusterVersion();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.version = value;
+                        else
+                            delete message.version;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RaiseClusterVersion;
     })();
 
     quorumlite.OpenSession = (function() {
@@ -9695,6 +9787,7 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeDescription.prototype.self = null;
         NodeDescription.prototype.clusterId = "";
         NodeDescription.prototype.founders = $util.emptyArray;
+        NodeDescription.prototype.foundingVersion = 0;
 
         NodeDescription.encode = function (message, writer, _depth) {
             if (!writer)
@@ -9712,6 +9805,8 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.founders != null && message.founders.length)
                 for (let i = 0; i < message.founders.length; ++i)
                     $root.quorumlite.Member.encode(message.founders[i], writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.foundingVersion != null && $Object.hasOwnProperty.call(message, "foundingVersion") && message.foundingVersion !== 0)
+                writer.uint32(800).uint32(message.foundingVersion);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9775,6 +9870,15 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (!(message.founders && message.founders.length))
                             message.founders = [];
                         message.founders.push($root.quorumlite.Member.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 100: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.foundingVersion = value;
+                        else
+                            delete message.foundingVersion;
                         continue;
                     }
                 }

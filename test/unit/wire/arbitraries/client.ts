@@ -1,0 +1,267 @@
+import type {
+  ClientRequest,
+  ClientRequestBodies,
+  ClientResponse,
+  ClientResponseBodies,
+  ExecuteBatch,
+  Failure,
+  QueryRequest,
+  RecordedResult,
+  Rows,
+  Statement,
+  StatementResult,
+  WriteOperations,
+  WriteRequest,
+} from '@quorumlite/wire'
+import { encodeWrite } from '@quorumlite/wire'
+import fc, { type Arbitrary } from 'fast-check'
+import { bytes, flag, list, natural, oneOf, text, uint32 } from './fields.ts'
+import {
+  closeSession,
+  confState,
+  databaseState,
+  joining,
+  keepSessions,
+  member,
+  request,
+} from './log.ts'
+
+const positionFields = { group: natural, timelineId: bytes, index: natural }
+const position = fc.record(positionFields)
+const maybePosition = fc.option(position, { nil: undefined })
+const parameters = fc.record({ cells: bytes, names: list(text) })
+const statement: Arbitrary<Statement> = fc.record({ sql: text, parameters })
+const consistency = fc.constantFrom('linearizable' as const, 'session' as const, 'stale' as const)
+const role = fc.constantFrom('voter' as const, 'learner' as const)
+
+export const executeBatch: Arbitrary<ExecuteBatch> = fc.record({
+  database: text,
+  statements: list(statement),
+  foreignKeysOff: flag,
+})
+const coalescedWrites = fc.record({ database: text, count: fc.constant(2), statements: bytes })
+const write: Arbitrary<WriteRequest> = fc.record({
+  request,
+  operation: oneOf<WriteOperations>({
+    execute: fc.oneof(executeBatch.map(encodeWrite), coalescedWrites),
+    createDatabase: fc.record({ name: text, ifNotExists: flag }),
+    dropDatabase: fc.record({ name: text, ifExists: flag }),
+    copyDatabase: fc.record({ source: text, name: text, ifNotExists: flag }),
+    import: fc.record({ database: text, upload: natural, create: flag }),
+    executeUploaded: fc.record({ upload: natural }),
+    setSizeLimit: fc.record({ database: text, pagesMax: natural }),
+  }),
+})
+
+export const writeResult = fc.record({ position, result: bytes, count: uint32 })
+
+export const queryRequest: Arbitrary<QueryRequest> = fc.record({
+  database: text,
+  statement: bytes,
+  consistency,
+  minimum: maybePosition,
+  stalenessMaxMs: natural,
+  window: uint32,
+})
+
+export const rows: Arbitrary<Rows> = fc.record({
+  columns: list(text),
+  rowCount: natural,
+  cells: bytes,
+  last: flag,
+  unfinished: flag,
+  position: maybePosition,
+  nodeId: natural,
+})
+
+export const clientRequest: Arbitrary<ClientRequest> = fc.record({
+  id: natural,
+  group: natural,
+  timeoutMs: natural,
+  body: oneOf<ClientRequestBodies>({
+    openSession: fc.record({ ttlMs: natural }),
+    keepSessions,
+    closeSession,
+    write,
+    query: queryRequest,
+    begin: fc.record({
+      database: text,
+      readOnly: flag,
+      consistency,
+      minimum: maybePosition,
+      stalenessMaxMs: natural,
+    }),
+    step: fc.record({
+      transaction: natural,
+      statement: fc.oneof(
+        bytes,
+        natural
+          .map((upload) => ({ upload: upload + 1 }))
+          .filter(({ upload }) => Number.isSafeInteger(upload)),
+      ),
+    }),
+    commit: fc.record({ transaction: natural, request }),
+    rollback: fc.record({ transaction: natural }),
+    outcome: fc.record({ request }),
+    cancel: fc.record({ requestId: natural }),
+    listDatabases: fc.constant({}),
+    status: fc.record({
+      withoutDatabases: flag,
+      waitForLeaderMs: fc.nat(),
+      unreachableLeaderId: natural,
+    }),
+    join: fc.record(joining),
+    changeRole: fc.record({ nodeId: natural, role, force: flag }),
+    removeNode: fc.record({ nodeId: natural, force: flag }),
+    transferLeadership: fc.record({ nodeId: natural }),
+    importChunk: fc.record({ upload: natural, offset: natural, data: bytes }),
+    waitFor: fc.record({ position }),
+    export: fc.record({
+      database: text,
+      consistency,
+      minimum: maybePosition,
+      stalenessMaxMs: natural,
+      window: uint32.filter((window) => window > 0),
+    }),
+    grantCredit: fc.record({ requestId: natural, chunks: uint32 }),
+  }),
+})
+
+export const failure: Arbitrary<Failure> = fc.record({
+  code: text,
+  message: text,
+  hint: text,
+  retryable: flag,
+  sqliteCode: uint32,
+  sqlOffset: fc.option(uint32, { nil: undefined }),
+  leaderId: natural,
+  leaderAddresses: list(text),
+  statementIndex: fc.option(uint32, { nil: undefined }),
+  rowIndex: fc.option(uint32, { nil: undefined }),
+})
+
+export const statementResult: Arbitrary<StatementResult> = fc.record({
+  changes: natural,
+  lastInsertRowid: bytes,
+  columns: list(text),
+  rowCount: natural,
+  cells: bytes,
+})
+
+export const recordedResult: Arbitrary<RecordedResult> = fc.oneof(
+  fc.record({
+    kind: fc.constant('ok' as const),
+    value: fc.record({ results: list(statementResult) }),
+  }),
+  fc.record({ kind: fc.constant('failure' as const), value: failure }),
+  fc.constant({ kind: 'notExecuted' as const }),
+  fc.record({ kind: fc.constant('resultNotKept' as const), limit: fc.string({ minLength: 1 }) }),
+)
+
+const snapshotProgress = fc.option(
+  fc.record({
+    nodeId: natural,
+    pagesDone: natural,
+    pagesTotal: natural,
+    bytes: natural,
+    elapsedMs: natural,
+    resumed: uint32,
+  }),
+  { nil: undefined },
+)
+
+export const clientResponse: Arbitrary<ClientResponse> = fc.record({
+  id: natural,
+  body: oneOf<ClientResponseBodies>({
+    failure,
+    sessionOpened: fc.record({ session: natural, ttlMs: natural, position }),
+    done: fc.record({ position: maybePosition }),
+    writeResult,
+    rows,
+    begun: fc.record({ transaction: natural, position: maybePosition, nodeId: natural }),
+    stepResult: bytes,
+    databases: fc.record({
+      databases: list(databaseState),
+      databasePagesMax: natural,
+      position: maybePosition,
+    }),
+    status: fc.record({
+      nodeId: natural,
+      peerId: text,
+      clusterId: bytes,
+      timelineId: bytes,
+      role: text,
+      leaderId: natural,
+      term: natural,
+      commitIndex: natural,
+      appliedIndex: natural,
+      firstIndex: natural,
+      lastIndex: natural,
+      confState,
+      members: list(member),
+      databases: list(databaseState),
+      databasePagesMax: natural,
+      voterTarget: fc.nat(),
+      evictedDatabases: list(natural),
+      peers: list(
+        fc.record({
+          nodeId: natural,
+          match: natural,
+          state: text,
+          connected: flag,
+          sentBytes: natural,
+          snapshot: snapshotProgress,
+        }),
+      ),
+      sessions: natural,
+      limits: list(fc.record({ name: fc.string(), used: natural, max: natural })),
+      uptimeMs: natural,
+      version: text,
+      checkpointIndex: natural,
+      failure: text,
+      storage: fc.record({
+        checkpoints: natural,
+        checkpointPages: natural,
+        checkpointBytes: natural,
+        lastCheckpointMs: natural,
+        checkpointRunning: flag,
+        logBytesSinceCheckpoint: natural,
+        diskFreeBytes: fc.option(natural, { nil: undefined }),
+        diskReserveBytes: natural,
+        databaseLoads: natural,
+      }),
+      memory: fc.record({
+        wasmBytes: natural,
+        wasmLimitBytes: natural,
+        pageBytes: natural,
+        freePageBytes: natural,
+        pinnedBytes: natural,
+        otherBytes: natural,
+        growthBytes: natural,
+        residentBytes: fc.option(natural, { nil: undefined }),
+        heapBytes: fc.option(natural, { nil: undefined }),
+      }),
+      receiving: snapshotProgress,
+      integrity: fc.record({
+        outOfService: text,
+        mismatches: natural,
+        repairs: natural,
+        memoryPagesScrubbed: natural,
+        diskPagesScrubbed: natural,
+        lastRepair: fc.option(
+          fc.record({ from: text, nodeId: natural, atMs: natural, tookMs: natural }),
+          { nil: undefined },
+        ),
+      }),
+    }),
+    joined: fc.record({ nodeId: natural, clusterId: bytes, members: list(member) }),
+    exportChunk: fc.record({
+      offset: natural,
+      data: bytes,
+      last: flag,
+      bytesTotal: natural,
+      position: maybePosition,
+      nodeId: natural,
+    }),
+  }),
+})

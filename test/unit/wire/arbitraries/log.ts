@@ -1,0 +1,147 @@
+import type { ConfState, Message, MessageType, Snapshot } from '@quorumlite/raft'
+import type {
+  DatabaseState,
+  EntryBodies,
+  EntryPayload,
+  Member,
+  RaftFrame,
+  ReplicatedState,
+  RequestKey,
+} from '@quorumlite/wire'
+import fc, { type Arbitrary } from 'fast-check'
+import { bytes, bytesOf, flag, list, natural, oneOf, text, uint32 } from './fields.ts'
+
+export const confState: Arbitrary<ConfState> = fc.record({
+  voters: list(natural),
+  learners: list(natural),
+  votersOutgoing: list(natural),
+  learnersNext: list(natural),
+  autoLeave: flag,
+})
+
+const snapshot: Arbitrary<Snapshot> = fc.record({
+  metadata: fc.record({ index: natural, term: natural, confState }),
+})
+
+export const raftMessage: Arbitrary<Message> = fc
+  .record({
+    type: fc.integer({ min: 1, max: 13 }) as Arbitrary<MessageType>,
+    from: natural,
+    to: natural,
+    term: natural,
+    logTerm: natural,
+    index: fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 10 }),
+    entries: list(
+      fc.record({ index: fc.constant(0), term: natural, type: fc.constantFrom(0, 1), data: bytes }),
+    ),
+    commit: natural,
+    reject: flag,
+    rejectHint: natural,
+    context: natural,
+    snapshot: fc.option(snapshot, { nil: undefined }),
+  })
+  .map((message) => ({
+    ...message,
+    entries: message.entries.map((entry, i) => ({
+      ...entry,
+      index: message.index + 1 + i,
+    })),
+  }))
+
+export const raftFrame: Arbitrary<RaftFrame> = fc.record({
+  group: natural,
+  messages: list(raftMessage),
+})
+
+export const request: Arbitrary<RequestKey> = fc.record({
+  session: natural,
+  sequenceNumber: natural,
+  lowWatermark: natural,
+})
+
+export const keepSessions = fc.record({ sessions: list(natural), lowWatermarks: list(natural) })
+export const closeSession = fc.record({ session: natural })
+
+const answer = { request, result: bytes, count: uint32 }
+const commit = fc.record({
+  ...answer,
+  database: natural,
+  term: natural,
+  baseSequence: natural,
+  pages: bytes,
+  fragments: uint32,
+  commitId: natural,
+})
+
+export const entryPayload: Arbitrary<EntryPayload> = fc.record({
+  logClockMs: natural,
+  body: oneOf<EntryBodies>({
+    commit,
+    groupCommit: fc.record({ commit, others: fc.array(fc.record(answer)) }),
+    fragment: fc.record({
+      database: natural,
+      term: natural,
+      commitId: natural,
+      ordinal: uint32,
+      pages: bytes,
+    }),
+    openSession: fc.record({ ttlMs: natural, peer: fc.string(), replacesUnused: fc.boolean() }),
+    keepSessions,
+    closeSession,
+    notExecuted: fc.record({ request }),
+    raiseClusterVersion: fc.record({ version: uint32 }),
+    createDatabase: fc.record({
+      name: text,
+      page1: bytes,
+      checksum: bytesOf(8),
+      request,
+      ifNotExists: flag,
+    }),
+    dropDatabase: fc.record({ name: text, request, ifExists: flag }),
+    copyDatabase: fc.record({ source: text, name: text, request, ifNotExists: flag }),
+    setSizeLimit: fc.record({ database: text, pagesMax: natural, request }),
+  }),
+})
+
+const labels = { storageId: text, name: text, entry: text }
+export const joining = { ...labels, addresses: list(text), staysLearner: flag }
+const assigned = { nodeId: natural, peerId: text, provisional: flag }
+export const member: Arbitrary<Member> = fc.record({ ...assigned, ...joining })
+
+export const databaseState: Arbitrary<DatabaseState> = fc.record({
+  id: natural,
+  name: text,
+  sequence: natural,
+  checksum: bytesOf(8).map((checksum) => Buffer.from(checksum).toString('hex')),
+  pageCount: natural,
+  createdIndex: natural,
+  family: natural,
+  pagesMax: natural,
+})
+
+export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
+  clusterVersion: fc.constantFrom(1, 2),
+  appliedIndex: natural,
+  appliedTerm: natural,
+  confState,
+  logClockMs: natural,
+  databases: list(databaseState),
+  sessions: list(
+    fc.record({
+      id: natural,
+      peer: fc.string(),
+      ttlMs: natural,
+      lastActiveMs: natural,
+      lowWatermark: natural,
+      records: list(fc.record({ sequenceNumber: natural, index: natural, result: bytes })),
+    }),
+  ),
+  members: list(member),
+  nextDatabaseId: natural,
+  nextNodeId: natural,
+  voterTarget: fc.nat(),
+  removedNodes: list(natural),
+  clusterId: bytes,
+  timelineId: bytes,
+  databasePagesMax: natural,
+})
