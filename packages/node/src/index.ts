@@ -16,6 +16,7 @@ export type {
   SnapshotFailedEvent,
 } from './api/events.ts'
 export { DEFAULT_NODE_LIMITS, type NodeLimits } from './api/limits.ts'
+export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger.ts'
 export type {
   LocalDatabases,
   LocalDatabasesOptions,
@@ -36,6 +37,7 @@ export {
 export { PRODUCT_VERSION } from './api/version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 export { HealthMonitor } from './monitoring/health-monitor.ts'
+export { NodeLog } from './monitoring/node-log.ts'
 export {
   createNodeEngine,
   loadInlineNode,

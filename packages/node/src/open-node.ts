@@ -12,6 +12,7 @@ import {
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 import { openWorkerNode } from './host/worker-node.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
+import { NodeLog } from './monitoring/node-log.ts'
 import type { NodeServerEvents } from './startup/node-server.ts'
 import type { DirectoryVerification, VerifyOptions } from './startup/verify-directory.ts'
 
@@ -26,18 +27,28 @@ import type { DirectoryVerification, VerifyOptions } from './startup/verify-dire
  * console.log(node.info.addresses)
  */
 export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
-  const monitor = new HealthMonitor(systemClock, options.onWaiting)
+  const log = new NodeLog(systemClock, options.logger)
+  const onWaiting = (reason: string): void => {
+    log.onWaiting(reason)
+    options.onWaiting?.(reason)
+  }
+  const monitor = new HealthMonitor(systemClock, options.logger ? onWaiting : options.onWaiting)
+  const onFailure = (cause: Error): void => {
+    monitor.end(cause)
+    log.onFailed(cause)
+  }
   const health = (): NodeHealth => monitor.health
   const server =
     options.health === undefined
       ? undefined
       : await (await import('./monitoring/health-server.ts')).serveHealth(options.health, health)
-  const node = await startNode(options, monitor).catch(async (cause: Error) => {
-    monitor.end(cause)
+  const node = await startNode(options, monitor, log).catch(async (cause: Error) => {
+    onFailure(cause)
     await server?.close()
     throw cause
   })
-  void node.failed.then((cause) => monitor.end(cause))
+  log.onStarted(node.info)
+  void node.failed.then(onFailure)
   const stopNode = node.stop.bind(node)
   return Object.assign(node, {
     health,
@@ -45,18 +56,28 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     stop: async () => {
       monitor.end(new QuorumliteError('CLOSED', 'the node was stopped'))
       await Promise.all([stopNode(), server?.close()])
+      log.onStopped()
     },
   })
 }
 
-async function startNode(options: NodeOptions, monitor: HealthMonitor): Promise<Node> {
+async function startNode(
+  options: NodeOptions,
+  monitor: HealthMonitor,
+  log: NodeLog,
+): Promise<Node> {
   const { onProgress, onEvent, signal } = options
-  const onHealth = (health: NodeHealth): void => monitor.update(health)
-  const listeners = {
-    onHealth,
+  const listeners: Omit<NodeServerEvents, 'onFailure'> = {
     signal,
     ...(onProgress && { onProgress }),
-    ...(onEvent && { onEvent }),
+    onHealth: (health) => {
+      monitor.update(health)
+      log.onHealth(monitor.health)
+    },
+    onEvent: (event) => {
+      log.onEvent(event)
+      onEvent?.(event)
+    },
   }
   const cores = availableParallelism()
   const readerThreads = Math.min(Math.max(cores - 1, 1), READER_THREADS_MAX)

@@ -48,7 +48,14 @@ export {
   type WriteOutcome,
 } from '@quorumlite/client'
 export { type Cluster, openCluster } from '@quorumlite/cluster'
-export type { NodeEvent, NodeHealth, NodeInfo, NodeOptions } from '@quorumlite/node'
+export type {
+  LogFields,
+  Logger,
+  NodeEvent,
+  NodeHealth,
+  NodeInfo,
+  NodeOptions,
+} from '@quorumlite/node'
 export { generateSecret } from '@quorumlite/transport'
 export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 export { freeAddresses } from './free-addresses.ts'

@@ -73,7 +73,7 @@ test(
       killSignal: 'SIGKILL',
     })
     createInterface({ input: child.stderr }).on('line', (line) => {
-      if (line.startsWith('{"waiting":"not all listed nodes answer') && !child.killed)
+      if (line.includes('WARN  waiting: not all listed nodes answer') && !child.killed)
         child.kill('SIGTERM')
     })
     expect(await once(child, 'exit')).toEqual([0, null])
@@ -91,7 +91,7 @@ test(
     })
     const exited = once(child, 'exit')
     const lines = createInterface({ input: child.stderr })
-    lines.on('line', (line) => line === '{"ready":true}' && child.kill('SIGTERM'))
+    lines.on('line', (line) => line.endsWith('the node is ready') && child.kill('SIGTERM'))
     await new Promise((resolve) => {
       lines.on('line', (line) => line.includes('not all listed nodes answer') && resolve(line))
     })

@@ -1,16 +1,27 @@
+import type { LogLevel } from './logger.ts'
+
 /** A page of a database, by names that an operator knows. */
 export interface NamedPage {
   readonly database: string
   readonly pgno: number
 }
 
-/** Reported to the application as it happens, for its operator. */
+/** Reported to the application as it happens, for its operator. The `message` of each is a complete log line. */
 export type NodeEvent =
   | DamagedEvent
   | RepairedEvent
   | RepairFailedEvent
   | SnapshotFailedEvent
   | AddressProblemEvent
+
+/** The level at which each kind of event is logged. */
+export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
+  damaged: 'error',
+  repaired: 'warn',
+  repairFailed: 'error',
+  snapshotFailed: 'warn',
+  addressProblem: 'warn',
+}
 
 /**
  * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired. On disk: it continues, and writes
@@ -27,6 +38,7 @@ export interface DamagedEvent {
 /** The corrupt pages are repaired. */
 export interface RepairedEvent {
   readonly kind: 'repaired'
+  readonly message: string
   /** The source of the intact pages: `peer` if this node had none. */
   readonly from: RepairSource
   /** Node id of the peer. */

@@ -6,6 +6,7 @@ import {
 } from './address-options.ts'
 import type { NodeEventListener } from './events.ts'
 import { resolveNodeLimits, type NodeLimits } from './limits.ts'
+import type { Logger } from './logger.ts'
 
 /** Intervals of the Raft protocol, in milliseconds. */
 export interface RaftTiming {
@@ -52,7 +53,7 @@ export interface NodeOptions extends AddressOptions {
   readonly health?: string
   /** Ends the wait for other nodes: `open` then rejects with ABORTED and what it has waited for. Has no effect afterwards. */
   readonly signal?: AbortSignal
-  /** Called when the node has not been ready for two seconds, and again when the reason changes. Default: a process warning after 30 s. */
+  /** Called when the node has not been ready for two seconds, and again when the reason changes. Without this and `logger`: a process warning after 30 s. */
   readonly onWaiting?: (reason: string) => void
   /** Called repeatedly while the node loads its pages. Afterwards it replays the log. */
   readonly onProgress?: (progress: StartProgress) => void
@@ -61,6 +62,10 @@ export interface NodeOptions extends AddressOptions {
    * become uncaught exceptions of the process.
    */
   readonly onEvent?: NodeEventListener
+  /** Gets a line for the start, the stop, each wait and each event: `console`, or a logger of pino. Default: nothing is logged. */
+  readonly logger?: Logger
+  /** False: requests and statements are not measured, and `metrics()` is empty. Default: true. */
+  readonly metrics?: boolean
 }
 
 /** The options with all defaults, as the workers get them. */
@@ -72,6 +77,7 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly readerThreads: number
   readonly timing: RaftTiming
   readonly limits: NodeLimits
+  readonly metrics: boolean
   /** Tests set this to false: the writer then waits until each commit is published before it runs the next one. */
   readonly pipeline: boolean
 }
@@ -104,6 +110,7 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
     readerThreads,
     timing,
     limits: resolveNodeLimits(options.limits),
+    metrics: options.metrics ?? true,
     pipeline: true,
   }
 }

@@ -4,6 +4,7 @@ import type { PointReads, PublishedIndex, SqlClient } from '@quorumlite/sql'
 import type { NodeStatus, QuorumliteError, StatusRequest } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
+import type { MetricRegistry } from '../monitoring/metrics.ts'
 import type { LeaderWaiters } from './leadership/leader-waiters.ts'
 import type { LeadershipTransfer } from './leadership/leadership-transfer.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
@@ -39,6 +40,7 @@ export interface Replica {
   readonly leaderWaiters: LeaderWaiters
   readonly snapshots: SnapshotExchange
   readonly memory: MemoryMonitor
+  readonly metrics: MetricRegistry
   /** Set while corrupt pages are repaired: the node then answers only requests about the cluster. */
   readonly outOfService: QuorumliteError | undefined
   status(options?: StatusRequest): NodeStatus

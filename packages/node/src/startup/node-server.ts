@@ -7,6 +7,7 @@ import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
+import { MetricRegistry } from '../monitoring/metrics.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -74,7 +75,8 @@ export class NodeServer implements AsyncDisposable {
         return platform.openTransport(options)
       })
       const clock = createScopedClock(platform.clock)
-      const resources = { options, platform, clock, storage, transport, key }
+      const metrics = new MetricRegistry(options.metrics)
+      const resources = { options, metrics, platform, clock, storage, transport, key }
       return await NodeServer.#startReplica(resources, sqlPort, events)
     } catch (cause) {
       await transport?.close()
@@ -164,7 +166,7 @@ export class NodeServer implements AsyncDisposable {
 }
 
 function replicaOptions(
-  { options, platform, clock, storage }: PlatformResources,
+  { options, platform, clock, storage, metrics }: PlatformResources,
   { onProgress, onApplied, onEvent, onHealth }: NodeServerEvents,
 ): Omit<
   Parameters<typeof openReplica>[0],
@@ -178,6 +180,7 @@ function replicaOptions(
     compression,
     timing: options.timing,
     limits: options.limits,
+    metrics,
     peers: options.peers,
     size: options.size,
     openReader,

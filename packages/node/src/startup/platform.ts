@@ -19,6 +19,7 @@ import {
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolveAddress } from '../formation/discovery.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
+import type { MetricRegistry } from '../monitoring/metrics.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
 import { KEY_FILE, loadClusterSecret, openNodeStorage } from './data-directory.ts'
 
@@ -48,6 +49,7 @@ export interface PlatformResources {
   readonly clock: ScopedClock
   readonly storage: NodeStorage
   readonly transport: Transport
+  readonly metrics: MetricRegistry
   /** The cluster secret. */
   readonly key: Uint8Array
 }

@@ -95,14 +95,21 @@ export function count(
   throw usage(`--${name} must be a whole number, not '${value}'`, command)
 }
 
+/** @throws QuorumliteError INVALID_ARGUMENT if the option is given, and is none of `choices` */
+export function choice<Choice extends string>(
+  options: OptionValues,
+  name: string,
+  choices: readonly Choice[],
+  command: string,
+): Choice | undefined {
+  const value = text(options, name)
+  const found = choices.find((known) => known === value)
+  if (found === value) return found
+  throw usage(`--${name} must be one of ${choices.join(', ')}, not '${value}'`, command)
+}
+
 export const CONSISTENCY_LEVELS: readonly ConsistencyLevel[] = ['linearizable', 'session', 'stale']
 
 export function consistency(options: OptionValues, command: string): ConsistencyLevel {
-  const value = text(options, 'consistency') ?? 'linearizable'
-  const level = CONSISTENCY_LEVELS.find((known) => known === value)
-  if (level) return level
-  throw usage(
-    `--consistency must be one of ${CONSISTENCY_LEVELS.join(', ')}, not '${value}'`,
-    command,
-  )
+  return choice(options, 'consistency', CONSISTENCY_LEVELS, command) ?? 'linearizable'
 }

@@ -130,6 +130,8 @@ function report(cause: unknown, json: boolean, io: CommandIo): number {
   return code === 'INVALID_ARGUMENT' ? EXIT_USAGE : EXIT_FAILURE
 }
 
+// A node has to outlive the process that reads its log.
+process.stderr.on('error', () => undefined)
 const interrupted = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => interrupted.abort())

@@ -3,6 +3,7 @@ import {
   inlineCompression,
   type InlinePlatform,
   type MonitoredNode,
+  NodeLog,
   openInlineNode,
   type RaftTiming,
   resolveNodeOptions,
@@ -16,7 +17,10 @@ import { connectToNode, type OpenOptions, type Quorumlite } from '../open.ts'
 import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
 
 /** These options of `open()` also apply in tests. */
-export type MemoryMachineOptions = Pick<OpenOptions, 'client' | 'limits' | 'timing' | 'onEvent'>
+export type MemoryMachineOptions = Pick<
+  OpenOptions,
+  'client' | 'limits' | 'timing' | 'onEvent' | 'logger'
+>
 
 /** Shorter than in production: there is no disk or network to wait for. */
 const TIMING: RaftTiming = { tickMs: 20, heartbeatMs: 40, electionTimeoutMs: 400 }
@@ -103,11 +107,16 @@ export class MemoryMachine {
     const [peerId] = this.peerIds
     const monitor = new HealthMonitor(clock, undefined)
     life.signal.addEventListener('abort', () => monitor.end(killedError(peerId)))
+    const log = new NodeLog(clock, this.#options.logger)
     const options = resolveNodeOptions(this.#options, peerId)
     const node = await openInlineNode(options, this.#platform(clock, life.signal), {
       onHealth: (health) => monitor.update(health),
-      onEvent: (event) => this.#options.onEvent?.(event),
+      onEvent: (event) => {
+        log.onEvent(event)
+        this.#options.onEvent?.(event)
+      },
     })
+    log.onStarted(node.info)
     const failed = new Promise<Error>((resolve) => {
       void node.failed.then((cause) => {
         monitor.end(cause)

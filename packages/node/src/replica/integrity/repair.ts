@@ -102,11 +102,13 @@ export class Repair {
     onEvent({ kind: 'damaged', where, message, pages: named })
   }
 
-  reportRepair(event: Omit<RepairedEvent, 'kind'>): void {
+  reportRepair(event: Omit<RepairedEvent, 'kind' | 'message'>): void {
     const { clock, onEvent } = this.#options
     this.#counts.repairs += 1
     this.#lastRepair = { ...event, nodeId: event.nodeId ?? 0, atMs: Math.floor(clock.wallMs()) }
-    onEvent({ kind: 'repaired', ...event })
+    const source = event.from === 'peer' ? `node ${event.nodeId}` : event.from
+    const message = `the corrupt pages were repaired from ${source} in ${event.tookMs} ms`
+    onEvent({ kind: 'repaired', message, ...event })
   }
 
   /** The leader's snapshot has replaced the databases. */

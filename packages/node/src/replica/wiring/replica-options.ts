@@ -7,6 +7,7 @@ import type { NodeHealth } from '../../api/node.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
+import type { MetricRegistry } from '../../monitoring/metrics.ts'
 import type { OnRestoreProgress } from '../checkpoint/database-restore.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { Compression } from '../snapshot/compression.ts'
@@ -24,6 +25,7 @@ export interface ReplicaOptions {
   readonly compression: Compression
   readonly timing: RaftTiming
   readonly limits: NodeLimits
+  readonly metrics: MetricRegistry
   /** Entries and size of the list in the options of this node. */
   readonly peers: readonly string[]
   readonly size: number

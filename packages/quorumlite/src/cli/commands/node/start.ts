@@ -1,15 +1,8 @@
-import { openNode, type MonitoredNode, type NodeLimits } from '@quorumlite/node'
+import { openNode, type NodeLimits } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import {
-  count,
-  text,
-  texts,
-  usage,
-  type Command,
-  type CommandIo,
-  type OptionValues,
-} from '../../command.ts'
+import { count, text, texts, usage, type Command, type OptionValues } from '../../command.ts'
 import { toJson } from '../../output.ts'
+import { createStartLog } from './start-log.ts'
 
 export const startCommand: Command = {
   name: 'start',
@@ -18,8 +11,7 @@ export const startCommand: Command = {
 Runs a node that stores its data in DIR. Use the same --peers on every machine, at every start. The nodes found a cluster when
 all of them answer, each with an empty directory. If one has data, the others join it. An ADDRESS is host:port or a multiaddr.
 When the node is a member, with or without a leader, it prints one line of JSON: {"started":true,"nodeId":..,"addresses":[..],..}.
-What it waits for, and events, are lines of JSON on standard error: {"waiting":".."}, {"event":{"kind":"damaged",..}}.
-{"ready":true} follows there when a wait is over.
+Its log goes to standard error: what it waits for, leaders, members, snapshots, slow statements, corruption.
 SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
 
   -d, --data DIR           the node's directory; created if it does not exist
@@ -37,6 +29,9 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       --evict-idle-seconds N  unused databases are evicted from memory after this time (default: 60; 0: never)
       --disk-reserve-mib N a leader with less free disk space rejects writes (default: 256; 0: no limit)
       --scrub-kib N        pages whose hashes are checked each second, in memory and on disk (default: 1024; 0: none)
+      --log-level LEVEL    debug, info (default), warn or error; audit events are written at every level
+      --json               logs one object in each line, with time, level, msg, event and its facts
+      --no-metrics         measures nothing
   -h, --help               this text`,
   options: {
     data: { type: 'string', short: 'd' },
@@ -54,6 +49,9 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     'disk-reserve-mib': { type: 'string' },
     'memory-mib': { type: 'string' },
     'scrub-kib': { type: 'string' },
+    'log-level': { type: 'string' },
+    json: { type: 'boolean' },
+    'no-metrics': { type: 'boolean' },
     help: { type: 'boolean', short: 'h' },
   },
   async run({ options, io }) {
@@ -66,7 +64,6 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     const secret = text(options, 'secret')
     const name = text(options, 'name')
     const health = text(options, 'health')
-    const waits = createWaitLog(io)
     await using node = await openNode({
       dataDir,
       advertise: texts(options, 'advertise'),
@@ -81,8 +78,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       limits: toLimits(options),
       onProgress: ({ pages, pagesTotal }) =>
         io.progress?.(`loading: ${pages} of ${pagesTotal} pages`),
-      onEvent: (event) => io.err(toJson({ event })),
-      onWaiting: (waiting) => waits.report(waiting),
+      logger: createStartLog(options, io),
+      metrics: options['no-metrics'] !== true,
       signal: io.signal,
     }).catch((cause: unknown) => {
       if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
@@ -92,7 +89,6 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     io.progress?.('')
     const { nodeId, peerId, addresses, clusterId } = node.info
     io.out(toJson({ started: true, nodeId, peerId, addresses, clusterId, pid: process.pid }))
-    waits.watch(node)
     const stopped = new Promise<undefined>((resolve) => {
       if (io.signal.aborted) resolve(undefined)
       io.signal.addEventListener('abort', () => resolve(undefined))
@@ -101,27 +97,6 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     if (failure) throw failure
     return 0
   },
-}
-
-/** Prints what a node waits for, and the end of each wait. Otherwise the last line of a healthy node could name an outage. */
-function createWaitLog(io: CommandIo): {
-  report(waiting: string): void
-  watch(node: MonitoredNode): void
-} {
-  let watch!: (node: MonitoredNode) => void
-  const started = new Promise<MonitoredNode>((resolve) => (watch = resolve))
-  let end: Promise<void> | undefined
-  const reportEnd = async (): Promise<void> => {
-    await (await started).whenReady()
-    end = undefined
-    io.err(toJson({ ready: true }))
-  }
-  const report = (waiting: string): void => {
-    io.err(toJson({ waiting }))
-    // Rejects if the node stops or fails, which the command reports.
-    end ??= reportEnd().catch(() => undefined)
-  }
-  return { report, watch }
 }
 
 const MIB = 1024 * 1024

@@ -1,0 +1,134 @@
+import { assert } from '@quorumlite/runtime'
+import type { Metric, MetricLabels, Metrics, MetricSample } from '@quorumlite/wire'
+
+/** A value, or one for each set of labels. Undefined: not known, or not applicable now. */
+export type Reading = number | undefined | readonly (readonly [MetricLabels, number | undefined])[]
+
+const PREFIX = 'quorumlite_'
+/** Series of one metric. */
+export const SERIES_MAX = 128
+const BOUNDS_MS = [
+  0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000, 60_000,
+]
+
+/**
+ * The metrics of one node. Components register theirs when they are built; docs/monitoring.md has a row for each. Names follow the
+ * conventions of Prometheus, and get the prefix `quorumlite_`.
+ *
+ * `/metrics` needs no login. So labels have values from fixed sets, and never names of databases or principals, or SQL.
+ */
+export class MetricRegistry {
+  /** False: `collect` returns nothing, and requests need not be measured. */
+  readonly isEnabled: boolean
+  readonly #metrics = new Map<string, () => Metric>()
+
+  constructor(isEnabled = true) {
+    this.isEnabled = isEnabled
+  }
+
+  /** `name` ends with `_total`. */
+  counter(name: string, help: string): MetricFamily<Counter> {
+    const family = new MetricFamily(() => new Counter())
+    this.#register(name, 'counter', help, () => family.samples())
+    return family
+  }
+
+  /** A histogram of durations. `name` ends with `_seconds`. */
+  histogram(name: string, help: string): MetricFamily<Histogram> {
+    const family = new MetricFamily(() => new Histogram())
+    this.#register(name, 'histogram', help, () => family.samples())
+    return family
+  }
+
+  /** `read` is called at each collection. */
+  gauge(name: string, help: string, read: () => Reading): void {
+    this.#register(name, 'gauge', help, () => toSamples(read()))
+  }
+
+  /** As `gauge`, for a total that a component counts itself. */
+  observedCounter(name: string, help: string, read: () => Reading): void {
+    this.#register(name, 'counter', help, () => toSamples(read()))
+  }
+
+  collect(): Metrics {
+    if (!this.isEnabled) return {}
+    return Object.fromEntries([...this.#metrics].map(([name, read]) => [PREFIX + name, read()]))
+  }
+
+  #register(name: string, type: Metric['type'], help: string, read: () => MetricSample[]): void {
+    assert(!this.#metrics.has(name), `metric ${name} is registered once`)
+    assert(name.endsWith('_total') === (type === 'counter'), 'names of counters end with _total')
+    const bounds = type === 'histogram' ? BOUNDS_MS.map((ms) => ms / 1_000) : []
+    this.#metrics.set(name, () => ({ type, help, bounds, samples: read() }))
+  }
+}
+
+/** The series of one metric. */
+export class MetricFamily<Series extends Counter | Histogram> {
+  readonly #create: () => Series
+  readonly #series = new Map<string, readonly [MetricLabels, Series]>()
+
+  constructor(create: () => Series) {
+    this.#create = create
+  }
+
+  /**
+   * The series with these labels. Prometheus sees the first increase only if the series existed before, so call this early.
+   * Beyond `SERIES_MAX`, all values of labels become `other`.
+   */
+  with(labels: MetricLabels = {}): Series {
+    if (this.#series.size >= SERIES_MAX && !this.#series.has(keyOf(labels))) {
+      labels = Object.fromEntries(Object.keys(labels).map((name) => [name, 'other']))
+    }
+    const key = keyOf(labels)
+    let found = this.#series.get(key)
+    if (!found) this.#series.set(key, (found = [labels, this.#create()]))
+    return found[1]
+  }
+
+  samples(): MetricSample[] {
+    return [...this.#series.values()].map(([labels, series]) => series.sample(labels))
+  }
+}
+
+export class Counter {
+  #value = 0
+
+  add(amount = 1): void {
+    this.#value += amount
+  }
+
+  sample(labels: MetricLabels): MetricSample {
+    return { labels, value: this.#value, buckets: [] }
+  }
+}
+
+export class Histogram {
+  readonly #counts = new Float64Array(BOUNDS_MS.length + 1)
+  #sumMs = 0
+
+  /** Records `count` observations of this duration. */
+  record(durationMs: number, count = 1): void {
+    let bucket = 0
+    while (bucket < BOUNDS_MS.length && durationMs > BOUNDS_MS[bucket]!) bucket++
+    this.#counts[bucket]! += count
+    this.#sumMs += durationMs * count
+  }
+
+  sample(labels: MetricLabels): MetricSample {
+    let total = 0
+    const buckets = Array.from(this.#counts, (count) => (total += count))
+    return { labels, value: this.#sumMs / 1_000, buckets }
+  }
+}
+
+function keyOf(labels: MetricLabels): string {
+  return Object.values(labels).join('\0')
+}
+
+function toSamples(reading: Reading): MetricSample[] {
+  const series = typeof reading === 'object' ? reading : [[{}, reading] as const]
+  return series
+    .slice(0, SERIES_MAX)
+    .flatMap(([labels, value]) => (value === undefined ? [] : [{ labels, value, buckets: [] }]))
+}
