@@ -23,7 +23,7 @@ import {
 } from '@quorumlite/testing'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
-import { generateSecret, type Transport } from '@quorumlite/transport'
+import { generateSecret, type Transport, loadSecrets, SecretRing } from '@quorumlite/transport'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
 
 /** Size of journal files: small, so that nodes often begin new ones. */
@@ -68,6 +68,8 @@ interface Machine {
   peerId: string
   /** Where its next process listens; by default the peer id. */
   host?: string
+  /** The content of its file of secrets; by default `key`. */
+  secretFile?: string
   /** As its last process has reported it. */
   health?: NodeHealth
   readonly disk: SimulatedDisk
@@ -233,7 +235,10 @@ export class InlineCluster {
       },
       resolveAddress: async (name: string) => this.network.resolve(name),
       readFreeBytes: () => Promise.resolve(machine.disk.freeBytes),
-      loadKey: () => Promise.resolve(this.key),
+      loadKey: () => {
+        const load = (): Promise<Uint8Array[]> => loadSecrets(machine.secretFile ?? this.key)
+        return load().then((keys) => new SecretRing(keys, load))
+      },
     }
     return async () => {
       const onEvent = (event: NodeEvent): void => void this.events.push({ machine: i, event })

@@ -1,5 +1,5 @@
 import { systemClock, systemRandom } from '@quorumlite/runtime'
-import { loadSecret, openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
+import { openLibp2pTransport, openSecretRing, toMultiaddr } from '@quorumlite/transport'
 import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
 import { checkOptions } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
@@ -47,7 +47,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
-  const key = await loadSecret(options.secret)
+  const key = await openSecretRing(options.secret)
   const transport = options.transport ?? (await openLibp2pTransport())
   const lifetime = new Deadline({ clock })
   // Connections and routing.

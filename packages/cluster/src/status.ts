@@ -47,6 +47,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...failures(nodes),
       ...joining(nodes, leader),
       ...outOfService(statuses),
+      ...differentSecrets(statuses),
       ...shortOfSpace(statuses),
       ...shortOfMemory(statuses),
       ...nearLimits(statuses),
@@ -136,6 +137,19 @@ function outOfService(statuses: readonly NodeStatus[]): string[] {
     integrity.outOfService === ''
       ? []
       : [`node ${nodeId} rejects all requests: ${integrity.outOfService}`],
+  )
+}
+
+function differentSecrets(statuses: readonly NodeStatus[]): string[] {
+  const reporting = statuses.filter(({ secretFingerprints }) => secretFingerprints.length > 0)
+  const all = new Set(reporting.flatMap(({ secretFingerprints }) => secretFingerprints))
+  return reporting.flatMap(({ nodeId, secretFingerprints }) =>
+    [...all]
+      .filter((each) => !secretFingerprints.includes(each))
+      .map(
+        (each) =>
+          `node ${nodeId} lacks the secret ${each}, which other nodes have: a rotation is incomplete`,
+      ),
   )
 }
 

@@ -56,7 +56,7 @@ export type {
   NodeInfo,
   NodeOptions,
 } from '@quorumlite/node'
-export { generateSecret } from '@quorumlite/transport'
+export { addSecret, generateSecret, retireSecret } from '@quorumlite/transport'
 export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'

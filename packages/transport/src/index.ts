@@ -18,13 +18,22 @@ export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './h
 export { ScramKeys, tokenIdOf } from './handshake/scram.ts'
 export { type KeySource, looksLikeKey } from './keys/generated-key.ts'
 export { generateToken, loadToken } from './keys/token.ts'
+export {
+  addSecret,
+  createSecretFile,
+  fingerprintOf,
+  generateSecret,
+  loadSecret,
+  loadSecrets,
+  retireSecret,
+} from './keys/secret.ts'
+export { openSecretRing, SecretRing } from './keys/secret-ring.ts'
 export type { Identity } from './libp2p/identity.ts'
 export { createIdentity, loadOrCreateIdentity, openLibp2pTransport } from './libp2p/load-libp2p.ts'
 export * from './limits.ts'
 export type { Peer, PeerConnectionsOptions } from './peers/peer-connection.ts'
 export { createPeerConnections, type PeerConnections } from './peers/peer-connections.ts'
 export { resolveAddress } from './resolve-address.ts'
-export { createSecretFile, generateSecret, loadSecret } from './secret.ts'
 export {
   type Channel,
   CLIENT_PROTOCOL,

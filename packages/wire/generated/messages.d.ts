@@ -3386,6 +3386,9 @@ export namespace quorumlite {
         /** NodeStatus peerId. */
         peerId: string;
 
+        /** NodeStatus secretFingerprints. */
+        secretFingerprints: string[];
+
         /** NodeStatus clusterId. */
         clusterId: Uint8Array;
 
@@ -3493,6 +3496,9 @@ export namespace quorumlite {
 
             /** NodeStatus peerId */
             peerId?: (string|null|undefined);
+
+            /** NodeStatus secretFingerprints */
+            secretFingerprints?: (readonly string[]|null|undefined);
 
             /** NodeStatus clusterId */
             clusterId?: (Uint8Array|null|undefined);
@@ -6469,6 +6475,9 @@ export namespace quorumlite {
         /** Proof tokenId. */
         tokenId: string;
 
+        /** Proof otherMacs. */
+        otherMacs: Uint8Array[];
+
         /**
          * Encodes the specified Proof message. Does not implicitly {@link quorumlite.Proof.verify|verify} messages.
          * @param message Proof message or plain object to encode
@@ -6498,6 +6507,9 @@ export namespace quorumlite {
 
             /** Proof tokenId */
             tokenId?: (string|null|undefined);
+
+            /** Proof otherMacs */
+            otherMacs?: (readonly Uint8Array[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -5042,6 +5042,7 @@ export const quorumlite = $root.quorumlite = (() => {
     quorumlite.NodeStatus = (function() {
 
         const NodeStatus = function (properties) {
+            this.secretFingerprints = [];
             this.members = [];
             this.databases = [];
             this.evictedDatabases = [];
@@ -5055,6 +5056,7 @@ export const quorumlite = $root.quorumlite = (() => {
 
         NodeStatus.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.peerId = "";
+        NodeStatus.prototype.secretFingerprints = $util.emptyArray;
         NodeStatus.prototype.clusterId = $util.newBuffer([]);
         NodeStatus.prototype.timelineId = $util.newBuffer([]);
         NodeStatus.prototype.role = "";
@@ -5149,6 +5151,9 @@ export const quorumlite = $root.quorumlite = (() => {
                     $root.quorumlite.LimitUsage.encode(message.limits[i], writer.uint32(274).fork(), _depth + 1).ldelim();
             if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
                 writer.uint32(320).uint32(message.voterTarget);
+            if (message.secretFingerprints != null && message.secretFingerprints.length)
+                for (let i = 0; i < message.secretFingerprints.length; ++i)
+                    writer.uint32(482).string(message.secretFingerprints[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -5198,6 +5203,14 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.peerId = value;
                         else
                             delete message.peerId;
+                        continue;
+                    }
+                case 60: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.secretFingerprints && message.secretFingerprints.length))
+                            message.secretFingerprints = [];
+                        message.secretFingerprints.push(reader.stringVerify());
                         continue;
                     }
                 case 3: {
@@ -10010,6 +10023,7 @@ export const quorumlite = $root.quorumlite = (() => {
     quorumlite.Proof = (function() {
 
         const Proof = function (properties) {
+            this.otherMacs = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -10018,6 +10032,7 @@ export const quorumlite = $root.quorumlite = (() => {
 
         Proof.prototype.mac = $util.newBuffer([]);
         Proof.prototype.tokenId = "";
+        Proof.prototype.otherMacs = $util.emptyArray;
 
         Proof.encode = function (message, writer, _depth) {
             if (!writer)
@@ -10030,6 +10045,9 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(10).bytes(message.mac);
             if (message.tokenId != null && $Object.hasOwnProperty.call(message, "tokenId") && message.tokenId !== "")
                 writer.uint32(402).string(message.tokenId);
+            if (message.otherMacs != null && message.otherMacs.length)
+                for (let i = 0; i < message.otherMacs.length; ++i)
+                    writer.uint32(482).bytes(message.otherMacs[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -10079,6 +10097,14 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.tokenId = value;
                         else
                             delete message.tokenId;
+                        continue;
+                    }
+                case 60: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.otherMacs && message.otherMacs.length))
+                            message.otherMacs = [];
+                        message.otherMacs.push(reader.bytes());
                         continue;
                     }
                 }

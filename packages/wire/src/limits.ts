@@ -90,6 +90,9 @@ export const DATABASE_PAGES_MAX: number = (4096 * MIB) / PAGE_BYTES - 1
 /** Members of one cluster. */
 export const MEMBERS_MAX = 64
 
+/** Cluster secrets that one side has at the same time. A rotation needs two. */
+export const SECRETS_MAX = 4
+
 const RAFT_FRAME_MAX =
   RAFT_FRAME_BYTES + MESSAGE_BYTES_MAX + ENTRY_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX
 

@@ -8,6 +8,7 @@ import {
   requestRelay,
   type Dialer,
   withoutPeer,
+  type SecretRing,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -20,8 +21,7 @@ import { TargetErrors } from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
   readonly transport: Dialer
-  /** The cluster's secret, as `loadSecret` returns it. */
-  readonly key: Uint8Array
+  readonly key: SecretRing
   readonly topology: ClusterTopology
   readonly clock: Clock
   readonly random: Random
@@ -232,6 +232,8 @@ export class ConnectionPool {
     address: string,
   ): Promise<Pick<NodeConnection, 'nodeId' | 'protocol'>> {
     const { transport, key, topology, clock, random } = this.#options
+    // The file may have a new secret. If it cannot be read, the known ones may still be accepted.
+    await key.reload().catch(() => undefined)
     const { remote, version } = await initiateHandshake(channel, {
       localPeer: transport.peerId,
       side: { clusterId: topology.clusterId, nodeId: 0, storageId: '' },

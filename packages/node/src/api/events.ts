@@ -13,6 +13,7 @@ export type NodeEvent =
   | RepairFailedEvent
   | SnapshotFailedEvent
   | AddressProblemEvent
+  | SecretsEvent
 
 /** The level at which each kind of event is logged. */
 export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
@@ -21,6 +22,8 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   repairFailed: 'error',
   snapshotFailed: 'warn',
   addressProblem: 'warn',
+  secretsChanged: 'info',
+  secretsUnreadable: 'warn',
 }
 
 /**
@@ -67,6 +70,14 @@ export interface SnapshotFailedEvent {
 export interface AddressProblemEvent {
   readonly kind: 'addressProblem'
   readonly message: string
+}
+
+/** The file of the cluster secret has changed. If it is unreadable, the node keeps the secrets that it had. */
+export interface SecretsEvent {
+  readonly kind: 'secretsChanged' | 'secretsUnreadable'
+  readonly message: string
+  /** Of the secrets that the node has now. */
+  readonly fingerprints: readonly string[]
 }
 
 export type RepairSource = 'disk' | 'memory' | 'peer'

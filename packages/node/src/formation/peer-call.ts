@@ -6,6 +6,7 @@ import {
   type Channel,
   type HandshakeSide,
   type Transport,
+  type SecretRing,
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 
@@ -14,7 +15,7 @@ export interface Caller {
   readonly clock: Clock
   readonly random: Random
   /** The cluster secret. */
-  readonly key: Uint8Array
+  readonly key: SecretRing
 }
 
 export interface PeerCall {

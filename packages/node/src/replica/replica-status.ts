@@ -36,6 +36,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
   return {
     nodeId: id,
     peerId: network.peerId,
+    secretFingerprints: network.secretFingerprints,
     clusterId: state.clusterId,
     timelineId: state.timelineId,
     role,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
-import { createSecretFile, loadSecret } from '@quorumlite/transport'
+import { createSecretFile, openSecretRing, type SecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { SECRET_FILE, type ResolvedNodeOptions } from '../api/options.ts'
 
@@ -15,13 +15,13 @@ export function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeS
 }
 
 /** Loads the cluster secret from the options or from its file. The first node of a cluster creates it. */
-export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<Uint8Array> {
+export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<SecretRing> {
   const { secret, dataDir, bootstrap } = options
   if (secret !== undefined) {
     if (typeof secret === 'object' && 'file' in secret && bootstrap && !existsSync(secret.file)) {
       await createSecretFile(secret.file)
     }
-    return loadSecret(secret)
+    return openSecretRing(secret)
   }
   const file = joinPath(dataDir, SECRET_FILE)
   if (!existsSync(file)) {
@@ -36,5 +36,5 @@ export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<U
     }
     await createSecretFile(file)
   }
-  return loadSecret({ file })
+  return openSecretRing({ file })
 }

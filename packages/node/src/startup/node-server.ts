@@ -20,6 +20,7 @@ import {
   withRecordedPort,
 } from './node-identity.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
+import { reloadSecrets } from './secret-reload.ts'
 
 export interface NodeServerEvents {
   /** The node has failed and answers no more requests. Called at most once. */
@@ -124,6 +125,7 @@ export class NodeServer implements AsyncDisposable {
       replica.beforeClose((reason) => listener.close(reason))
       await listener.listen()
       new AddressTracker({ caller, self, discovery, network, replica, onEvent }).start()
+      void reloadSecrets(key, clock, onEvent)
       await replica.start()
       const info: NodeInfo = {
         nodeId: identity.nodeId,

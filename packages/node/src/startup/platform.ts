@@ -15,6 +15,7 @@ import {
   STRANGER_LIMITS,
   resolveAddress,
   type Transport,
+  type SecretRing,
 } from '@quorumlite/transport'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolveAddress } from '../formation/discovery.ts'
@@ -35,7 +36,7 @@ export interface Platform {
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
   readonly resolveAddress: ResolveAddress
   /** Loads the cluster secret. */
-  readonly loadKey: (options: ResolvedNodeOptions) => Promise<Uint8Array>
+  readonly loadKey: (options: ResolvedNodeOptions) => Promise<SecretRing>
   /** Free bytes on the disk of the data directory. Absent: disk space is not monitored. */
   readonly readFreeBytes?: (options: ResolvedNodeOptions) => Promise<number | undefined>
   readonly readProcessMemory?: () => ProcessMemory
@@ -51,7 +52,7 @@ export interface PlatformResources {
   readonly transport: Transport
   readonly metrics: MetricRegistry
   /** The cluster secret. */
-  readonly key: Uint8Array
+  readonly key: SecretRing
 }
 
 export const systemPlatform: Platform = {

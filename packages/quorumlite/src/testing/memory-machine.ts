@@ -11,7 +11,7 @@ import {
 import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
-import { loadSecret } from '@quorumlite/transport'
+import { openSecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { connectToNode, type OpenOptions, type Quorumlite } from '../open.ts'
 import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
@@ -139,7 +139,7 @@ export class MemoryMachine {
       clock,
       random: systemRandom,
       compression: inlineCompression,
-      loadKey: () => loadSecret(secret),
+      loadKey: () => openSecretRing(secret),
       resolveAddress: async (address) => [address],
       // A node that is killed while it starts must not take disk and address from the next one.
       openStorage: async () => {

@@ -18,6 +18,7 @@
 // - Each side sends its ids only after it has verified the proof of the other.
 // All other frames are authenticated by the peer id.
 //
+// An initiator with several secrets sends a proof for each. The responder proves the newest one that both have.
 // With a token instead of the secret, the two proofs are the ClientProof and the ServerSignature of SCRAM (scram.ts).
 
 import assert from 'node:assert'
@@ -32,6 +33,7 @@ import {
   type TokenVerifier,
 } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
+import { SecretRing } from '../keys/secret-ring.ts'
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
 import type { Channel } from '../transport.ts'
 import { exchange, expectFrame, type FrameExchange } from './frame-exchange.ts'
@@ -50,7 +52,8 @@ export interface HandshakeSide {
 /** A secret, and the role of its holders, which the caller interprets. */
 export interface Credential {
   readonly role: string
-  readonly key: Uint8Array
+  /** With a ring, the channel ends when the proven secret is retired. */
+  readonly key: Uint8Array | SecretRing
 }
 
 export interface TokenCredential {
@@ -125,16 +128,20 @@ export async function initiateHandshake(
       initiatorHello: own,
       responderHello: received.bytes,
     }
+    const keys = keysOf(credential)
     frames.sendFrame({ kind: 'proof', value: initiatorProof(credential, transcript) })
     const proof = expectFrame((await frames.receive()).frame, 'proof')
-    const key = 'key' in credential ? credential.key : credential.token.verifier.serverKey
-    if (!isSameMac(proof.mac, hmac(key, messageOf('responder', transcript)))) {
+    const key = keys.find((each) =>
+      isSameMac(proof.mac, hmac(each, messageOf('responder', transcript))),
+    )
+    if (!key) {
       throw new QuorumliteError(
         'AUTHENTICATION_FAILED',
         `peer ${channel.remotePeer} accepts our secret without knowing it`,
         { hint: 'Something that is no node of this cluster answers at this address.' },
       )
     }
+    bindToSecret(channel, credential, key)
     const result = {
       remote: await receiveIdentity(channel, frames),
       version,
@@ -173,7 +180,7 @@ export async function acceptHandshake(
       responderHello: own,
     }
     const proof = expectFrame((await frames.receive()).frame, 'proof')
-    const { key, ...proven } = await verifyInitiator(proof, transcript, options)
+    const { key, ...proven } = await verifyInitiator(channel, proof, transcript, options)
     const mac = hmac(key, messageOf('responder', transcript))
     frames.sendFrame({ kind: 'proof', value: { mac } })
     frames.sendFrame({ kind: 'identity', value: side })
@@ -202,20 +209,30 @@ interface Transcript {
 
 function initiatorProof(credential: InitiateOptions['credential'], transcript: Transcript): Proof {
   const message = messageOf('initiator', transcript)
-  if ('key' in credential) return { mac: hmac(credential.key, message) }
+  if ('key' in credential) {
+    const [mac, ...otherMacs] = keysOf(credential).map((key) => hmac(key, message))
+    return { mac: mac!, otherMacs }
+  }
   return { mac: credential.token.clientProof(message), tokenId: credential.token.id }
 }
 
 /** Returns what the initiator has proven, and the key for the proof of the responder. */
 async function verifyInitiator(
-  { mac, tokenId }: Proof,
+  channel: Channel,
+  { mac, otherMacs = [], tokenId }: Proof,
   transcript: Transcript,
   { credentials, findToken }: AcceptOptions,
-): Promise<Credential & Pick<HandshakeResult, 'tokenId'>> {
+): Promise<{ key: Uint8Array } & Pick<HandshakeResult, 'role' | 'tokenId'>> {
   const message = messageOf('initiator', transcript)
   if (tokenId === undefined) {
-    const credential = credentials.find(({ key }) => isSameMac(mac, hmac(key, message)))
-    if (credential) return credential
+    const isSent = (expected: Uint8Array): boolean =>
+      [mac, ...otherMacs].some((each) => isSameMac(each, expected))
+    for (const credential of credentials) {
+      const key = keysOf(credential).findLast((each) => isSent(hmac(each, message)))
+      if (!key) continue
+      bindToSecret(channel, credential, key)
+      return { role: credential.role, key }
+    }
     throw new QuorumliteError(
       'AUTHENTICATION_FAILED',
       `peer ${transcript.initiatorPeer} does not know the secret`,
@@ -226,6 +243,20 @@ async function verifyInitiator(
   throw new QuorumliteError('AUTHENTICATION_FAILED', 'the token was not accepted', {
     hint: 'It is unknown, revoked, expired, or of another cluster. Ask an administrator for a new one.',
   })
+}
+
+/** The keys with which a responder may prove itself. */
+function keysOf(credential: Credential | TokenCredential): readonly Uint8Array[] {
+  if ('token' in credential) return [credential.token.verifier.serverKey]
+  return credential.key instanceof SecretRing ? credential.key.keys : [credential.key]
+}
+
+function bindToSecret(
+  channel: Channel,
+  credential: Credential | TokenCredential,
+  key: Uint8Array,
+): void {
+  if ('key' in credential && credential.key instanceof SecretRing) credential.key.bind(channel, key)
 }
 
 /** What the proof of one side covers. */

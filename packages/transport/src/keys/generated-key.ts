@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { readPrivateFile } from '../private-file.ts'
+import { readPrivateFile } from './private-file.ts'
 
 const RANDOM_BYTES = 32
 const CHECKSUM_BYTES = 4
@@ -37,8 +37,21 @@ export function looksLikeKey(text: string): boolean {
 
 /** @throws QuorumliteError INVALID_ARGUMENT if `generateKey` did not make it, or the file is missing or open to others */
 export async function loadKey(kind: KeyKind, source: KeySource): Promise<Uint8Array> {
-  const { name, hint } = kind
-  if (typeof source === 'string' || isUint8Array(source)) return parse(kind, source, `the ${name}`)
+  return parse(kind, await read(kind, source), source)
+}
+
+/** As `loadKey`, for one or more keys with white space between them. */
+export async function loadKeys(kind: KeyKind, source: KeySource): Promise<Uint8Array[]> {
+  const texts = new Set((await read(kind, source)).split(/\s+/))
+  return [...texts].map((text) => parse(kind, text, source))
+}
+
+export function isKeyFile(source: KeySource): source is { readonly file: string } {
+  return typeof source !== 'string' && !isUint8Array(source)
+}
+
+async function read({ name, hint }: KeyKind, source: KeySource): Promise<string> {
+  if (!isKeyFile(source)) return Buffer.from(source).toString('utf8').trim()
   // An environment variable that is not set arrives here as undefined.
   if (typeof source?.file !== 'string') {
     throw new QuorumliteError('INVALID_ARGUMENT', `the ${name} has to be text, bytes or { file }`)
@@ -58,14 +71,14 @@ export async function loadKey(kind: KeyKind, source: KeySource): Promise<Uint8Ar
       hint,
     })
   }
-  return parse(kind, bytes, `the ${name} in ${source.file}`)
+  return Buffer.from(bytes).toString('utf8').trim()
 }
 
-function parse(kind: KeyKind, key: string | Uint8Array, what: string): Uint8Array {
+function parse(kind: KeyKind, text: string, source: KeySource): Uint8Array {
   const { prefix, name, hint } = kind
-  const text = Buffer.from(key).toString('utf8').trim()
   const bytes = Buffer.from(text.slice(prefix.length), 'base64url').subarray(0, RANDOM_BYTES)
   if (text === format(kind, bytes)) return new TextEncoder().encode(text)
+  const what = isKeyFile(source) ? `the ${name} in ${source.file}` : `the ${name}`
   const fault = text.startsWith(prefix) ? 'is incomplete or damaged' : `is not a generated ${name}`
   throw new QuorumliteError('INVALID_ARGUMENT', `${what} ${fault}`, { hint })
 }

@@ -3,7 +3,7 @@
 import './polyfill.ts'
 import type { PrivateKey } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
-import { createPrivateFile, readPrivateFile } from '../private-file.ts'
+import { createPrivateFile, readPrivateFile } from '../keys/private-file.ts'
 import {
   generateKeyPair,
   peerIdFromPrivateKey,

@@ -4,7 +4,7 @@ import { PEER_QUEUE_BYTES_MAX, QuorumliteError } from '@quorumlite/wire'
 import { type Clock, type Random, randomBetween, type Timer } from '@quorumlite/runtime'
 import { withPeer } from '../address.ts'
 import { DialError, type DialFailure } from '../dial-error.ts'
-import { type HandshakeSide, initiateHandshake } from '../handshake/handshake.ts'
+import { type HandshakeSide, initiateHandshake, type Credential } from '../handshake/handshake.ts'
 import {
   CONNECTION_FRESH_MS,
   CONNECTION_SILENCE_MS,
@@ -53,7 +53,7 @@ export interface PeerConnectionsOptions {
   /** This node, with its cluster id and node id. */
   readonly self: HandshakeSide
   /** The secret that members of the cluster share. */
-  readonly key: Uint8Array
+  readonly key: Credential['key']
   /** Whether a node was removed from the cluster. Its connections are refused, and closed by `setPeers`. */
   readonly isRemoved?: (nodeId: number) => boolean
   readonly events: PeerConnectionEvents

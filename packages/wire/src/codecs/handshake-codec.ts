@@ -1,8 +1,9 @@
 // The first frames of every stream.
 
 import { malformed } from '../errors.ts'
-import type { HandshakeFrame, HandshakeFrames } from '../messages/handshake-frame.ts'
-import { readBytes, readNumber, readOneOf, readText } from '../protobuf/fields.ts'
+import { SECRETS_MAX } from '../limits.ts'
+import type { HandshakeFrame, HandshakeFrames, Proof } from '../messages/handshake-frame.ts'
+import { readBytes, readNumber, readOneOf, readText, readList } from '../protobuf/fields.ts'
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
 
 export const NONCE_BYTES = 32
@@ -33,10 +34,7 @@ const FRAMES: {
     versionMin: readNumber(value.versionMin),
     nonce: exactly(readBytes(value.nonce), NONCE_BYTES, 'a nonce'),
   }),
-  proof: (value) => ({
-    mac: exactly(readBytes(value.mac), MAC_BYTES, 'a proof'),
-    ...(value.tokenId && { tokenId: value.tokenId }),
-  }),
+  proof: readProof,
   identity: (value) => ({
     clusterId: readBytes(value.clusterId),
     nodeId: readNumber(value.nodeId),
@@ -52,6 +50,17 @@ const FRAMES: {
 }
 
 const FRAME_BYTES = 256
+
+function readProof({ mac, tokenId, otherMacs }: pb.Proof.$Properties): Proof {
+  const readMac = (bytes: Uint8Array): Uint8Array => exactly(bytes, MAC_BYTES, 'a proof')
+  const others = readList(otherMacs, readMac)
+  if (others.length >= SECRETS_MAX) throw malformed(`${others.length + 1} proofs`)
+  return {
+    mac: readMac(readBytes(mac)),
+    ...(tokenId && { tokenId }),
+    ...(others.length > 0 && { otherMacs: others }),
+  }
+}
 
 function exactly(bytes: Uint8Array, length: number, name: string): Uint8Array {
   if (bytes.length !== length) throw malformed(`${name} of ${bytes.length} bytes`)

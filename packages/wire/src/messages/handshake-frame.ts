@@ -27,6 +27,8 @@ export interface Proof {
   readonly mac: Uint8Array
   /** Set if the initiator proves a token. `mac` is then the ClientProof of SCRAM. */
   readonly tokenId?: string
+  /** Of an initiator with several secrets: one for each further secret. */
+  readonly otherMacs?: readonly Uint8Array[]
 }
 
 /** What the cluster stores of a token (RFC 5802). It verifies a proof, but cannot make one. Each key has 32 bytes. */

@@ -6,6 +6,8 @@ import type { DatabaseState, Member } from './replicated-state.ts'
 export interface NodeStatus {
   readonly nodeId: number
   readonly peerId: string
+  /** Of the cluster secrets that the node accepts, the oldest first. Empty for a node of protocol version 2. */
+  readonly secretFingerprints: readonly string[]
   readonly clusterId: Uint8Array
   readonly timelineId: Uint8Array
   /** 'leader', 'follower', 'candidate', 'pre-candidate' or 'learner'. */

@@ -114,6 +114,7 @@ export class FakeCluster {
       },
       members: this.members,
       databases: this.databases,
+      secretFingerprints: [],
       voterTarget: 3,
       databasePagesMax: 524_288,
       evictedDatabases: [],

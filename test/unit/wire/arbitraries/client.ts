@@ -201,6 +201,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       members: list(member),
       databases: list(databaseState),
       databasePagesMax: natural,
+      secretFingerprints: list(text),
       voterTarget: fc.nat(),
       evictedDatabases: list(natural),
       peers: list(

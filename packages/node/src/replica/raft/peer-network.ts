@@ -13,6 +13,7 @@ import {
   type PeerConnectionsOptions,
   type PeerConnections,
   type Transport,
+  type SecretRing,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -25,7 +26,7 @@ export interface PeerNetworkOptions {
   /** This node, as other nodes and clients see it. */
   readonly self: HandshakeSide
   /** The cluster secret. */
-  readonly key: Uint8Array
+  readonly key: SecretRing
 }
 
 /** Connections of this node to the other members: one for Raft messages with each of them, and streams for snapshots. */
@@ -44,6 +45,10 @@ export class PeerNetwork {
 
   get peerId(): string {
     return this.#options.transport.peerId
+  }
+
+  get secretFingerprints(): readonly string[] {
+    return this.#options.key.fingerprints
   }
 
   /** Accepts connections of other members from now on, and dials those that `setMembers` has named. */

@@ -127,6 +127,7 @@ function readNodeStatus(status: pb.NodeStatus.$Properties): NodeStatus {
   return {
     nodeId: readNumber(status.nodeId),
     peerId: readText(status.peerId),
+    secretFingerprints: readPlainList(status.secretFingerprints),
     clusterId: readBytes(status.clusterId),
     timelineId: readBytes(status.timelineId),
     role: readText(status.role),

@@ -56,6 +56,11 @@ const INTEGRITY: readonly Column[] = [
   ['last', ({ integrity }) => describeRepair(integrity.lastRepair)],
 ]
 
+const KEYS: readonly Column[] = [
+  ['secrets', ({ secretFingerprints }) => secretFingerprints.join(' ')],
+  ['node key', ({ peerId }) => peerId],
+]
+
 function describeRepair(repair: NodeStatus['integrity']['lastRepair']): string | undefined {
   if (!repair) return undefined
   const source = repair.from === 'peer' ? `node ${repair.nodeId}` : repair.from
@@ -92,7 +97,7 @@ export function describeStatus(cluster: ClusterStatus): string {
   ])
   return [
     table(columns, rows),
-    ...[STORAGE, MEMORY, INTEGRITY].map((group) => nodeTable(cluster, group)),
+    ...[STORAGE, MEMORY, INTEGRITY, KEYS].map((group) => nodeTable(cluster, group)),
     ...describeDatabases(cluster),
     ...describeTransfers(cluster),
     ...cluster.problems.map((problem) => `! ${problem}`),

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { fsync } from 'node:fs'
-import { link, open, readFile, stat, unlink } from 'node:fs/promises'
+import { chmod, chown, link, open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -48,6 +48,36 @@ export async function readPrivateFile(file: string): Promise<Uint8Array | undefi
  * @throws QuorumliteError INVALID_ARGUMENT if its directory cannot be written to.
  */
 export async function createPrivateFile(file: string, bytes: Uint8Array): Promise<boolean> {
+  try {
+    // Unlike rename(), link() fails if the file exists, so that only one of two processes creates it.
+    await writeAtomically(file, bytes, (temporary) => link(temporary, file))
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
+    throw error
+  }
+}
+
+/**
+ * Replaces the content of a file, durably. Owner and mode stay, so that a service can read what root has written.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if its directory cannot be written to.
+ */
+export async function replacePrivateFile(file: string, bytes: Uint8Array): Promise<void> {
+  const target = await realpath(file)
+  const { uid, gid, mode } = await stat(target)
+  await writeAtomically(target, bytes, async (temporary) => {
+    await chown(temporary, uid, gid)
+    await chmod(temporary, mode)
+    await rename(temporary, target)
+  })
+}
+
+async function writeAtomically(
+  file: string,
+  bytes: Uint8Array,
+  publish: (temporary: string) => Promise<void>,
+): Promise<void> {
   const directory = path.dirname(file)
   const temporary = path.join(directory, `.${path.basename(file)}.${randomUUID()}`)
   const handle = await open(temporary, 'wx', 0o600).catch((cause: Error) => {
@@ -60,14 +90,10 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
     await handle.writeFile(bytes)
     await promisify(fsync)(handle.fd)
     await handle.close()
-    // Unlike rename(), link() fails if the file exists, so that only one of two processes creates it.
-    await link(temporary, file)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
-    throw error
+    await publish(temporary)
   } finally {
     await handle.close()
-    await unlink(temporary)
+    await rm(temporary, { force: true })
   }
   const parent = await open(directory, 'r')
   try {
@@ -75,5 +101,4 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
   } finally {
     await parent.close()
   }
-  return true
 }

@@ -1,0 +1,28 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { SecretRing } from '@quorumlite/transport'
+import type { NodeEventListener } from '../api/events.ts'
+import { pause } from '../formation/peer-call.ts'
+
+/** The file is polled, because watchers miss changes on network volumes and behind the symbolic links of Kubernetes. */
+const RELOAD_MS = 1_000
+
+/** Follows the file of the cluster secret until the clock is closed. */
+export async function reloadSecrets(
+  secrets: SecretRing,
+  clock: Clock,
+  onEvent: NodeEventListener,
+): Promise<void> {
+  if (!secrets.isReloadable) return
+  const describe = (): string =>
+    `the cluster secrets of this node are ${secrets.fingerprints.join(', ')}`
+  let reported = describe()
+  for (;;) {
+    await pause(clock, RELOAD_MS)
+    const failure = await secrets.reload().catch((cause: Error) => cause)
+    const message = failure ? `${describe()} as before, because ${failure.message}` : describe()
+    if (message === reported) continue
+    reported = message
+    const kind = failure ? 'secretsUnreadable' : 'secretsChanged'
+    onEvent({ kind, message, fingerprints: secrets.fingerprints })
+  }
+}

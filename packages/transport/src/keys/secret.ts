@@ -1,0 +1,107 @@
+// Secrets of the cluster. The handshake proves them without sending them.
+
+import { createHash } from 'node:crypto'
+import { QuorumliteError, SECRETS_MAX } from '@quorumlite/wire'
+import { type Random, systemRandom } from '@quorumlite/runtime'
+import { generateKey, type KeyKind, type KeySource, loadKeys } from './generated-key.ts'
+import { createPrivateFile, replacePrivateFile } from './private-file.ts'
+
+const SECRET: KeyKind = {
+  prefix: 'qls_',
+  name: 'secret',
+  hint: 'Copy it from a node of the cluster, with mode 600. For a new cluster, create one with `quorumlite secret`: a chosen phrase could be guessed.',
+}
+
+const FINGERPRINT_CHARS = 12
+
+/** Returns a new cluster secret: 32 random bytes as 52 characters that need no quotes in a shell or URL. */
+export function generateSecret(random: Random = systemRandom): string {
+  return generateKey(SECRET, random)
+}
+
+/**
+ * Writes a new secret to `file` (mode 0600) and returns it.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the file exists: nodes may be using it.
+ */
+export async function createSecretFile(file: string): Promise<string> {
+  const secret = generateSecret()
+  if (!(await createPrivateFile(file, Buffer.from(`${secret}\n`)))) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${file} exists already`, {
+      hint: 'Remove it first if no node uses it any more.',
+    })
+  }
+  return secret
+}
+
+/**
+ * Appends a new secret to `file`, atomically: the first step of a rotation. Returns its fingerprint.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, or has `SECRETS_MAX` secrets
+ */
+export async function addSecret(file: string): Promise<string> {
+  const keys = await loadSecrets({ file })
+  if (keys.length === SECRETS_MAX) throw tooMany()
+  const key = Buffer.from(generateSecret())
+  await replacePrivateFile(file, joinSecrets([...keys, key]))
+  return fingerprintOf(key)
+}
+
+/**
+ * Removes a secret from `file`, atomically: the last step of a rotation.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, lacks this secret, or has no other
+ */
+export async function retireSecret(file: string, fingerprint: string): Promise<void> {
+  const keys = await loadSecrets({ file })
+  const others = keys.filter((key) => fingerprintOf(key) !== fingerprint)
+  if (others.length === keys.length) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${file} has no secret with this fingerprint`, {
+      hint: `Its fingerprints are ${keys.map(fingerprintOf).join(', ')}.`,
+    })
+  }
+  if (others.length === 0) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${fingerprint} is the only secret in ${file}`, {
+      hint: 'Add another one first, and give it to all nodes and clients.',
+    })
+  }
+  await replacePrivateFile(file, joinSecrets(others))
+}
+
+/** Names a secret without revealing it. */
+export function fingerprintOf(key: Uint8Array): string {
+  const hash = createHash('sha256').update('quorumlite secret fingerprint').update(key)
+  return hash.digest('hex').slice(0, FINGERPRINT_CHARS)
+}
+
+/** The newest key of `loadSecrets`. */
+export async function loadSecret(source: KeySource): Promise<Uint8Array> {
+  return (await loadSecrets(source)).at(-1)!
+}
+
+/**
+ * The keys for the handshake: at least one, the oldest first.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if `generateSecret` did not make one of them, or the file is missing or open to others.
+ * @example
+ * const keys = await loadSecrets({ file: '/etc/service/cluster.secret' })
+ */
+export async function loadSecrets(source: KeySource): Promise<Uint8Array[]> {
+  const keys = await loadKeys(SECRET, source)
+  if (keys.length > SECRETS_MAX) throw tooMany()
+  return keys
+}
+
+function joinSecrets(keys: readonly Uint8Array[]): Uint8Array {
+  return Buffer.concat(keys.flatMap((key) => [key, Buffer.from('\n')]))
+}
+
+function tooMany(): QuorumliteError {
+  return new QuorumliteError(
+    'INVALID_ARGUMENT',
+    `at most ${SECRETS_MAX} secrets can be used at the same time`,
+    {
+      hint: 'Retire those of earlier rotations.',
+    },
+  )
+}
