@@ -54,6 +54,29 @@ test('a write waits for one large commit of a client that has queued several', a
   expect(await positionBehind(large, () => client.execute(LAST))).toBe(1)
 })
 
+test('a client that waits for each answer writes several times between two large values', async () => {
+  const others = [await cluster.connect(), await cluster.connect()]
+  const large = others.map((other) =>
+    other.execute("insert into t values ('large', ?)", [new Uint8Array(9 << 20).fill(1)]),
+  )
+  await wait({ cluster }, 300)
+  cluster.network.setDelay({ minMs: 20, maxMs: 20 })
+  await holder.ask({ kind: 'rollback', value: { transaction } })
+  for (let n = 0; n < 3; n++) await cluster.run(client.execute("insert into t values ('small', 0)"))
+  await cluster.run(Promise.all(large))
+  const rows = await cluster.run(client.query('select who from t order by rowid'))
+  expect(rows.map(({ who }) => who)).toEqual(['large', 'small', 'small', 'small', 'large'])
+})
+
+test('a small write does not share its commit with a large one behind it', async () => {
+  const small = client.execute(LAST)
+  const large = client.execute("insert into t values ('', ?)", [new Uint8Array(2 << 20)])
+  await wait({ cluster }, 300)
+  await holder.ask({ kind: 'rollback', value: { transaction } })
+  const [first, second] = await cluster.run(Promise.all([small, large]))
+  expect(first.position.index).toBeLessThan(second.position.index)
+})
+
 test('a transaction waits for one of the many that another client has begun', async () => {
   const other = await cluster.connect()
   const many = Array.from({ length: 100 }, () =>

@@ -1,10 +1,8 @@
 import type { PageStore } from '@quorumlite/sqlite'
 import {
   decodeWrites,
-  encodeResultList,
   KEPT_RESULT_BYTES_MAX,
   type Failure,
-  type Statement,
   type StatementBatch,
 } from '@quorumlite/wire'
 import { assert } from '@quorumlite/runtime'
@@ -14,12 +12,17 @@ import { transferable } from '../execution/result-encoding.ts'
 import { connectOrRefuse, failure, isTrap, toStatementFailure } from '../execution/errors.ts'
 import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
-import { executeShared, SHARED_REQUESTS_MAX } from './shared-transaction.ts'
+import {
+  answersOf,
+  executeShared,
+  SHARED_REQUESTS_MAX,
+  soleStatement,
+} from './shared-transaction.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import { WriteTransaction, type TransactionHost } from './write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
-import { WriterQueue, type ExecuteTask, type WriterTask } from './writer-queue.ts'
+import { WriterQueue, type WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /** State of a writer that is kept while its database is evicted. */
@@ -35,7 +38,7 @@ export class DatabaseWriter implements TransactionHost {
   readonly database: number
   readonly store: PageStore
   readonly growth: GrowthLimits
-  readonly #queue = new WriterQueue()
+  readonly #queue: WriterQueue
   readonly #writer: WriterConnection
   readonly #speculation: SpeculativeCommits
   #epoch: number
@@ -60,6 +63,7 @@ export class DatabaseWriter implements TransactionHost {
     this.database = database.id
     this.store = store
     this.#writer = new WriterConnection(store)
+    this.#queue = new WriterQueue(services.scheduler, () => this.run())
     this.#epoch = epoch
     this.#speculation = new SpeculativeCommits(store, speculations)
     this.growth = new GrowthLimits(services, store, database.id, database.name)
@@ -294,7 +298,7 @@ export class DatabaseWriter implements TransactionHost {
     const queue = this.#queue
     const requests = queue
       .shareable(SHARED_REQUESTS_MAX)
-      .flatMap(({ writes }) => writes.map(sharedStatement))
+      .flatMap(({ writes }) => writes.map(soleStatement))
     if (requests.length < 2) return false
     const { results, failedAt, stopped } = executeShared(this.#writer.connection, requests, {
       isOver: () => this.services.scheduler.isSliceOver,
@@ -418,31 +422,6 @@ export class DatabaseWriter implements TransactionHost {
   #refuse(task: Pick<WriterTask, 'requestId'>, why: Failure): void {
     this.services.report({ kind: 'refused', requestId: task.requestId, failure: why })
   }
-}
-
-/** The statement of a write that may share its transaction; undefined for any other write. */
-function sharedStatement({
-  statements,
-  foreignKeysOff,
-  migration,
-}: StatementBatch): Statement | undefined {
-  return statements.length === 1 && !foreignKeysOff && !migration ? statements[0] : undefined
-}
-
-/** The answers to the first tasks, whose writes have these results. */
-function answersOf(
-  tasks: readonly ExecuteTask[],
-  results: readonly Uint8Array[],
-): readonly ExecutedAnswer[] {
-  const answers: ExecutedAnswer[] = []
-  for (let at = 0; at < results.length;) {
-    const { requestId, writes } = tasks[answers.length]!
-    const result =
-      writes.length === 1 ? results[at]! : encodeResultList(results.slice(at, at + writes.length))
-    answers.push({ requestId, result })
-    at += writes.length
-  }
-  return answers
 }
 
 const NO_PAGES = new Uint8Array(0)

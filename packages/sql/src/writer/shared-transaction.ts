@@ -1,8 +1,15 @@
 import type { Connection, Statement } from '@quorumlite/sqlite'
-import type { Failure, Statement as StatementText } from '@quorumlite/wire'
+import {
+  encodeResultList,
+  type Failure,
+  type StatementBatch,
+  type Statement as StatementText,
+} from '@quorumlite/wire'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import { changesRows, prepareOrNot, runPrepared } from '../execution/statement-execution.ts'
+import type { ExecutedAnswer } from '../protocol/request-messages.ts'
+import type { ExecuteTask } from './writer-queue.ts'
 
 /** Requests in one transaction. The first one waits for the last one. */
 export const SHARED_REQUESTS_MAX = 512
@@ -68,6 +75,31 @@ export function executeShared(
     }
     return { results: [], failedAt: isComplete ? results.length >> 1 : results.length }
   }
+}
+
+/** The statement of a write that may share its transaction; undefined for any other write. */
+export function soleStatement({
+  statements,
+  foreignKeysOff,
+  migration,
+}: StatementBatch): StatementText | undefined {
+  return statements.length === 1 && !foreignKeysOff && !migration ? statements[0] : undefined
+}
+
+/** The answers to the first tasks, whose writes have these results. */
+export function answersOf(
+  tasks: readonly ExecuteTask[],
+  results: readonly Uint8Array[],
+): readonly ExecutedAnswer[] {
+  const answers: ExecutedAnswer[] = []
+  for (let at = 0; at < results.length;) {
+    const { requestId, writes } = tasks[answers.length]!
+    const result =
+      writes.length === 1 ? results[at]! : encodeResultList(results.slice(at, at + writes.length))
+    answers.push({ requestId, result })
+    at += writes.length
+  }
+  return answers
 }
 
 interface SharedStatement {

@@ -1,4 +1,5 @@
 import type { Failure, StatementBatch } from '@quorumlite/wire'
+import type { Scheduler } from '../execution/scheduler.ts'
 import type { FromStream } from '../protocol/request-messages.ts'
 
 /** A request that waits for the writer of a database. */
@@ -34,16 +35,33 @@ const COMPACT_AT = 1024
 /** A write with more bytes of parameters takes long to replicate. */
 const SHORT_WRITE_BYTES_MAX = 1024 * 1024
 
+/** If short writes have waited at least this long for a large one, further large ones pause for the same time, up to the maximum. */
+const LARGE_PAUSE_MS_MIN = 100
+const LARGE_PAUSE_MS_MAX = 2_000
+
+/** Stands for the large writes of all streams. */
+const LARGE_WRITES = -1
+
 /** The requests that wait for one writer. They run in order of arrival until the writer has to pause; then client streams take turns. */
 export class WriterQueue {
+  readonly #scheduler: Scheduler
+  readonly #onRunnable: () => void
   #tasks: WriterTask[] = []
   #head = 0
-  /** The tasks of streams whose client has to read a large result first. */
+  /** The tasks of streams whose client has to read a large result first, and large writes during their pause. */
   readonly #suspended = new Map<number | undefined, WriterTask[]>()
   /** Of the task that ran last. */
   #lastStream: number | undefined
   #wasLastLong = false
+  /** Undefined unless the task that ran last was a large write, and others have waited for it. */
+  #largeStartedAtMs: number | undefined
   #isTurnOver = false
+
+  /** `onRunnable` is called at the end of a pause. */
+  constructor(scheduler: Scheduler, onRunnable: () => void) {
+    this.#scheduler = scheduler
+    this.#onRunnable = onRunnable
+  }
 
   get isEmpty(): boolean {
     return this.first === undefined && this.#suspended.size === 0
@@ -64,7 +82,7 @@ export class WriterQueue {
     let writes = 0
     for (let at = this.#head; ; at++) {
       const task = this.#tasks[at]
-      if (task?.kind !== 'execute' || task.runsAlone) return found
+      if (task?.kind !== 'execute' || task.runsAlone || isLarge(task)) return found
       writes += task.writes.length
       if (writes > writesMax) return found
       found.push(task)
@@ -96,7 +114,8 @@ export class WriterQueue {
   }
 
   push(task: WriterTask): void {
-    const tasks = this.#suspended.get(task.stream) ?? this.#tasks
+    const paused = isLarge(task) ? this.#suspended.get(LARGE_WRITES) : undefined
+    const tasks = this.#suspended.get(task.stream) ?? paused ?? this.#tasks
     tasks.push(task)
   }
 
@@ -110,6 +129,7 @@ export class WriterQueue {
    * for one long task, however many clients send such. Tasks that arrive later queue behind the long ones, which cannot starve.
    */
   startTurn(): void {
+    if (!this.first) this.#largeStartedAtMs = undefined
     if (!this.#isTurnOver) return
     this.#isTurnOver = false
     const ranks: [WriterTask[], WriterTask[], WriterTask[]] = [[], [], []]
@@ -118,6 +138,8 @@ export class WriterQueue {
       else ranks[task.stream === this.#lastStream ? 2 : 1].push(task)
     }
     this.#restart(ranks.flat())
+    if (this.#tasks.some((task) => !isLarge(task))) this.#pauseLargeWrites()
+    this.#largeStartedAtMs = undefined
   }
 
   /** Holds back the tasks of a stream until `resume`. */
@@ -146,6 +168,7 @@ export class WriterQueue {
     const last = this.#tasks[this.#head - 1]!
     this.#lastStream = last.stream
     this.#wasLastLong = isLong(last)
+    this.#largeStartedAtMs = isLarge(last) ? this.#scheduler.clock.nowMs() : undefined
     if (this.#head === this.#tasks.length) this.#restart([])
     else if (this.#head >= COMPACT_AT) this.#restart(this.#tasks.slice(this.#head))
   }
@@ -168,15 +191,32 @@ export class WriterQueue {
     return waiting
   }
 
+  /** Without a pause, a client that waits for each answer would get only one write between two large ones. */
+  #pauseLargeWrites(): void {
+    if (this.#largeStartedAtMs === undefined) return
+    const tookMs = this.#scheduler.clock.nowMs() - this.#largeStartedAtMs
+    if (tookMs < LARGE_PAUSE_MS_MIN) return
+    this.suspend(LARGE_WRITES)
+    this.#scheduler.setTimer(Math.min(tookMs, LARGE_PAUSE_MS_MAX), () => {
+      this.resume(LARGE_WRITES)
+      this.#onRunnable()
+    })
+  }
+
   #restart(tasks: WriterTask[]): void {
     this.#tasks = tasks
     this.#head = 0
   }
 }
 
-/** Whether the task is expected to block the writer. Coalesced writes are small together. */
+/** Whether the task is expected to block the writer. */
 function isLong(task: WriterTask): boolean {
-  if (task.kind !== 'execute') return true
+  return task.kind !== 'execute' || isLarge(task)
+}
+
+/** Coalesced writes are small together. */
+function isLarge(task: WriterTask): boolean {
+  if (task.kind !== 'execute') return false
   let bytes = 0
   for (const { parameters } of task.writes[0]!.statements) bytes += parameters.cells.length
   return bytes > SHORT_WRITE_BYTES_MAX
