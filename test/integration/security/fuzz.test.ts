@@ -9,7 +9,11 @@ import { address, InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { drawClientRequests, SCRATCH } from './fuzz/client-requests.ts'
 import { damage, pick } from './fuzz/mutations.ts'
-import { drawRaftMessage, drawSnapshotStream } from './fuzz/raft-and-snapshot-frames.ts'
+import {
+  drawRaftMessage,
+  drawSnapshotStream,
+  drawUndecodableAppend,
+} from './fuzz/raft-and-snapshot-frames.ts'
 
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 1)
 const MESSAGES = Number(process.env['QUORUMLITE_FUZZ_MESSAGES'] ?? 4_000)
@@ -20,7 +24,8 @@ const UNKNOWN_NODE = 77
 const replicaOf = (cluster: InlineCluster, i: number): Replica => cluster.node(i).server.replica
 
 test.each([
-  { what: 'Raft messages', share: 0.58, sendRound: sendRaftMessages },
+  { what: 'Raft messages', share: 0.57, sendRound: sendRaftMessages },
+  { what: 'log entries', share: 0.01, sendRound: sendLogEntries },
   { what: 'snapshot streams', share: 0.02, sendRound: sendSnapshotStreams },
   { what: 'client requests', share: 0.4, sendRound: sendClientRequests },
 ])(`invalid $what change nothing, seed ${SEED}`, async ({ share, sendRound }) => {
@@ -79,6 +84,19 @@ async function sendRaftMessages(cluster: InlineCluster, random: Random): Promise
     })
     await cluster.clock.advance(0.2)
   }
+}
+
+async function sendLogEntries(cluster: InlineCluster, random: Random): Promise<void> {
+  const leader = await cluster.awaitLeader()
+  const followers = MACHINES.filter((i) => i !== leader)
+  const follower = replicaOf(cluster, pick(random, followers))
+  for (let n = 0; n < ROUND_MESSAGES; n++) {
+    const message = drawUndecodableAppend(random, follower)
+    follower.messages.onFrame(message.from, encodeRaftFrame({ group: 1, messages: [message] }))
+    expect(follower.raft.lastIndex).toBe(message.index)
+  }
+  // The follower has closed the stream, and connects again.
+  await cluster.clock.advance(2_000)
 }
 
 async function sendSnapshotStreams(

@@ -1,5 +1,11 @@
 import { crc32 } from 'node:zlib'
-import { CAMPAIGN_TRANSFER, createMessage, MessageType, type Message } from '@quorumlite/raft'
+import {
+  CAMPAIGN_TRANSFER,
+  createMessage,
+  EntryType,
+  MessageType,
+  type Message,
+} from '@quorumlite/raft'
 import { randomInteger, type Random } from '@quorumlite/runtime'
 import { encodeSnapshotFrame, PAGE_BYTES, type SnapshotFrame } from '@quorumlite/wire'
 import type { Replica } from '../../../../packages/node/src/replica/replica.ts'
@@ -32,6 +38,17 @@ export function drawRaftMessage(random: Random, from: number, { raft }: Replica)
   const isOrder = type === MessageType.timeoutNow && field !== 'term'
   message[field] = isOrder ? Number.MAX_SAFE_INTEGER : pick(random, LARGE_NUMBERS)
   return message
+}
+
+/** An append of the leader that commits an entry which cannot be decoded. */
+export function drawUndecodableAppend(random: Random, { raft }: Replica): Message {
+  const { leader, id, term, lastIndex } = raft
+  const index = lastIndex + 1
+  // A field that is longer than the entry; an unknown kind of entry.
+  const data = pick(random, [Uint8Array.of(0x12, 0x7f, ...random.bytes(8)), Uint8Array.of(0x08, 1)])
+  const entries = [{ index, term, type: pick(random, Object.values(EntryType)), data }]
+  const append = createMessage(MessageType.append, leader, id, term)
+  return { ...append, index: lastIndex, logTerm: term, commit: index, entries }
 }
 
 /** All frames of one side of a snapshot stream, with one number out of range, or one frame malformed. */

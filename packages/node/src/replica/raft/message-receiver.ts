@@ -1,6 +1,18 @@
-import { MessageType, type Message, type RawNode } from '@quorumlite/raft'
+import {
+  decodeConfChange,
+  EntryType,
+  MessageType,
+  type Entry,
+  type Message,
+  type RawNode,
+} from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError, decodeRaftFrame } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  decodeEntryPayload,
+  decodeMemberChange,
+  decodeRaftFrame,
+} from '@quorumlite/wire'
 import type { PeerNetwork } from './peer-network.ts'
 import type { ReadyLoop } from './ready-loop.ts'
 
@@ -65,8 +77,19 @@ function diverged(nodeId: number): QuorumliteError {
 
 function decodeOrUndefined(frame: Uint8Array): ReturnType<typeof decodeRaftFrame> | undefined {
   try {
-    return decodeRaftFrame(frame)
+    const decoded = decodeRaftFrame(frame)
+    for (const { entries } of decoded.messages) entries.forEach(checkEntry)
+    return decoded
   } catch {
     return undefined
   }
+}
+
+/** Throws if the entry cannot be decoded. Once it is in the log, such an entry would end the node at every start. */
+function checkEntry({ type, data }: Entry): void {
+  if (type === EntryType.confChange) {
+    const change = decodeConfChange(data)
+    if (!change) throw new QuorumliteError('MALFORMED', 'an unknown configuration change')
+    if (change.context.length > 0) decodeMemberChange(change.context)
+  } else if (data.length > 0) decodeEntryPayload(data)
 }
