@@ -10,6 +10,9 @@ export interface AttackSettings extends TargetSettings {
   readonly names: readonly string[]
 }
 
+/** Attacks that are not complete this long after their time are cut off. */
+const COMPLETION_MS = 40_000
+
 await serveFork<AttackSettings>(async (settings) => {
   const target = new Target(settings)
   const attacks = ATTACKS.filter(({ name }) => settings.names.includes(name))
@@ -19,6 +22,7 @@ await serveFork<AttackSettings>(async (settings) => {
       target.outcomes[`attack '${name}' ended early by ${error.code}`] = 1
     }),
   )
-  await Promise.all([pause(settings.seconds * 1000), ...runs])
+  await pause(settings.seconds * 1000)
+  await Promise.race([Promise.all(runs), pause(COMPLETION_MS)])
   return target.outcomes
 })

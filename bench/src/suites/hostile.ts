@@ -94,7 +94,8 @@ async function runAttacks(
 ): Promise<Map<string, number>> {
   const names = attacks.map(({ name }) => name)
   const total = new Map<string, number>()
-  for (let left = seconds; left > 0; left -= ROUND_SECONDS) {
+  const endsAtMs = performance.now() + seconds * 1000
+  for (let left = seconds; left > 0; left = (endsAtMs - performance.now()) / 1000) {
     const settings: AttackSettings = {
       addresses,
       secretFile,
