@@ -1,4 +1,4 @@
-import { defineConfig } from 'vitest/config'
+import { defaultExclude, defineConfig } from 'vitest/config'
 
 // Tests import the packages' sources through the '@quorumlite/source' export condition, so they never see a stale
 // build. Process tests start the built files: `npm test` builds first.
@@ -7,6 +7,10 @@ export default defineConfig({
   ssr: { resolve: { conditions: ['@quorumlite/source', 'node', 'import', 'module', 'default'] } },
   test: {
     include: ['test/**/*.test.ts'],
+    // test/upgrades/run.mjs builds the previous release for this test.
+    exclude: defaultExclude.concat(
+      process.env['QUORUMLITE_PREVIOUS_BUILD'] ? [] : ['test/upgrades/mixed-cluster.test.ts'],
+    ),
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine of two cores can be ten times as slow as an idle one.

@@ -1,6 +1,7 @@
-import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlite/runtime'
-import { expect, test } from 'vitest'
-import { InsertLoad, auditInserts } from '../support/insert-load.ts'
+import { createSeededRandom } from '@quorumlite/runtime'
+import { test } from 'vitest'
+import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
+import { InsertLoad } from '../support/insert-load.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 
 // QUORUMLITE_CRASH_ROUNDS=100 runs longer. A seed repeats the choice of nodes, not the timing.
@@ -20,9 +21,7 @@ test(
     const load = await InsertLoad.start(client, 8)
     for (let round = 0; round < ROUNDS; round++) {
       await acknowledgeMore(cluster, load, 20)
-      const victims = choose(random, randomInteger(random, 1, 3))
-      await Promise.all(victims.map((i) => cluster.nodes[i]!.kill()))
-      await Promise.all(victims.map((i) => cluster.startNode(i)))
+      await crashSome(cluster, random)
     }
     await acknowledgeMore(cluster, load, 20)
     await expectExactlyOnce(cluster, load, client)
@@ -47,41 +46,3 @@ test(
   },
   (LEADER_KILLS + 5) * ROUND_TIMEOUT_MS,
 )
-
-type Connected = Awaited<ReturnType<ProcessCluster['connect']>>
-
-async function acknowledgeMore(
-  cluster: ProcessCluster,
-  load: InsertLoad,
-  more: number,
-): Promise<void> {
-  const goal = load.acknowledgedCount + more
-  await cluster.until(() => Promise.resolve(load.acknowledgedCount >= goal), 'progress of the load')
-}
-
-async function expectExactlyOnce(
-  cluster: ProcessCluster,
-  load: InsertLoad,
-  client: Connected,
-): Promise<void> {
-  const outcome = await load.stop()
-  expect(outcome.rejected).toEqual([])
-  expect(await auditInserts(client, outcome)).toEqual({ lost: [], doubled: [], surplus: [] })
-  const checksums = await cluster.checksums(client)
-  expect(new Set(checksums).size).toBe(1)
-  for (const node of cluster.nodes) {
-    const [row] = await client.query('pragma integrity_check', undefined, {
-      values: true,
-      readFrom: node.ready.nodeId,
-    })
-    expect(row).toEqual(['ok'])
-  }
-}
-
-function choose(random: SeededRandom, count: number): number[] {
-  const left = [0, 1, 2]
-  return Array.from({ length: count }, () => {
-    const [chosen] = left.splice(randomInteger(random, 0, left.length - 1), 1)
-    return chosen!
-  })
-}

@@ -25,6 +25,8 @@ const TIMEOUT_MS = 60_000
 export class ProcessCluster implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'quorumlite-test-'))
   readonly nodes: NodeProcess[] = []
+  /** For the next starts of node `i` that have no options of their own. */
+  readonly startOptions: StartOptions[] = []
   readonly #clients: Client[] = []
   /** Node `i` listens on entry `i` at its next start. */
   peers: string[]
@@ -73,7 +75,10 @@ export class ProcessCluster implements AsyncDisposable {
     return [...own, '--listen', this.peers[i]!, ...shared]
   }
 
-  async startNode(i: number, options: StartOptions = {}): Promise<NodeProcess> {
+  async startNode(
+    i: number,
+    options: StartOptions = this.startOptions[i] ?? {},
+  ): Promise<NodeProcess> {
     const node = await NodeProcess.start([...this.argumentsOf(i), ...(options.args ?? [])], options)
     this.nodes[i] = node
     return node

@@ -1,4 +1,5 @@
 import type { Member, NodeStatus, QuorumliteError } from '@quorumlite/wire'
+import { clusterVersionOf, upgradeProblems } from './upgrade-status.ts'
 
 /** One member with its status, or the error why it has not answered. */
 export interface NodeReport {
@@ -17,6 +18,8 @@ export interface ClusterStatus {
   readonly leaderId?: number
   /** The highest term that any node has reported. */
   readonly term: number
+  /** Rises when all members run a release that supports a higher one. See docs/upgrades.md. */
+  readonly clusterVersion: number
   /** In the order of their ids. */
   readonly nodes: readonly NodeReport[]
 }
@@ -50,11 +53,13 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...differentSecrets(statuses),
       ...shortOfSpace(statuses),
       ...shortOfMemory(statuses),
+      ...upgradeProblems(nodes, leader),
       ...nearLimits(statuses),
       ...lowRedundancy(nodes),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
+    clusterVersion: clusterVersionOf(nodes),
     nodes,
   }
 }

@@ -3440,6 +3440,9 @@ export namespace quorumlite {
         /** NodeStatus version. */
         version: string;
 
+        /** NodeStatus clusterVersion. */
+        clusterVersion?: (quorumlite.ClusterVersions.$Properties|null|undefined);
+
         /** NodeStatus checkpointIndex. */
         checkpointIndex: number;
 
@@ -3550,6 +3553,9 @@ export namespace quorumlite {
 
             /** NodeStatus version */
             version?: (string|null|undefined);
+
+            /** NodeStatus clusterVersion */
+            clusterVersion?: (quorumlite.ClusterVersions.$Properties|null|undefined);
 
             /** NodeStatus checkpointIndex */
             checkpointIndex?: (number|null|undefined);
@@ -4112,6 +4118,75 @@ export namespace quorumlite {
 
         /** Shape of a LimitUsage. */
         type $Shape = quorumlite.LimitUsage.$Properties;
+    }
+
+    /**
+     * Properties of a ClusterVersions.
+     * @deprecated Use quorumlite.ClusterVersions.$Properties instead.
+     */
+    interface IClusterVersions extends quorumlite.ClusterVersions.$Properties {
+    }
+
+    /** Represents a ClusterVersions. */
+    class ClusterVersions {
+
+        /**
+         * Constructs a new ClusterVersions.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.ClusterVersions.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** ClusterVersions current. */
+        current: number;
+
+        /** ClusterVersions supported. */
+        supported: number;
+
+        /** ClusterVersions accepted. */
+        accepted: number;
+
+        /**
+         * Encodes the specified ClusterVersions message. Does not implicitly {@link quorumlite.ClusterVersions.verify|verify} messages.
+         * @param message ClusterVersions message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.ClusterVersions.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a ClusterVersions message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.ClusterVersions & quorumlite.ClusterVersions.$Shape} ClusterVersions
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ClusterVersions & quorumlite.ClusterVersions.$Shape;
+    }
+
+    namespace ClusterVersions {
+
+        /** Properties of a ClusterVersions. */
+        interface $Properties {
+
+            /** ClusterVersions current */
+            current?: (number|null|undefined);
+
+            /** ClusterVersions supported */
+            supported?: (number|null|undefined);
+
+            /** ClusterVersions accepted */
+            accepted?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a ClusterVersions. */
+        type $Shape = quorumlite.ClusterVersions.$Properties;
     }
 
     /**
@@ -6544,6 +6619,9 @@ export namespace quorumlite {
         /** Identity nodeId. */
         nodeId: number;
 
+        /** Identity clusterVersionMax. */
+        clusterVersionMax: number;
+
         /** Identity storageId. */
         storageId: string;
 
@@ -6576,6 +6654,9 @@ export namespace quorumlite {
 
             /** Identity nodeId */
             nodeId?: (number|null|undefined);
+
+            /** Identity clusterVersionMax */
+            clusterVersionMax?: (number|null|undefined);
 
             /** Identity storageId */
             storageId?: (string|null|undefined);

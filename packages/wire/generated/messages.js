@@ -5074,6 +5074,7 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeStatus.prototype.sessions = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.uptimeMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.version = "";
+        NodeStatus.prototype.clusterVersion = null;
         NodeStatus.prototype.checkpointIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         NodeStatus.prototype.failure = "";
         NodeStatus.prototype.storage = null;
@@ -5154,6 +5155,8 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.secretFingerprints != null && message.secretFingerprints.length)
                 for (let i = 0; i < message.secretFingerprints.length; ++i)
                     writer.uint32(482).string(message.secretFingerprints[i]);
+            if (message.clusterVersion != null && $Object.hasOwnProperty.call(message, "clusterVersion"))
+                $root.quorumlite.ClusterVersions.encode(message.clusterVersion, writer.uint32(802).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -5363,6 +5366,12 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.version = value;
                         else
                             delete message.version;
+                        continue;
+                    }
+                case 100: {
+                        if (wireType !== 2)
+                            break;
+                        message.clusterVersion = $root.quorumlite.ClusterVersions.decode(reader, reader.size(), $undefined, _depth + 1, message.clusterVersion);
                         continue;
                     }
                 case 19: {
@@ -6328,6 +6337,112 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return LimitUsage;
+    })();
+
+    quorumlite.ClusterVersions = (function() {
+
+        const ClusterVersions = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        ClusterVersions.prototype.current = 0;
+        ClusterVersions.prototype.supported = 0;
+        ClusterVersions.prototype.accepted = 0;
+
+        ClusterVersions.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.current != null && $Object.hasOwnProperty.call(message, "current") && message.current !== 0)
+                writer.uint32(8).uint32(message.current);
+            if (message.supported != null && $Object.hasOwnProperty.call(message, "supported") && message.supported !== 0)
+                writer.uint32(16).uint32(message.supported);
+            if (message.accepted != null && $Object.hasOwnProperty.call(message, "accepted") && message.accepted !== 0)
+                writer.uint32(24).uint32(message.accepted);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        ClusterVersions.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.ClusterVersions();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.current = value;
+                        else
+                            delete message.current;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.supported = value;
+                        else
+                            delete message.supported;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.accepted = value;
+                        else
+                            delete message.accepted;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return ClusterVersions;
     })();
 
     quorumlite.PeerStatus = (function() {
@@ -10138,6 +10253,7 @@ export const quorumlite = $root.quorumlite = (() => {
 
         Identity.prototype.clusterId = $util.newBuffer([]);
         Identity.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Identity.prototype.clusterVersionMax = 0;
         Identity.prototype.storageId = "";
 
         Identity.encode = function (message, writer, _depth) {
@@ -10153,6 +10269,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(16).uint64(message.nodeId);
             if (message.storageId != null && $Object.hasOwnProperty.call(message, "storageId") && message.storageId !== "")
                 writer.uint32(26).string(message.storageId);
+            if (message.clusterVersionMax != null && $Object.hasOwnProperty.call(message, "clusterVersionMax") && message.clusterVersionMax !== 0)
+                writer.uint32(800).uint32(message.clusterVersionMax);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -10202,6 +10320,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.nodeId = value;
                         else
                             delete message.nodeId;
+                        continue;
+                    }
+                case 100: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.clusterVersionMax = value;
+                        else
+                            delete message.clusterVersionMax;
                         continue;
                     }
                 case 3: {

@@ -9,6 +9,7 @@ export interface NamedPage {
 /** Reported to the application as it happens, for its operator. The `message` of each is a complete log line. */
 export type NodeEvent =
   | DamagedEvent
+  | ClusterVersionRaisedEvent
   | RepairedEvent
   | RepairFailedEvent
   | SnapshotFailedEvent
@@ -18,6 +19,7 @@ export type NodeEvent =
 /** The level at which each kind of event is logged. */
 export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   damaged: 'error',
+  clusterVersionRaised: 'info',
   repaired: 'warn',
   repairFailed: 'error',
   snapshotFailed: 'warn',
@@ -36,6 +38,13 @@ export interface DamagedEvent {
   readonly message: string
   /** At most 64 pages that do not match their hashes. None: an entry of the log gave another result than on the leader. */
   readonly pages: readonly NamedPage[]
+}
+
+/** An upgrade is complete, and cannot be rolled back any more. Reported by the leader. */
+export interface ClusterVersionRaisedEvent {
+  readonly kind: 'clusterVersionRaised'
+  readonly version: number
+  readonly message: string
 }
 
 /** The corrupt pages are repaired. */

@@ -6,13 +6,16 @@ import {
   withoutPeer,
   withPeer,
   type Channel,
+  type HandshakeResult,
 } from '@quorumlite/transport'
 import {
   decodeNodeDescription,
   encodeNodeDescription,
   FIRST_CLUSTER_VERSION,
+  refuseOutdatedNode,
   type FormationPhase,
   type NodeDescription,
+  type QuorumliteError,
 } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
@@ -169,7 +172,17 @@ export class Discovery {
     const { transport, clock, random, key } = this.#caller
     const credentials = [{ role: 'member', key }]
     const localPeer = transport.peerId
-    await acceptHandshake(channel, { localPeer, side: ANONYMOUS, credentials, clock, random })
+    // A founder that was rolled back meanwhile would write a first checkpoint of another version than the others.
+    const admit = ({ version }: HandshakeResult): QuorumliteError | undefined =>
+      this.#storage.identity && refuseOutdatedNode(this.foundingVersion, version)
+    await acceptHandshake(channel, {
+      localPeer,
+      side: ANONYMOUS,
+      credentials,
+      clock,
+      random,
+      admit,
+    })
     channel.onFrame(() => undefined)
     channel.send(encodeNodeDescription(this.#describe()))
     await channel.close()

@@ -1,7 +1,8 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
-import type { NodeStatus } from '@quorumlite/wire'
+import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
+import type { NodeLimits } from '../api/limits.ts'
 import { PRODUCT_VERSION } from '../api/version.ts'
 import type { DiskSpaceMonitor } from '../monitoring/disk-space-monitor.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
@@ -26,6 +27,7 @@ export interface StatusSources {
   readonly diskSpace: DiskSpaceMonitor
   readonly memory: MemoryMonitor
   readonly clock: Clock
+  readonly limits: NodeLimits
   readonly startMs: number
 }
 
@@ -67,6 +69,11 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     limits: [],
     uptimeMs: Math.floor(sources.clock.nowMs() - sources.startMs),
     version: PRODUCT_VERSION,
+    clusterVersion: {
+      current: state.clusterVersion,
+      supported: CLUSTER_VERSION,
+      accepted: sources.limits.clusterVersionMax,
+    },
     checkpointIndex: storage.checkpoint?.index ?? 0,
     failure: '',
     storage: {

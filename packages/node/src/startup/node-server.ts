@@ -102,7 +102,8 @@ export class NodeServer implements AsyncDisposable {
     const formation = { caller, discovery, storage, size, signal, onWaiting }
     const identity = await establishIdentity(formation, bootstrap)
     onWaiting('the node is loading its data')
-    const self = toHandshakeSide(storage, identity)
+    const { clusterVersionMax } = options.limits
+    const self = { ...toHandshakeSide(storage, identity), clusterVersionMax }
     const network = new PeerNetwork({ ...caller, self })
     // The log may not have them yet.
     for (const member of identity.members) network.locate(member)

@@ -45,6 +45,8 @@ export interface HandshakeSide {
   readonly clusterId: Uint8Array
   /** 0 for a client. */
   readonly nodeId: number
+  /** The highest cluster version that the node accepts. Absent for a client, and a node that knows only version 1. */
+  readonly clusterVersionMax?: number | undefined
   /** Id of the data directory; empty for a client. */
   readonly storageId: string
 }

@@ -83,6 +83,8 @@ export class PeerConnection {
 
   /** Bytes of all frames that were sent to this peer. */
   sentBytes = 0
+  /** What the peer has said about itself in its last handshake. */
+  remote: HandshakeSide | undefined
 
   #queue: Uint8Array[] = []
   #queueBytes = 0
@@ -360,7 +362,7 @@ export class PeerConnection {
     }
     signal.addEventListener('abort', onAbort)
     try {
-      await initiateHandshake(channel, {
+      const result = await initiateHandshake(channel, {
         localPeer: transport.peerId,
         side: self,
         clock,
@@ -368,6 +370,7 @@ export class PeerConnection {
         credential: { role: 'member', key },
         admit: ({ remote }) => this.checkIdentity(remote),
       })
+      this.remote = result.remote
       return channel
     } finally {
       signal.removeEventListener('abort', onAbort)

@@ -8,7 +8,11 @@
 
 import assert from 'node:assert'
 import { QuorumliteError } from '@quorumlite/wire'
-import { acceptHandshake, type HandshakeResult } from '../handshake/handshake.ts'
+import {
+  acceptHandshake,
+  type HandshakeResult,
+  type HandshakeSide,
+} from '../handshake/handshake.ts'
 import { type Peer, PeerConnection, type PeerConnectionsOptions } from './peer-connection.ts'
 import { type Channel, RAFT_PROTOCOL } from '../transport.ts'
 
@@ -59,6 +63,12 @@ export class PeerConnections implements AsyncDisposable {
     return this.#connections.get(nodeId)?.isConnected ?? false
   }
 
+  /** What a node has said about itself. Undefined while it is not connected. */
+  remoteOf(nodeId: number): HandshakeSide | undefined {
+    const connection = this.#connections.get(nodeId)
+    return connection?.isConnected ? connection.remote : undefined
+  }
+
   /** Bytes of all frames that were sent to a node. */
   sentBytes(nodeId: number): number {
     return this.#connections.get(nodeId)?.sentBytes ?? 0
@@ -97,8 +107,10 @@ export class PeerConnections implements AsyncDisposable {
     }).then(
       ({ remote }) => {
         if (this.#closed)
-          channel.abort(new QuorumliteError('CLOSED', 'the connections were closed'))
-        else this.#connection(remote.nodeId, remote.peerId).addChannel(channel, 'accepted')
+          return channel.abort(new QuorumliteError('CLOSED', 'the connections were closed'))
+        const connection = this.#connection(remote.nodeId, remote.peerId)
+        connection.remote = remote
+        connection.addChannel(channel, 'accepted')
       },
       () => {
         // The other end was informed of the refusal.

@@ -38,6 +38,7 @@ const FRAMES: {
   identity: (value) => ({
     clusterId: readBytes(value.clusterId),
     nodeId: readNumber(value.nodeId),
+    clusterVersionMax: readNumber(value.clusterVersionMax) || undefined,
     storageId: readText(value.storageId),
   }),
   welcome: () => ({}),

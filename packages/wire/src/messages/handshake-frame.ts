@@ -43,6 +43,8 @@ export interface HandshakeIdentity {
   readonly clusterId: Uint8Array
   /** 0 for a client. */
   readonly nodeId: number
+  /** The highest cluster version that the node accepts. Absent for a client, and a node that knows only version 1. */
+  readonly clusterVersionMax?: number | undefined
   readonly storageId: string
 }
 

@@ -35,6 +35,7 @@ export interface NodeStatus {
   readonly limits: readonly LimitUsage[]
   readonly uptimeMs: number
   readonly version: string
+  readonly clusterVersion: ClusterVersions
   readonly checkpointIndex: number
   /** Why the node has stopped; empty while it runs. */
   readonly failure: string
@@ -43,6 +44,15 @@ export interface NodeStatus {
   /** Set while the node receives a snapshot. */
   readonly receiving: SnapshotProgress | undefined
   readonly integrity: IntegrityStatus
+}
+
+export interface ClusterVersions {
+  /** At `appliedIndex`. */
+  readonly current: number
+  /** The highest one of the node's release. */
+  readonly supported: number
+  /** The highest one that its limit `clusterVersionMax` allows. */
+  readonly accepted: number
 }
 
 /** Results of integrity checks since the start. */

@@ -121,6 +121,7 @@ export class FakeCluster {
       peers: [],
       sessions: log.sessions.size,
       limits: [],
+      clusterVersion: { current: 2, supported: 2, accepted: 2 },
       uptimeMs: 1,
       version: '0.1.0',
       checkpointIndex: 0,

@@ -218,6 +218,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       limits: list(fc.record({ name: fc.string(), used: natural, max: natural })),
       uptimeMs: natural,
       version: text,
+      clusterVersion: fc.constant({ current: 1, supported: 3, accepted: 2 }),
       checkpointIndex: natural,
       failure: text,
       storage: fc.record({

@@ -17,7 +17,15 @@ export const handshakeFrame: Arbitrary<HandshakeFrame> = fc.oneof(
       nonce: bytesOf(32),
     }),
   ),
-  frameOf('identity', fc.record({ clusterId: bytes, nodeId: natural, storageId: text })),
+  frameOf(
+    'identity',
+    fc.record({
+      clusterId: bytes,
+      nodeId: natural,
+      clusterVersionMax: fc.integer({ min: 1 }),
+      storageId: text,
+    }),
+  ),
   frameOf('welcome', fc.constant({})),
   frameOf('relay', fc.record({ nodeId: natural, clientPeer: text })),
   frameOf('proof', fc.record({ mac: bytesOf(32) })),

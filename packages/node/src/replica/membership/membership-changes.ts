@@ -15,6 +15,7 @@ import {
   MESSAGE_OVERHEAD_BYTES_MAX,
   QuorumliteError,
   encodeMemberChange,
+  refuseOutdatedNode,
   type ChangeRoleRequest,
   type Member,
   type RemoveNodeRequest,
@@ -87,8 +88,10 @@ export class MembershipChanges {
     if (!writes.isOpen) throw this.#notLeader()
     // Limits the number of addresses before they are dialled.
     this.#encode({ ...applicant, nodeId: 0, provisional: true })
-    const addresses = await network.checkAddresses(applicant)
+    const { addresses, protocol } = await network.checkAddresses(applicant)
     return this.#run(async () => {
+      const outdated = refuseOutdatedNode(state.clusterVersion, protocol)
+      if (outdated) throw outdated
       const { members } = state
       const known = members.all().find((member) => isSameNode(member, applicant))
       if (known) {

@@ -16,7 +16,7 @@ import {
   type SecretRing,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { PROTOCOL_VERSION, QuorumliteError } from '@quorumlite/wire'
 import { MemberTable, type Applicant } from '../state-machine/member-table.ts'
 
 export interface PeerNetworkOptions {
@@ -92,29 +92,32 @@ export class PeerNetwork {
   }
 
   /**
-   * Returns the addresses of a node, beginning with one at which this node has reached it.
+   * Returns the addresses of a node, beginning with one at which this node has reached it, and the protocol version used there.
    *
    * @throws QuorumliteError UNAVAILABLE if it has addresses and answers at none
    */
-  async checkAddresses({ peerId, addresses }: Applicant): Promise<readonly string[]> {
-    if (peerId === this.peerId || addresses.length === 0) return addresses
+  async checkAddresses({
+    peerId,
+    addresses,
+  }: Applicant): Promise<{ addresses: readonly string[]; protocol: number }> {
+    if (peerId === this.peerId || addresses.length === 0)
+      return { addresses, protocol: PROTOCOL_VERSION }
     const dials = addresses.map(async (address) => {
       // With a peer id, the transport would use the connection that the other node has opened.
-      const channel = await this.#open(
+      const { channel, version } = await this.#open(
         withoutPeer(address),
         DISCOVERY_PROTOCOL,
         (remote) => remote.peerId === peerId,
       )
       channel.onFrame(() => undefined)
       void channel.close()
-      return address
+      return { addresses: [...new Set([address, ...addresses])], protocol: version }
     })
-    const reached = await Promise.any(dials).catch((cause: unknown) => {
+    return Promise.any(dials).catch((cause: unknown) => {
       const where = addresses.map(formatAddress).join(', ')
       const message = `the leader cannot reach the new node at ${where}: add its address to peers, or set listen or advertise`
       throw new QuorumliteError('UNAVAILABLE', message, { cause })
     })
-    return [...new Set([reached, ...addresses])]
   }
 
   /** Sends a frame with Raft messages. It is dropped if there is no connection. */
@@ -131,6 +134,11 @@ export class PeerNetwork {
     return this.#connections?.isConnected(nodeId) ?? false
   }
 
+  /** What a node has said about itself. Undefined while it is not connected. */
+  remoteOf(nodeId: number): HandshakeSide | undefined {
+    return this.#connections?.remoteOf(nodeId)
+  }
+
   sentBytes(nodeId: number): number {
     return this.#connections?.sentBytes(nodeId) ?? 0
   }
@@ -140,18 +148,19 @@ export class PeerNetwork {
     const address = this.peers.find((peer) => peer.nodeId === nodeId)?.addresses[0]
     if (!address) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} has no address`)
     // A machine that has lost its storage but not its key answers as another node.
-    return this.#open(address, protocol, (remote) => remote.nodeId === nodeId)
+    const { channel } = await this.#open(address, protocol, (remote) => remote.nodeId === nodeId)
+    return channel
   }
 
   async #open(
     address: string,
     protocol: string,
     isExpected: (remote: HandshakeResult['remote']) => boolean,
-  ): Promise<Channel> {
+  ): Promise<{ channel: Channel; version: number }> {
     const { transport, self, key, clock, random } = this.#options
     const channel = await transport.open(address, protocol, { anyPeer: true })
     const credential = { role: 'member', key } as const
-    await initiateHandshake(channel, {
+    const { version } = await initiateHandshake(channel, {
       clock,
       random,
       localPeer: transport.peerId,
@@ -162,7 +171,7 @@ export class PeerNetwork {
           ? undefined
           : new QuorumliteError('WRONG_PEER', `another node answers at ${address}`),
     })
-    return channel
+    return { channel, version }
   }
 
   /** Has the other end of an incoming stream prove the cluster secret, or with `findToken` a token. Rejects, having closed it, if it fails. */

@@ -5,6 +5,7 @@ import { LeaderWaiters } from '../leadership/leader-waiters.ts'
 import { LeadershipTransfer } from '../leadership/leadership-transfer.ts'
 import { StepDown } from '../leadership/step-down.ts'
 import { AdminQueue } from '../membership/admin-queue.ts'
+import { ClusterUpgrade } from '../membership/cluster-upgrade.ts'
 import { Decommission } from '../membership/decommission.ts'
 import { MembershipChanges } from '../membership/membership-changes.ts'
 import { MembershipReconciler } from '../membership/membership-reconciler.ts'
@@ -17,6 +18,7 @@ export interface ClusterComponents {
   readonly membership: MembershipChanges
   readonly reconciler: MembershipReconciler
   readonly leadership: LeadershipTransfer
+  readonly upgrade: ClusterUpgrade
   readonly leader: LeaderActivation
   readonly stepDown: StepDown
   readonly detector: LeaderFailureDetector
@@ -56,6 +58,7 @@ export function createClusterComponents(core: ReplicaCore & RequestComponents): 
     membership,
     reconciler,
     leadership,
+    upgrade: new ClusterUpgrade(admin),
     leader,
     stepDown,
     detector,

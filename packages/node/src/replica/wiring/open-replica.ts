@@ -152,6 +152,7 @@ function tick(components: Components): void {
   raft.tick()
   components.heartbeats.tick()
   checkpointer.tick()
+  components.upgrade.tick()
   stepDown.tick()
   decommission.tick()
   components.reconciler.tick()

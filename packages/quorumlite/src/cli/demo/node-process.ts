@@ -16,8 +16,11 @@ export interface NodeProcessOptions {
   /** The node continues to run when this process ends. */
   readonly detached?: boolean
   readonly wrapper?: readonly string[]
+  /** The file of the command line. Default: that of this build. */
+  readonly main?: string
 }
 
+const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
 const START_TIMEOUT_MS = 60_000
 const ERROR_LINES_KEPT = 20
 
@@ -41,9 +44,8 @@ export class NodeProcess {
    */
   static async start(
     args: readonly string[],
-    { detached = false, wrapper = [] }: NodeProcessOptions = {},
+    { detached = false, wrapper = [], main = MAIN }: NodeProcessOptions = {},
   ): Promise<NodeProcess> {
-    const main = fileURLToPath(new URL('../main.js', import.meta.url))
     const [command = '', ...rest] = [...wrapper, process.execPath, main, 'start', ...args]
     const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'pipe'], detached })
     const exited = new Promise<number | null>((resolve) => child.once('exit', resolve))

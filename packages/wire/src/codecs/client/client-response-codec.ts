@@ -31,6 +31,7 @@ import {
   readText,
 } from '../../protobuf/fields.ts'
 import { decodeMessage, encodeMessage, pb } from '../../protobuf/protobufjs-codec.ts'
+import { FIRST_CLUSTER_VERSION } from '../../version.ts'
 
 export function encodeClientResponse(response: ClientResponse): Uint8Array {
   const { id, body } = response
@@ -152,6 +153,11 @@ function readNodeStatus(status: pb.NodeStatus.$Properties): NodeStatus {
     })),
     uptimeMs: readNumber(status.uptimeMs),
     version: readText(status.version),
+    clusterVersion: {
+      current: readNumber(status.clusterVersion?.current) || FIRST_CLUSTER_VERSION,
+      supported: readNumber(status.clusterVersion?.supported) || FIRST_CLUSTER_VERSION,
+      accepted: readNumber(status.clusterVersion?.accepted) || FIRST_CLUSTER_VERSION,
+    },
     checkpointIndex: readNumber(status.checkpointIndex),
     failure: readText(status.failure),
     storage: readStorageStatus(status.storage ?? {}),

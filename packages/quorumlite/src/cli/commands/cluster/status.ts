@@ -61,6 +61,12 @@ const KEYS: readonly Column[] = [
   ['node key', ({ peerId }) => peerId],
 ]
 
+const VERSIONS: readonly Column[] = [
+  ['release', ({ version }) => version],
+  ['cluster version', ({ clusterVersion }) => clusterVersion.current],
+  ['accepts up to', ({ clusterVersion }) => clusterVersion.accepted],
+]
+
 function describeRepair(repair: NodeStatus['integrity']['lastRepair']): string | undefined {
   if (!repair) return undefined
   const source = repair.from === 'peer' ? `node ${repair.nodeId}` : repair.from
@@ -97,7 +103,7 @@ export function describeStatus(cluster: ClusterStatus): string {
   ])
   return [
     table(columns, rows),
-    ...[STORAGE, MEMORY, INTEGRITY, KEYS].map((group) => nodeTable(cluster, group)),
+    ...[STORAGE, MEMORY, INTEGRITY, KEYS, VERSIONS].map((group) => nodeTable(cluster, group)),
     ...describeDatabases(cluster),
     ...describeTransfers(cluster),
     ...cluster.problems.map((problem) => `! ${problem}`),

@@ -1,4 +1,4 @@
-import { openNode, type NodeLimits } from '@quorumlite/node'
+import { DEFAULT_NODE_LIMITS, openNode, type NodeLimits } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { count, text, texts, usage, type Command, type OptionValues } from '../../command.ts'
 import { toJson } from '../../output.ts'
@@ -32,6 +32,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       --log-level LEVEL    debug, info (default), warn or error; audit events are written at every level
       --json               logs one object in each line, with time, level, msg, event and its facts
       --no-metrics         measures nothing
+      --limit NAME=N       any limit that docs/limits.md marks with *, or clusterVersionMax (docs/upgrades.md); repeatable
   -h, --help               this text`,
   options: {
     data: { type: 'string', short: 'd' },
@@ -52,6 +53,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     'log-level': { type: 'string' },
     json: { type: 'boolean' },
     'no-metrics': { type: 'boolean' },
+    limit: { type: 'string', multiple: true },
     help: { type: 'boolean', short: 'h' },
   },
   async run({ options, io }) {
@@ -122,5 +124,15 @@ function toLimits(options: OptionValues): Partial<NodeLimits> {
       diskReserveBytes: count(options, 'disk-reserve-mib', 0, 'start') * MIB,
     }),
     ...(hasScrub && { scrubBytesPerSecond: count(options, 'scrub-kib', 0, 'start') * 1_024 }),
+    ...Object.fromEntries(texts(options, 'limit').map(parseLimit)),
   }
+}
+
+function parseLimit(setting: string): [name: string, value: number] {
+  const [, name = '', value] = /^(\w+)=(\d+)$/.exec(setting) ?? []
+  if (Object.hasOwn(DEFAULT_NODE_LIMITS, name)) return [name, Number(value)]
+  throw usage(
+    `--limit needs the name of a limit and a number, as in sessionsMax=1000, not '${setting}'`,
+    'start',
+  )
 }

@@ -1,0 +1,73 @@
+import { clusterOf } from '@quorumlite/cluster'
+import { afterEach, expect, test } from 'vitest'
+import { wait } from '../integration/limits/scene-steps.ts'
+import { InlineCluster } from '../support/inline-cluster.ts'
+import { ListedCluster } from '../support/listed-cluster.ts'
+
+const HELD = { limits: { clusterVersionMax: 1 } }
+const FREE = { limits: {} }
+/** Longer than a leader waits before it raises the version. */
+const LONG_MS = 15_000
+
+let cluster: InlineCluster
+
+afterEach(async () => {
+  expect(cluster.failures).toEqual([])
+  await cluster.close()
+})
+
+const versions = (): number[] =>
+  cluster.running().map((i) => cluster.node(i).server.replica.state.clusterVersion)
+
+async function restart(i: number, options: typeof FREE): Promise<void> {
+  await cluster.stopNode(i)
+  await cluster.startNode(i, options)
+}
+
+async function expectHeldBy(i: number, reason: string): Promise<void> {
+  await wait({ cluster }, LONG_MS)
+  const { clusterVersion, problems } = await cluster.run(
+    clusterOf(await cluster.connect()).status(),
+  )
+  expect(clusterVersion).toBe(1)
+  expect(problems.filter((problem) => problem.includes('cluster version'))).toEqual([
+    `node ${i + 1} holds the cluster version at 1: ${reason}`,
+  ])
+}
+
+test('the version rises only while all members are connected and accept it, and never falls', async () => {
+  cluster = await InlineCluster.start({ seed: 1, node: HELD })
+  for (const i of [0, 1]) await restart(i, FREE)
+  await expectHeldBy(2, 'its limit clusterVersionMax is 1')
+
+  await restart(2, FREE)
+  await wait({ cluster }, 2_000)
+  cluster.crash(2, 'suffix')
+  await expectHeldBy(2, 'start it with the new release, or remove it')
+
+  await cluster.startNode(2, FREE)
+  await cluster.startNode(cluster.addMachine(), HELD)
+  await expectHeldBy(3, 'its limit clusterVersionMax is 1')
+
+  await restart(3, FREE)
+  await wait({ cluster }, LONG_MS)
+  expect(versions()).toEqual([2, 2, 2, 2])
+  expect(cluster.events.filter(({ event }) => event.kind === 'clusterVersionRaised')).toHaveLength(
+    1,
+  )
+
+  await cluster.run(cluster.node(1).server.replica.checkpoint())
+  await restart(1, HELD)
+  expect(versions()).toEqual([2, 2, 2, 2])
+})
+
+test.each([0, 1, 2, undefined])(
+  'founders agree on the first version if node %s accepts only 1',
+  async (held) => {
+    const listed = new ListedCluster({ seed: 1 })
+    cluster = listed.inline
+    if (held !== undefined) await listed.start(listed.servers[held]!, HELD)
+    await listed.startAll()
+    expect(versions()).toEqual(held === undefined ? [2, 2, 2] : [1, 1, 1])
+  },
+)

@@ -1,0 +1,71 @@
+// Records a data directory of a release in directories/, as a killed process leaves it: a checkpoint, a log behind it, and open
+// sessions in both. Its key and secret belong to no real cluster.
+//
+// Usage: node test/upgrades/make-directory.mjs BUILT_CHECKOUT
+
+import assert from 'node:assert'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { brotliCompressSync } from 'node:zlib'
+
+assert(process.argv[2], 'the argument is a built checkout of the release')
+const entry = resolve(process.argv[2], 'packages/quorumlite/dist/index.js')
+const { open, connect } = await import(pathToFileURL(entry).href)
+
+const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-directory-'))
+const limits = { checkpointLogBytes: 256 << 10, fragmentBytesMax: 16 << 10 }
+const quorumlite = await open({ dataDir, bootstrap: true, name: 'recorded', limits })
+const { client, node } = quorumlite
+const status = () => client.status(node.nodeId)
+const clients = []
+
+/** A write in a session of its own, whose result is not acknowledged. */
+async function leaveResult(text) {
+  const other = await connect({
+    addresses: node.addresses,
+    secret: { file: join(dataDir, 'cluster.secret') },
+  })
+  clients.push(other)
+  const { position } = await other.execute('insert into notes (text) values (?)', [text])
+  // The id of a session is the index of the entry that opened it.
+  return { session: position.index - 1, sequenceNumber: 1 }
+}
+
+await client.batch(['create table notes (id integer primary key, text)', 'create table filler (v)'])
+await client.createDatabase('dropped')
+const writes = [await leaveResult('in the checkpoint')]
+await client.execute("insert into filler values (printf('%.*c', 200000, 'a'))")
+while ((await status()).storage.checkpoints === 0) await pause(10)
+
+writes.push(await leaveResult('in the log'))
+await client.execute("insert into filler values (printf('%.*c', 40000, 'b'))")
+await Promise.all([1, 2, 3].map((v) => client.execute('insert into filler values (?)', [v])))
+await client.copyDatabase('main', 'copy')
+await client.createDatabase('empty')
+await client.dropDatabase('dropped')
+await client.setSizeLimit(8 << 20)
+
+const { checkpointIndex, clusterVersion } = await status()
+assert(writes[0].session < checkpointIndex && checkpointIndex < writes[1].session)
+const databases = await client.databases()
+const files = {}
+for (const name of readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).toSorted()) {
+  const path = join(dataDir, name)
+  // LevelDB's messages and its lock are not data.
+  if (statSync(path).isDirectory() || ['LOG', 'LOCK'].includes(basename(name))) continue
+  files[name] = brotliCompressSync(readFileSync(path))
+    .toString('base64')
+    .match(/.{1,88}/g)
+}
+const file = join(
+  import.meta.dirname,
+  `directories/cluster-version-${clusterVersion?.current ?? 1}.json`,
+)
+writeFileSync(file, `${JSON.stringify({ databases, writes, files }, null, 2)}\n`)
+
+await Promise.all(clients.map((each) => each.close()))
+await quorumlite.close()
+rmSync(dataDir, { recursive: true })

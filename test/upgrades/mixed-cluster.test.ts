@@ -1,0 +1,167 @@
+// Processes of this build and of the previous release in one cluster. Started by run.mjs.
+
+import { rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import type { Client } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
+import { createSeededRandom } from '@quorumlite/runtime'
+import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
+import type * as quorumlite from 'quorumlite'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
+import { InsertLoad } from '../support/insert-load.ts'
+import { ProcessCluster } from '../support/process-cluster.ts'
+
+const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
+const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
+const ROUND_TIMEOUT_MS = 60_000
+
+const PREVIOUS = join(process.env['QUORUMLITE_PREVIOUS_BUILD']!, 'packages/quorumlite/dist')
+// Vitest would resolve its imports to sources.
+const previous = createRequire(import.meta.url)(join(PREVIOUS, 'index.js')) as typeof quorumlite
+
+const NEW = { args: ['--checkpoint-mib', '1'] }
+const OLD = { ...NEW, main: join(PREVIOUS, 'cli/main.js') }
+type Build = typeof NEW
+
+let cluster: ProcessCluster
+let client: Client
+
+beforeEach(async () => {
+  cluster = await ProcessCluster.prepare(3)
+})
+
+afterEach(() => cluster[Symbol.asyncDispose]())
+
+test(
+  `${ROUNDS} rounds of SIGKILL under leaders of both releases lose and duplicate nothing (QUORUMLITE_SEED=${SEED})`,
+  async () => {
+    const random = createSeededRandom(SEED)
+    await found(OLD, NEW, NEW)
+    const load = await InsertLoad.start(client, 8)
+    for (let round = 0; round < ROUNDS; round++) {
+      await lead(round % 2)
+      await acknowledgeMore(cluster, load, 50)
+      cluster.startOptions[2] = random.next() < 0.5 ? OLD : NEW
+      await crashSome(cluster, random)
+    }
+    await acknowledgeMore(cluster, load, 20)
+    await expectExactlyOnce(cluster, load, client)
+  },
+  (ROUNDS + 5) * ROUND_TIMEOUT_MS,
+)
+
+test('each release joins by a snapshot of the other', async () => {
+  await found(OLD, NEW, OLD)
+  const load = await InsertLoad.start(client, 2)
+  for (const [sender, receiver] of [NEW, OLD].entries()) {
+    await lead(sender)
+    const index = await writeCheckpoint(sender)
+    await wipe(2)
+    await start(2, receiver)
+    await untilAll(
+      ({ confState, members }) => members.length === 3 && confState.voters.includes(idOf(2)),
+    )
+    expect((await client.status(idOf(2))).firstIndex).toBeGreaterThan(index)
+    await lead(2)
+    await acknowledgeMore(cluster, load, 50)
+  }
+  await expectExactlyOnce(cluster, load, client)
+})
+
+test('a rolling upgrade with a rollback fails no call of an old driver, and cannot be undone when it is complete', async () => {
+  await found(OLD, OLD, OLD)
+  await using oldClient = await previous.connect({
+    addresses: cluster.addresses,
+    secret: { file: cluster.secretFile },
+    timeoutMs: 60_000,
+    waitForMajority: true,
+  })
+  const load = await InsertLoad.start(oldClient, 2)
+  const replace = async (i: number, build: Build): Promise<void> => {
+    await cluster.nodes[i]!.stop()
+    await start(i, build)
+    await lead(i)
+    await acknowledgeMore(cluster, load, 50)
+  }
+  await replace(0, NEW)
+  await writeCheckpoint(0)
+  await replace(0, OLD)
+  await replace(0, NEW)
+  await replace(1, NEW)
+  expect((await clusterOf(client).status({ timeoutMs: 60_000 })).problems).toContain(
+    `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: it runs an older release`,
+  )
+  await replace(2, NEW)
+  await untilAll(({ clusterVersion }) => clusterVersion.current === CLUSTER_VERSION)
+  await replace(2, NEW)
+  await expectExactlyOnce(cluster, load, client)
+  await oldClient.transaction((tx) => tx.execute('delete from inserted'))
+  expect(await oldClient.query('select * from inserted')).toEqual([])
+
+  await cluster.nodes[0]!.stop()
+  await expect(start(0, OLD)).rejects.toThrow('FORMAT_VERSION')
+  await start(0, NEW)
+  await writeCheckpoint(0)
+  await cluster.nodes[0]!.stop()
+  await expect(start(0, OLD)).rejects.toThrow('the replicated state has format')
+  await wipe(0)
+  await expect(start(0, OLD)).rejects.toThrow('too old for cluster version')
+})
+
+test('a cluster that new nodes have founded refuses an old one', async () => {
+  await found(NEW, NEW, NEW)
+  await wipe(0)
+  await expect(start(0, OLD)).rejects.toThrow('too old for cluster version')
+})
+
+async function found(...builds: Build[]): Promise<void> {
+  await Promise.all(builds.map((build, i) => start(i, build)))
+  client = await cluster.connect()
+}
+
+async function start(i: number, build: Build): Promise<void> {
+  cluster.startOptions[i] = build
+  await cluster.startNode(i)
+}
+
+async function wipe(i: number): Promise<void> {
+  await cluster.nodes[i]!.kill()
+  rmSync(join(cluster.directory, `node-${i}`), { recursive: true })
+}
+
+function idOf(i: number): number {
+  return cluster.nodes[i]!.ready.nodeId
+}
+
+/** A transfer fails while the node has not caught up. */
+function lead(i: number): Promise<void> {
+  const transfer = (): Promise<boolean> =>
+    clusterOf(client)
+      .transferLeadership(idOf(i))
+      .then(
+        () => true,
+        () => false,
+      )
+  return cluster.until(transfer, `leadership of node ${idOf(i)}`)
+}
+
+function untilAll(condition: (status: NodeStatus) => boolean): Promise<void> {
+  return cluster.until(async () => {
+    const { nodes } = await clusterOf(client).status()
+    return nodes.every(({ status }) => status && condition(status))
+  }, String(condition))
+}
+
+/** Writes until node `i` has a new checkpoint. Returns an index that it contains. */
+async function writeCheckpoint(i: number): Promise<number> {
+  const { position } = await client.execute(
+    'create table if not exists filler (id integer primary key, v)',
+  )
+  await cluster.until(async () => {
+    await client.execute('replace into filler values (1, randomblob(300000))')
+    return (await client.status(idOf(i))).checkpointIndex >= position.index
+  }, 'checkpoint')
+  return position.index
+}
