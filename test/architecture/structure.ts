@@ -9,6 +9,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
   node: [
     '.',
     'host',
+    'offline',
     'startup',
     'formation',
     'server',

@@ -253,7 +253,7 @@ describe('reads', () => {
   test('of a position on another timeline are refused', async () => {
     const minimum = { ...future(), timelineId: new Uint8Array(16) }
     const body = query('select 1', { consistency: 'session', minimum })
-    expect(await client.codeOf(body)).toBe('INVALID_ARGUMENT')
+    expect(await client.codeOf(body)).toBe('TIMELINE_CHANGED')
   })
 
   test('that wait are not executed after their stream has closed', async () => {

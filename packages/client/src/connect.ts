@@ -70,7 +70,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   }
   const writes = createWrites()
   const commits = createWrites()
-  const reads = new ReadRequests(router, positions)
+  const reads = new ReadRequests(router, positions, topology)
   const transactions = new TransactionRunner({
     router,
     reads,

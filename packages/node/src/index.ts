@@ -53,3 +53,6 @@ export type {
   VerifyOptions,
 } from './startup/verify-directory.ts'
 export { readError } from '@quorumlite/sql'
+export type { RecoverOptions, RecoverResult } from './offline/recover.ts'
+export type { RecoveryPlan, Survivor } from './offline/recovery-plan.ts'
+export { recover, setDataAside } from './stopped-node.ts'

@@ -57,6 +57,14 @@ export type {
   NodeOptions,
 } from '@quorumlite/node'
 export { addSecret, generateSecret, retireSecret } from '@quorumlite/transport'
+export {
+  recover,
+  type RecoverOptions,
+  type RecoverResult,
+  type RecoveryPlan,
+  setDataAside,
+  type Survivor,
+} from '@quorumlite/node'
 export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'

@@ -2,7 +2,7 @@
 
 import type { AbstractLevel } from 'abstract-level'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
-import type { Member } from '@quorumlite/wire'
+import type { Member, Timeline } from '@quorumlite/wire'
 
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
@@ -47,6 +47,7 @@ export interface NodeIdentity {
   readonly nodeId: number
   /** Hexadecimal. */
   readonly clusterId: string
+  readonly timeline?: Timeline
   readonly peerId: string
   readonly members: readonly KnownMember[]
   /** The first members of the cluster, if this node is one of them. */

@@ -45,3 +45,4 @@ export {
   SNAPSHOT_PROTOCOL,
   type Transport,
 } from './transport.ts'
+export { findTimelineConflict } from './handshake/timeline-check.ts'

@@ -6403,6 +6403,9 @@ export namespace quorumlite {
         /** NodeDescription clusterId. */
         clusterId: string;
 
+        /** NodeDescription timeline. */
+        timeline: string;
+
         /** NodeDescription founders. */
         founders: quorumlite.Member.$Properties[];
 
@@ -6441,6 +6444,9 @@ export namespace quorumlite {
 
             /** NodeDescription clusterId */
             clusterId?: (string|null|undefined);
+
+            /** NodeDescription timeline */
+            timeline?: (string|null|undefined);
 
             /** NodeDescription founders */
             founders?: (readonly quorumlite.Member.$Properties[]|null|undefined);
@@ -6625,6 +6631,9 @@ export namespace quorumlite {
         /** Identity storageId. */
         storageId: string;
 
+        /** Identity timeline. */
+        timeline: string;
+
         /**
          * Encodes the specified Identity message. Does not implicitly {@link quorumlite.Identity.verify|verify} messages.
          * @param message Identity message or plain object to encode
@@ -6660,6 +6669,9 @@ export namespace quorumlite {
 
             /** Identity storageId */
             storageId?: (string|null|undefined);
+
+            /** Identity timeline */
+            timeline?: (string|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

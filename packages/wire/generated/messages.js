@@ -9914,6 +9914,7 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeDescription.prototype.phase = "";
         NodeDescription.prototype.self = null;
         NodeDescription.prototype.clusterId = "";
+        NodeDescription.prototype.timeline = "";
         NodeDescription.prototype.founders = $util.emptyArray;
         NodeDescription.prototype.foundingVersion = 0;
 
@@ -9933,6 +9934,8 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.founders != null && message.founders.length)
                 for (let i = 0; i < message.founders.length; ++i)
                     $root.quorumlite.Member.encode(message.founders[i], writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.timeline != null && $Object.hasOwnProperty.call(message, "timeline") && message.timeline !== "")
+                writer.uint32(642).string(message.timeline);
             if (message.foundingVersion != null && $Object.hasOwnProperty.call(message, "foundingVersion") && message.foundingVersion !== 0)
                 writer.uint32(800).uint32(message.foundingVersion);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -9990,6 +9993,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.clusterId = value;
                         else
                             delete message.clusterId;
+                        continue;
+                    }
+                case 80: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.timeline = value;
+                        else
+                            delete message.timeline;
                         continue;
                     }
                 case 4: {
@@ -10255,6 +10267,7 @@ export const quorumlite = $root.quorumlite = (() => {
         Identity.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         Identity.prototype.clusterVersionMax = 0;
         Identity.prototype.storageId = "";
+        Identity.prototype.timeline = "";
 
         Identity.encode = function (message, writer, _depth) {
             if (!writer)
@@ -10269,6 +10282,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(16).uint64(message.nodeId);
             if (message.storageId != null && $Object.hasOwnProperty.call(message, "storageId") && message.storageId !== "")
                 writer.uint32(26).string(message.storageId);
+            if (message.timeline != null && $Object.hasOwnProperty.call(message, "timeline") && message.timeline !== "")
+                writer.uint32(642).string(message.timeline);
             if (message.clusterVersionMax != null && $Object.hasOwnProperty.call(message, "clusterVersionMax") && message.clusterVersionMax !== 0)
                 writer.uint32(800).uint32(message.clusterVersionMax);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -10338,6 +10353,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.storageId = value;
                         else
                             delete message.storageId;
+                        continue;
+                    }
+                case 80: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.timeline = value;
+                        else
+                            delete message.timeline;
                         continue;
                     }
                 }

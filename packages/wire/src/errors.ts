@@ -13,7 +13,7 @@ export const ERROR_CODES = {
   },
   NO_LEADER: {
     retryable: true,
-    hint: 'Wait for an election. If it lasts, check that a majority of the voters is up and reachable.',
+    hint: "Wait for an election. If it lasts, check that a majority of the voters is up and reachable. If it is lost for good, see 'quorumlite recover --help'.",
   },
   UNAVAILABLE: {
     retryable: true,
@@ -63,6 +63,14 @@ export const ERROR_CODES = {
     hint: 'Use the secret of this cluster. The two sides have different ones.',
   },
   WRONG_CLUSTER: { retryable: false, hint: 'The address belongs to a node of another cluster.' },
+  WRONG_TIMELINE: {
+    retryable: true,
+    hint: "Stop that node, and run 'quorumlite recover --rejoin' on it. If its data is the one to keep, connect again instead.",
+  },
+  TIMELINE_CHANGED: {
+    retryable: false,
+    hint: 'The cluster was recovered or restored, and writes that were seen before may be missing. Read again without the old position.',
+  },
   WRONG_PEER: {
     retryable: false,
     hint: 'Correct the peer id in the address. The node there has another one.',
@@ -187,7 +195,7 @@ export const ERROR_CODES = {
   },
   SESSION_EXPIRED: {
     retryable: false,
-    hint: 'Check the effect of the last writes. The client sent nothing for longer than the lifetime of its session.',
+    hint: 'Check the effect of the last writes. The client sent nothing for longer than the lifetime of its session, or the cluster was recovered.',
   },
   NUMBER_TOO_OLD: {
     retryable: false,

@@ -60,6 +60,7 @@ export {
 
 export { checksumAt, checksumFromHex, checksumToHex } from './checksum.ts'
 export * from './errors.ts'
+export * from './messages/timeline.ts'
 export { constraintCode, errorToFailure, failureToError, type Failure } from './failure.ts'
 export { encodeFrame, encodeFrames, frameParts, FrameReader, ownFrame } from './frame.ts'
 export * from './limits.ts'

@@ -62,7 +62,7 @@ test('two wiped nodes found no cluster while the third is down, and then all nam
   for (const server of [a, b]) await cluster.start(server)
   expect(await reasonOf(a)).toContain('not all listed nodes answer')
   await cluster.start(c)
-  for (const server of [a, b, c]) expect(await reasonOf(server)).toContain("consistency 'stale'")
+  for (const server of [a, b, c]) expect(await reasonOf(server)).toContain('quorumlite recover')
   expect(cluster.inline.running()).toEqual([c.machine])
   const client = await cluster.connect()
   expect(

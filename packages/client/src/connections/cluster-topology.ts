@@ -1,6 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import { withoutPeer, withPeer } from '@quorumlite/transport'
-import { type Member, type NodeStatus, type QuorumliteError } from '@quorumlite/wire'
+import { type Member, type NodeStatus, type QuorumliteError, type Timeline } from '@quorumlite/wire'
 import { SUSPICION_MS } from '../limits.ts'
 
 /** A node, or an address that was configured and may belong to one. */
@@ -18,6 +18,8 @@ export interface MemberTarget extends Target {
 
 /** What this client knows about the cluster: members, their addresses, and the leader. */
 export class ClusterTopology {
+  /** The latest one that a node has named in a handshake. Nodes of earlier ones are rejected. */
+  timeline: Timeline
   readonly #clock: Clock
   readonly #seeds: readonly string[]
   #members = new Map<number, Member>()

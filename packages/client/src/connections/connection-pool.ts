@@ -2,6 +2,8 @@ import {
   type Channel,
   CLIENT_PROTOCOL,
   createRelayedChannel,
+  findTimelineConflict,
+  type HandshakeResult,
   hasPeer,
   initiateHandshake,
   RELAY_PROTOCOL,
@@ -236,7 +238,12 @@ export class ConnectionPool {
     await key.reload().catch(() => undefined)
     const { remote, version } = await initiateHandshake(channel, {
       localPeer: transport.peerId,
-      side: { clusterId: topology.clusterId, nodeId: 0, storageId: '' },
+      side: {
+        clusterId: topology.clusterId,
+        nodeId: 0,
+        storageId: '',
+        timeline: topology.timeline,
+      },
       clock,
       random,
       credential: { role: 'client', key },
@@ -249,7 +256,27 @@ export class ConnectionPool {
       })
     }
     topology.pinCluster(remote.clusterId)
+    this.#followTimeline(channel, remote, version)
     return { nodeId: remote.nodeId, protocol: version }
+  }
+
+  /** After a recovery, gives up the connections to the old timeline, whose nodes may still answer. */
+  #followTimeline(channel: Channel, remote: HandshakeResult['remote'], version: number): void {
+    const { topology } = this.#options
+    if (remote.timeline === topology.timeline) return
+    // Another handshake may have found a later timeline during this one.
+    const conflict = findTimelineConflict(
+      { nodeId: 0, timeline: topology.timeline },
+      remote,
+      version,
+    )
+    if (conflict) {
+      discard(channel)
+      throw conflict
+    }
+    topology.timeline = remote.timeline
+    const reason = new QuorumliteError('UNAVAILABLE', 'the cluster was recovered without this node')
+    for (const connection of [...this.open, ...this.#relayed.values()]) connection.abort(reason)
   }
 }
 

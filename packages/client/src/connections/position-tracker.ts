@@ -1,4 +1,4 @@
-import type { LogPosition } from '@quorumlite/wire'
+import type { LogPosition, Timeline } from '@quorumlite/wire'
 
 /** The latest log position that this client has received, from any node. */
 export class PositionTracker {
@@ -6,6 +6,12 @@ export class PositionTracker {
 
   get latest(): LogPosition | undefined {
     return this.#latest
+  }
+
+  /** Forgets the latest position if it is from before the recovery that has begun `current`. */
+  forgetBefore(current: Timeline): void {
+    if (current === undefined || !this.#latest) return
+    if (Buffer.from(this.#latest.timelineId).toString('hex') !== current) this.#latest = undefined
   }
 
   /** Records a position. Returns a copy, because decoded positions refer to the bytes of their frame. */

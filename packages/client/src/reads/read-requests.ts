@@ -11,6 +11,7 @@ import {
 } from '@quorumlite/wire'
 import type { ChunkedReadOptions, ReadFrom, ReadOptions } from '../api/options.ts'
 import type { Row, Rows } from '../api/result.ts'
+import type { ClusterTopology } from '../connections/cluster-topology.ts'
 import { expectAnswer, type NodeConnection } from '../connections/node-connection.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import type { Router } from '../connections/router.ts'
@@ -38,10 +39,12 @@ interface FailedAttempt {
 export class ReadRequests {
   readonly #router: Router
   readonly #positions: PositionTracker
+  readonly #topology: ClusterTopology
 
-  constructor(router: Router, positions: PositionTracker) {
+  constructor(router: Router, positions: PositionTracker, topology: ClusterTopology) {
     this.#router = router
     this.#positions = positions
+    this.#topology = topology
   }
 
   requirement({ consistency, position, maxStalenessMs }: ReadOptions): ReadRequirement {
@@ -155,6 +158,8 @@ export class ReadRequests {
 
   #canRetry(connection: NodeConnection, error: unknown, isRepeated: boolean): boolean {
     const code = error instanceof QuorumliteError ? error.code : undefined
+    // The caller learns once that what it has seen may be lost. Later reads begin anew.
+    if (code === 'TIMELINE_CHANGED') this.#positions.forgetBefore(this.#topology.timeline)
     // Another node may be more recent, but all have been tried.
     if (code === 'STALE') return !isRepeated
     return this.#router.noteFailure(connection, error) && !(code && SHARED_CODES.has(code))

@@ -4,6 +4,7 @@ import {
   REDIAL_BACKOFF_RATIO,
   type HandshakeSide,
 } from '@quorumlite/transport'
+import { timelineNumber } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -66,14 +67,25 @@ export class AddressTracker {
     return isMissing
   }
 
-  #onFound({ phase, clusterId, self: member, address }: FoundNode): void {
+  #onFound({ phase, clusterId, timeline, self: member, address }: FoundNode): void {
     const { self, network } = this.#options
     if (phase !== 'member') return
-    if (Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
-      return network.locate({ ...member, addresses: [address] })
-    }
     const where = formatAddress(address)
-    this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
+    if (!Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
+      this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
+    } else if (
+      timeline === self.timeline ||
+      timelineNumber(timeline) > timelineNumber(self.timeline)
+    ) {
+      // A node of a later timeline refuses the connection, which stops this one.
+      network.locate({ ...member, addresses: [address] })
+    } else {
+      const node = `node ${member.nodeId} (${member.name}) at ${where}`
+      this.#report(
+        where,
+        `${node} is on another timeline, and refused: see 'quorumlite recover --help'`,
+      )
+    }
   }
 
   async #announce(): Promise<boolean> {

@@ -190,12 +190,13 @@ export class Discovery {
 
   #describe(): NodeDescription {
     const { identity } = this.#storage
-    const { nodeId = 0, clusterId = '', founders = [] } = identity ?? {}
+    const { nodeId = 0, clusterId = '', timeline, founders = [] } = identity ?? {}
     const self = { ...this.self, nodeId, provisional: false }
     return {
       phase: identity ? 'member' : this.phase,
       self,
       clusterId,
+      timeline,
       founders,
       foundingVersion: this.foundingVersion,
     }

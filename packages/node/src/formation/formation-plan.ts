@@ -1,5 +1,5 @@
 import { formatAddress } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, timelineNumber, type Timeline } from '@quorumlite/wire'
 import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
 import type { FoundNode, Survey } from './discovery.ts'
 import type { Founding } from './founding.ts'
@@ -9,8 +9,14 @@ export type FormationStep =
   | { readonly kind: 'found'; readonly nodes: readonly Applicant[]; readonly version: number }
   /** Another node has founded a cluster with this one. */
   | { readonly kind: 'adopt'; readonly founding: Founding }
-  | { readonly kind: 'join'; readonly addresses: readonly string[] }
+  | Join
   | Wait
+
+export interface Join {
+  readonly kind: 'join'
+  readonly addresses: readonly string[]
+  readonly timeline: Timeline
+}
 
 export interface Wait {
   readonly kind: 'wait'
@@ -29,7 +35,7 @@ export function planFormation(survey: Survey, self: Applicant, size: number): Fo
   const { failures } = survey
   const others = survey.nodes.filter((node) => !isSameNode(node.self, self))
   const members = others.filter(({ phase }) => phase === 'member')
-  if (members.length > 0) return planEntry(members, self)
+  if (members.length > 0) return planEntry(withoutOldTimelines(members), self)
 
   const cause = failures[0]?.error
   if (cause && others.length === 0 && failures.every(({ error }) => !error.retryable)) {
@@ -70,7 +76,19 @@ function planEntry(members: readonly FoundNode[], self: Applicant): FormationSte
       `the nodes at ${addressesOf(members)} belong to different clusters with the same secret: list the nodes of one`,
     )
   }
-  return { kind: 'join', addresses: members.map(({ address }) => address) }
+  const { timeline } = members[0]!
+  if (members.some((member) => member.timeline !== timeline)) {
+    return wait(
+      `the nodes at ${addressesOf(members)} were recovered separately: keep one timeline, and run 'quorumlite recover --rejoin' on the other nodes`,
+    )
+  }
+  return { kind: 'join', addresses: members.map(({ address }) => address), timeline }
+}
+
+function withoutOldTimelines(members: readonly FoundNode[]): FoundNode[] {
+  const replaces = (a: FoundNode, b: FoundNode): boolean =>
+    a.clusterId === b.clusterId && timelineNumber(a.timeline) > timelineNumber(b.timeline)
+  return members.filter((member) => !members.some((other) => replaces(other, member)))
 }
 
 /** Several addresses may lead to the same node. */

@@ -14,7 +14,7 @@ import { startAborted } from '../monitoring/health-monitor.ts'
 import { NO_MAJORITY_REMEDY } from '../replica/replica-health.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
 import type { Discovery } from './discovery.ts'
-import { planFormation, wait, type FormationStep, type Wait } from './formation-plan.ts'
+import { planFormation, wait, type FormationStep, type Join, type Wait } from './formation-plan.ts'
 import { createFounding, toFounderIdentity } from './founding.ts'
 import { requestJoin } from './join.ts'
 import { ANONYMOUS, describeFailures, pause, type Caller } from './peer-call.ts'
@@ -66,7 +66,7 @@ async function plan({ discovery, size }: FormationOptions): Promise<FormationSte
 async function claim(options: FormationOptions, step: FormationStep): Promise<NodeIdentity | Wait> {
   const { discovery, caller } = options
   discovery.phase = 'claiming'
-  if (step.kind === 'join') return join(options, step.addresses)
+  if (step.kind === 'join') return join(options, step)
   const second = await plan(options)
   if (second.kind === 'adopt') return toFounderIdentity(second.founding, discovery.self)
   if (second.kind === 'found' && step.kind === 'found' && areSame(step.nodes, second.nodes)) {
@@ -80,14 +80,14 @@ async function claim(options: FormationOptions, step: FormationStep): Promise<No
 
 async function join(
   { caller, discovery }: FormationOptions,
-  addresses: readonly string[],
+  { addresses, timeline }: Join,
 ): Promise<NodeIdentity | Wait> {
   const { self } = discovery
-  const outcome = await requestJoin(caller, ANONYMOUS, addresses, self)
+  const outcome = await requestJoin(caller, { ...ANONYMOUS, timeline }, addresses, self)
   if ('joined' in outcome) {
     const { nodeId, members } = outcome.joined
     const clusterId = Buffer.from(outcome.joined.clusterId).toString('hex')
-    return { nodeId, clusterId, peerId: self.peerId, members }
+    return { nodeId, clusterId, timeline, peerId: self.peerId, members }
   }
   const { failures } = outcome
   const reason = `the existing cluster has not accepted this node: ${describeFailures(failures)}`

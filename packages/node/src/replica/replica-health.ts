@@ -21,8 +21,7 @@ export interface ReplicaHealthOptions {
 }
 
 export const NO_MAJORITY_REMEDY: string =
-  'Start a majority of the voters with their data. If their disks are lost: export each database from a remaining node with ' +
-  "consistency 'stale', start all nodes with empty directories, and load the files"
+  "Start a majority of the voters with their data. If their disks are lost for good, stop the remaining nodes and run 'quorumlite recover'"
 
 /** Determines whether this node is ready for requests, or what it waits for. */
 export class ReplicaHealth {

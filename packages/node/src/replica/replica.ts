@@ -20,6 +20,12 @@ export const FIRST_GROUP = 1
 /** The term of the first checkpoint of a cluster. It has no leader. */
 export const FOUNDING_TERM = 1
 
+/**
+ * A new timeline raises log index, term and id counters by this much, past all that the lost nodes may have used. A session has
+ * the id of a log index, so an old client cannot receive the results of a new one.
+ */
+export const TIMELINE_GAP: number = 2 ** 32
+
 /** One Raft group on this node. `openReplica` builds it, the server uses it. */
 export interface Replica {
   readonly group: number

@@ -1,11 +1,24 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { decodeReplicatedState, QuorumliteError, timelineOf } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
 import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
+import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { KEY_FILE } from './data-directory.ts'
+
+/** Updates the identity at the first start after a recovery, which writes only the checkpoint in order to be atomic. */
+export async function adoptTimeline(storage: NodeStorage): Promise<void> {
+  const { identity } = storage
+  const { checkpoint } = storage.group(FIRST_GROUP)
+  if (!identity || !checkpoint || checkpoint.term < TIMELINE_GAP) return
+  const state = decodeReplicatedState(checkpoint.state)
+  const timeline = timelineOf(state)
+  if (timeline === identity.timeline) return
+  // A founder that starts only now has to join, instead of writing the first checkpoint of the old timeline.
+  await storage.writeIdentity({ ...identity, timeline, members: state.members, founders: [] })
+}
 
 /** @throws QuorumliteError NOT_A_MEMBER, INVALID_ARGUMENT if the options do not fit the content of the directory */
 export function assertCanStart(
@@ -54,9 +67,9 @@ export async function establishIdentity(
 /** This node, as other nodes and clients see it. */
 export function toHandshakeSide(
   { storageId }: NodeStorage,
-  { clusterId, nodeId }: NodeIdentity,
+  { clusterId, nodeId, timeline }: NodeIdentity,
 ): HandshakeSide {
-  return { clusterId: new Uint8Array(Buffer.from(clusterId, 'hex')), nodeId, storageId }
+  return { clusterId: new Uint8Array(Buffer.from(clusterId, 'hex')), nodeId, storageId, timeline }
 }
 
 /** Stores the members, so that this node can dial them before it has replayed the log. */

@@ -13,6 +13,7 @@ import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { StreamListener } from '../server/stream-listener.ts'
 import {
+  adoptTimeline,
   assertCanStart,
   establishIdentity,
   storeMembers,
@@ -67,6 +68,7 @@ export class NodeServer implements AsyncDisposable {
     const storage = await platform.openStorage(options)
     let transport: Transport | undefined
     try {
+      await adoptTimeline(storage)
       assertCanStart(options, storage)
       const key = await platform.loadKey(options)
       const listen = withRecordedPort(options.listen, storage)

@@ -73,6 +73,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/node/verify.ts')).verifyCommand,
   },
   {
+    name: 'recover',
+    summary: 'continues a cluster from its survivors, after a majority is lost for good',
+    load: async () => (await import('./commands/recovery/recover.ts')).recoverCommand,
+  },
+  {
     name: 'demo',
     summary: 'starts three nodes, writes orders, and kills the leader',
     load: async () => (await import('./demo/demo.ts')).demoCommand,

@@ -31,6 +31,7 @@ import {
   FRAME_BYTES_MAX,
   type Proof,
   type TokenVerifier,
+  type Timeline,
 } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { SecretRing } from '../keys/secret-ring.ts'
@@ -38,6 +39,7 @@ import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
 import type { Channel } from '../transport.ts'
 import { exchange, expectFrame, type FrameExchange } from './frame-exchange.ts'
 import { hmac, isClientProof, isSameMac, type ScramKeys } from './scram.ts'
+import { findTimelineConflict } from './timeline-check.ts'
 
 /** The identity that one side claims. */
 export interface HandshakeSide {
@@ -49,6 +51,8 @@ export interface HandshakeSide {
   readonly clusterVersionMax?: number | undefined
   /** Id of the data directory; empty for a client. */
   readonly storageId: string
+  /** For a client: the latest one that it has seen. */
+  readonly timeline?: Timeline
 }
 
 /** A secret, and the role of its holders, which the caller interprets. */
@@ -111,7 +115,7 @@ export interface AcceptOptions extends HandshakeOptions {
  * frames wait until one is set.
  *
  * @throws QuorumliteError with the code of the refusal (AUTHENTICATION_FAILED, WRONG_CLUSTER, PROTOCOL_VERSION, REMOVED,
- *   STORAGE_ID_MISMATCH, WRONG_PEER), MALFORMED, TIMEOUT, or CLOSED; the channel is closed then.
+ *   STORAGE_ID_MISMATCH, WRONG_PEER, TIMELINE_CHANGED, WRONG_TIMELINE), MALFORMED, TIMEOUT, or CLOSED; the channel is closed then.
  */
 export async function initiateHandshake(
   channel: Channel,
@@ -149,7 +153,7 @@ export async function initiateHandshake(
       version,
       role: credential.role,
     }
-    checkAdmission(result, options)
+    checkAdmission(result, options, findTimelineConflict(side, result.remote, version))
     frames.sendFrame({ kind: 'identity', value: side })
     expectFrame((await frames.receive()).frame, 'welcome')
     channel.markAuthenticated?.()
@@ -191,7 +195,7 @@ export async function acceptHandshake(
       version,
       ...proven,
     }
-    checkAdmission(result, options)
+    checkAdmission(result, options, findTimelineConflict(result.remote, side, version))
     channel.limitFrames(FRAME_BYTES_MAX)
     channel.markAuthenticated?.()
     frames.sendFrame({ kind: 'welcome', value: {} })
@@ -297,12 +301,16 @@ async function receiveIdentity(
   return { peerId: channel.remotePeer, ...expectFrame(frame, 'identity') }
 }
 
-function checkAdmission(result: HandshakeResult, { side, admit }: HandshakeOptions): void {
+function checkAdmission(
+  result: HandshakeResult,
+  { side, admit }: HandshakeOptions,
+  timelineConflict: QuorumliteError | undefined,
+): void {
   const own = side.clusterId
   const other = result.remote.clusterId
   if (own.byteLength > 0 && other.byteLength > 0 && Buffer.compare(own, other) !== 0) {
     throw new QuorumliteError('WRONG_CLUSTER', 'the two sides belong to different clusters')
   }
-  const refusal = admit?.(result)
+  const refusal = timelineConflict ?? admit?.(result)
   if (refusal !== undefined) throw refusal
 }

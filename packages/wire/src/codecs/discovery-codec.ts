@@ -4,6 +4,7 @@ import { readList, readNumber, readRequired, readText } from '../protobuf/fields
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
 import { FIRST_CLUSTER_VERSION } from '../version.ts'
 import { readMember } from './state-codec.ts'
+import { readTimeline } from '../messages/timeline.ts'
 
 const PHASES: readonly FormationPhase[] = ['waiting', 'ready', 'claiming', 'member']
 const DESCRIPTION_BYTES = 2_048
@@ -20,6 +21,7 @@ export function decodeNodeDescription(bytes: Uint8Array): NodeDescription {
     phase,
     self: readRequired(description.self, readMember, 'the node of a description'),
     clusterId: readText(description.clusterId),
+    ...readTimeline(description.timeline),
     founders: readList(description.founders, readMember),
     foundingVersion: readNumber(description.foundingVersion) || FIRST_CLUSTER_VERSION,
   }

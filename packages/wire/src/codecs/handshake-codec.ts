@@ -5,6 +5,7 @@ import { SECRETS_MAX } from '../limits.ts'
 import type { HandshakeFrame, HandshakeFrames, Proof } from '../messages/handshake-frame.ts'
 import { readBytes, readNumber, readOneOf, readText, readList } from '../protobuf/fields.ts'
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
+import { readTimeline } from '../messages/timeline.ts'
 
 export const NONCE_BYTES = 32
 export const MAC_BYTES = 32
@@ -40,6 +41,7 @@ const FRAMES: {
     nodeId: readNumber(value.nodeId),
     clusterVersionMax: readNumber(value.clusterVersionMax) || undefined,
     storageId: readText(value.storageId),
+    ...readTimeline(value.timeline),
   }),
   welcome: () => ({}),
   relay: (value) => ({ nodeId: readNumber(value.nodeId), clientPeer: readText(value.clientPeer) }),

@@ -1,6 +1,7 @@
 // The first frames of every stream.
 
 import type { Empty, OneOf } from './one-of.ts'
+import type { Timeline } from './timeline.ts'
 
 export type HandshakeFrame = OneOf<HandshakeFrames>
 
@@ -46,6 +47,7 @@ export interface HandshakeIdentity {
   /** The highest cluster version that the node accepts. Absent for a client, and a node that knows only version 1. */
   readonly clusterVersionMax?: number | undefined
   readonly storageId: string
+  readonly timeline?: Timeline
 }
 
 /** After the handshake of a relay stream: asks for a client stream to a node. Answered by a welcome. */

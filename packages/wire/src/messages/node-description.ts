@@ -1,4 +1,5 @@
 import type { Member } from './replicated-state.ts'
+import type { Timeline } from './timeline.ts'
 
 /**
  * - `waiting`: the data directory is empty.
@@ -15,6 +16,7 @@ export interface NodeDescription {
   readonly self: Member
   /** Hexadecimal; empty before it is a member. */
   readonly clusterId: string
+  readonly timeline?: Timeline
   /** The first members of the cluster, if this node is one of them. */
   readonly founders: readonly Member[]
   /** Of a founder: the cluster version of the first checkpoint. Before it is a member: the highest one that it accepts. */

@@ -45,7 +45,7 @@ export class ReadConsistency {
   /**
    * Calls `run` as soon as the published state of this node satisfies the requirement, or `fail` if it does not in time. A node
    * without contact to a leader fails after an election timeout with NO_LEADER, so that the client asks another one.
-   * @throws QuorumliteError STALE, UNAVAILABLE, INVALID_ARGUMENT
+   * @throws QuorumliteError STALE, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
    */
   wait(
     { consistency, minimum, stalenessMaxMs }: ReadRequirement,
@@ -71,7 +71,7 @@ export class ReadConsistency {
 
   /**
    * Calls `run` when this node has published this position.
-   * @throws QuorumliteError UNAVAILABLE, or INVALID_ARGUMENT for a position that this node's log can never reach
+   * @throws QuorumliteError UNAVAILABLE; INVALID_ARGUMENT or TIMELINE_CHANGED for a position that this node's log can never reach
    */
   waitForPosition(
     position: LogPosition,
@@ -136,12 +136,10 @@ export class ReadConsistency {
 
   #assertSameTimeline({ group, timelineId }: LogPosition): void {
     const { state, group: ownGroup } = this.#options
-    if (group === ownGroup && Buffer.compare(timelineId, state.timelineId) === 0) return
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      'the position is of another group or of another timeline of this cluster',
-      { hint: 'The cluster was restored since: read without this position, or linearizable.' },
-    )
+    if (group !== ownGroup)
+      throw new QuorumliteError('INVALID_ARGUMENT', 'the position is of another group')
+    if (Buffer.compare(timelineId, state.timelineId) !== 0)
+      throw new QuorumliteError('TIMELINE_CHANGED', 'the position is of another timeline')
   }
 
   #assertNotStale(stalenessMaxMs: number): void {

@@ -98,7 +98,8 @@ async function connectPeers(components: Components): Promise<void> {
     onProcessGone: (peer) => detector.suspect(peer),
     onRefused: (peer, error) => {
       if (error.code === 'REMOVED') decommission.onRefused(peer)
-      else if (error.code === 'STORAGE_ID_MISMATCH') shutdown.fail(error)
+      else if (error.code === 'STORAGE_ID_MISMATCH' || error.code === 'TIMELINE_CHANGED')
+        shutdown.fail(error)
     },
   })
 }

@@ -1,0 +1,113 @@
+import { copyFile, mkdir, readdir, rename } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { systemRandom } from '@quorumlite/runtime'
+import { createEngine } from '@quorumlite/sqlite'
+import { openStorage, syncDirectory, type NodeStorage } from '@quorumlite/storage'
+import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
+import { KEY_FILE, STORAGE_DIRECTORY } from '../startup/data-directory.ts'
+import { beginTimeline } from './begin-timeline.ts'
+import type { InstallOptions } from './install-state.ts'
+import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'
+
+export interface RecoverOptions extends InstallOptions {
+  /** Called before any change, while the directories are locked. Return false to inspect them only. */
+  readonly confirm: (plan: RecoveryPlan) => boolean | Promise<boolean>
+}
+
+export interface RecoverResult extends RecoveryPlan {
+  /** Absent if `confirm` has returned false. */
+  readonly recovered?: {
+    readonly dataDir: string
+    /** The number of the new timeline, and its first log index. */
+    readonly timeline: number
+    readonly index: number
+    /** Where the old data of the other directories is now. */
+    readonly setAside: readonly string[]
+  }
+}
+
+const SET_ASIDE_PREFIX = 'set-aside-'
+
+export async function recover(
+  dataDirs: readonly string[],
+  options: RecoverOptions,
+): Promise<RecoverResult> {
+  const storages = new Map<string, NodeStorage>()
+  try {
+    for (const dataDir of new Set(dataDirs.map((each) => resolve(each)))) {
+      const storage = await openExisting(dataDir).catch(rethrowFor(dataDir))
+      if (storage) storages.set(dataDir, storage)
+    }
+    const plan = planRecovery([...storages].flatMap((each) => describeSurvivor(...each) ?? []))
+    if (!(await options.confirm(plan))) return plan
+    const { dataDir, clusterId } = plan.survivors[0]
+    const best = storages.get(dataDir)!
+    using engine = await createEngine()
+    const state = await beginTimeline(best, engine, systemRandom, options).catch(
+      rethrowFor(dataDir),
+    )
+    // After a crash from here on, the next run finds the new timeline as the best log.
+    const setAside: string[] = []
+    for (const [other, storage] of storages) {
+      if (storage === best || storage.identity?.clusterId !== clusterId) continue
+      await storage.close()
+      setAside.push(await moveAside(other))
+    }
+    const timeline = timelineNumber(timelineOf(state))
+    return { ...plan, recovered: { dataDir, timeline, index: state.appliedIndex, setAside } }
+  } finally {
+    await Promise.all([...storages.values()].map((storage) => storage.close()))
+  }
+}
+
+export async function setDataAside(dataDir: string): Promise<string | undefined> {
+  try {
+    // Fails if the node runs.
+    await using storage = await openExisting(dataDir)
+    if (!storage?.identity) return undefined
+  } catch (error) {
+    if (!isDamage(error)) throw error
+  }
+  return moveAside(dataDir)
+}
+
+/** Undefined if the data was set aside before. Any other directory without a storage is probably a wrong path. */
+async function openExisting(dataDir: string): Promise<NodeStorage | undefined> {
+  const names = await readdir(dataDir).catch((cause: Error) => {
+    throw new QuorumliteError('INVALID_ARGUMENT', `cannot read ${dataDir}: ${cause.message}`)
+  })
+  if (names.includes(STORAGE_DIRECTORY))
+    return openStorage({ location: join(dataDir, STORAGE_DIRECTORY) })
+  if (names.some((name) => name.startsWith(SET_ASIDE_PREFIX))) return undefined
+  throw new QuorumliteError('INVALID_ARGUMENT', `${dataDir} is not the data directory of a node`)
+}
+
+/** With a copy of the key, the result is a data directory itself, from which lost writes can be read. */
+async function moveAside(dataDir: string): Promise<string> {
+  const names = await readdir(dataDir)
+  let number = 1
+  while (names.includes(SET_ASIDE_PREFIX + number)) number++
+  const target = join(dataDir, SET_ASIDE_PREFIX + number)
+  await mkdir(target, { mode: 0o700 })
+  await syncDirectory(dataDir)
+  if (names.includes(KEY_FILE)) await copyFile(join(dataDir, KEY_FILE), join(target, KEY_FILE))
+  await rename(join(dataDir, STORAGE_DIRECTORY), join(target, STORAGE_DIRECTORY))
+  await syncDirectory(target)
+  await syncDirectory(dataDir)
+  return target
+}
+
+/** The usual hint for damage is to join again, which needs a cluster that runs. */
+function rethrowFor(dataDir: string): (cause: unknown) => never {
+  return (cause) => {
+    if (!isDamage(cause)) throw cause
+    throw new QuorumliteError(cause.code, `${dataDir}: ${cause.message}`, {
+      cause,
+      hint: 'Nothing was changed. Recover without this directory, or restore a backup.',
+    })
+  }
+}
+
+function isDamage(error: unknown): error is QuorumliteError {
+  return error instanceof QuorumliteError && error.code === 'STORAGE_DAMAGED'
+}

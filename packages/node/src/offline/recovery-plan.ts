@@ -1,0 +1,90 @@
+import type { NodeStorage } from '@quorumlite/storage'
+import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
+import { FIRST_GROUP } from '../replica/replica.ts'
+import { LogReplay } from './log-replay.ts'
+
+/** The data directory of a stopped member. */
+export interface Survivor {
+  readonly dataDir: string
+  readonly nodeId: number
+  readonly name: string
+  /** Hexadecimal. */
+  readonly clusterId: string
+  readonly timelineId: string
+  /** 1 before the first recovery. */
+  readonly timeline: number
+  /** Of the last log entry. The best log has the highest term, and among those the highest index. */
+  readonly term: number
+  readonly index: number
+  /** Entries up to here are known to be committed. Later ones may have been acknowledged too, and are kept. */
+  readonly commitIndex: number
+  readonly databases: number
+  /** At the end of its log. */
+  readonly voters: readonly { readonly nodeId: number; readonly name: string }[]
+}
+
+export interface RecoveryPlan {
+  /** The best log first. Directories without the data of a cluster are not listed. */
+  readonly survivors: readonly [Survivor, ...Survivor[]]
+  /** Voters according to the best log whose directories were not given. Writes that only they have will be missing. */
+  readonly absentVoters: Survivor['voters']
+  /** The survivors are a majority of these voters: if they are started, they continue without a recovery. */
+  readonly hasMajority: boolean
+}
+
+/** Undefined if the node has not received the state of a cluster. */
+export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivor | undefined {
+  const group = storage.group(FIRST_GROUP)
+  if (!storage.identity || !group.checkpoint) return undefined
+  const { nodeId, clusterId } = storage.identity
+  const { state } = new LogReplay(group)
+  const nameOf = (id: number): string => state.members.get(id)?.name ?? ''
+  return {
+    dataDir,
+    nodeId,
+    name: nameOf(nodeId),
+    clusterId,
+    timelineId: Buffer.from(state.timelineId).toString('hex'),
+    timeline: timelineNumber(timelineOf(state)),
+    term: state.appliedTerm,
+    index: state.appliedIndex,
+    commitIndex: group.initialState().hardState.commit,
+    databases: state.databases.size,
+    voters: state.confState.voters.map((id) => ({ nodeId: id, name: nameOf(id) })),
+  }
+}
+
+/**
+ * Orders logs as an election does (Raft paper, 5.4.1). Later timelines have higher terms.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if there is no log, or if the logs cannot be compared
+ */
+export function planRecovery(found: readonly Survivor[]): RecoveryPlan {
+  const [best, ...others] = found.toSorted((a, b) => b.term - a.term || b.index - a.index)
+  if (!best) {
+    throw new QuorumliteError('INVALID_ARGUMENT', 'no directory has the data of a cluster', {
+      hint: "Name the directory of a surviving node. Without one, use 'quorumlite restore'.",
+    })
+  }
+  for (const other of others) assertComparable(best, other)
+  const present = found.filter(({ timelineId }) => timelineId === best.timelineId)
+  const absentVoters = best.voters.filter(({ nodeId }) =>
+    present.every((survivor) => survivor.nodeId !== nodeId),
+  )
+  const hasMajority = absentVoters.length * 2 < best.voters.length
+  return { survivors: [best, ...others], absentVoters, hasMajority }
+}
+
+function assertComparable(a: Survivor, b: Survivor): void {
+  const both = `${a.dataDir} and ${b.dataDir}`
+  if (a.clusterId !== b.clusterId) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${both} belong to different clusters`, {
+      hint: 'Name the directories of one cluster.',
+    })
+  }
+  if (a.timeline === b.timeline && a.timelineId !== b.timelineId) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `${both} were recovered separately`, {
+      hint: "Choose one of them, and run 'quorumlite recover --rejoin' on the other.",
+    })
+  }
+}

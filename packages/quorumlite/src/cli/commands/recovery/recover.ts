@@ -1,0 +1,112 @@
+import { createInterface } from 'node:readline'
+import { recover, setDataAside, type RecoveryPlan } from '@quorumlite/node'
+import { QuorumliteError } from '@quorumlite/wire'
+import { texts, usage, type Command, type CommandIo, type Invocation } from '../../command.ts'
+import { table, toJson } from '../../output.ts'
+
+export const recoverCommand: Command = {
+  name: 'recover',
+  help: `Usage: quorumlite recover --data DIR... [--inspect | --rejoin] [--yes]
+
+Continues a cluster whose majority is lost for good. Stop all surviving nodes first. Shows the last log position of each
+directory and what may be missing, asks, and begins a new timeline from the best log. The data of the other directories is
+set aside. Then start all nodes with their usual options: the others join the recovered one. After a crash, run it again.
+
+If the survivors are on different machines, run --inspect on each. Recover only the one with the highest term, and among
+those the highest index. Run --rejoin on the others.
+
+  -d, --data DIR...        the directories of surviving nodes
+      --inspect            only shows the positions
+      --rejoin             moves the data to DIR/set-aside-N, so that the node joins the recovered cluster at its next start
+  -y, --yes                does not ask
+      --json               one line of JSON on standard output
+  -h, --help               this text`,
+  options: {
+    data: { type: 'string', short: 'd', multiple: true },
+    inspect: { type: 'boolean' },
+    rejoin: { type: 'boolean' },
+    yes: { type: 'boolean', short: 'y' },
+    json: { type: 'boolean' },
+    help: { type: 'boolean', short: 'h' },
+  },
+  async run(invocation) {
+    const { options, positionals } = invocation
+    const dataDirs = [...texts(options, 'data'), ...positionals]
+    if (dataDirs.length === 0) throw usage('--data DIR is missing', 'recover')
+    if (options['inspect'] && options['rejoin'])
+      throw usage('give either --inspect or --rejoin', 'recover')
+    await (options['rejoin'] ? rejoin : recoverBest)(dataDirs, invocation)
+    return 0
+  },
+}
+
+async function recoverBest(dataDirs: string[], { options, io }: Invocation): Promise<void> {
+  const show = options['json'] ? io.err : io.out
+  const result = await recover(dataDirs, {
+    confirm: async (plan) => {
+      show(describePlan(plan))
+      if (options['inspect']) return false
+      if (!options['yes'])
+        await requireConsent(`Begin a new timeline from ${plan.survivors[0].dataDir}?`, io)
+      return true
+    },
+    onProgress: ({ pages, pagesTotal }) => io.progress?.(`${pages} of ${pagesTotal} pages`),
+    signal: io.signal,
+  }).finally(() => io.progress?.(''))
+  if (options['json']) return io.out(toJson(result))
+  if (!result.recovered) return
+  const { dataDir, timeline, index, setAside } = result.recovered
+  io.out(`\n${dataDir} is the only voter of timeline ${timeline}, which begins at index ${index}.`)
+  for (const path of setAside) io.out(`Old data was moved to ${path}.`)
+  io.out("Run 'quorumlite recover --rejoin' on any other survivor, and start all nodes as usual.")
+}
+
+async function rejoin(dataDirs: string[], { options, io }: Invocation): Promise<void> {
+  if (!options['yes']) await requireConsent(`Set the data of ${dataDirs.join(', ')} aside?`, io)
+  const setAside: string[] = []
+  for (const dataDir of dataDirs) {
+    const path = await setDataAside(dataDir)
+    if (path) setAside.push(path)
+    const done = path ? `Old data was moved to ${path}` : `${dataDir} has no data`
+    if (!options['json']) io.out(`${done}. The node joins the cluster at its next start.`)
+  }
+  if (options['json']) io.out(toJson({ setAside }))
+}
+
+function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): string {
+  const [{ dataDir, index, commitIndex }] = survivors
+  const columns = ['directory', 'node', 'name', 'timeline', 'term', 'index', 'databases']
+  const rows = survivors.map((each) => [
+    each.dataDir,
+    each.nodeId,
+    each.name,
+    each.timeline,
+    each.term,
+    each.index,
+    each.databases,
+  ])
+  const lines = [table(columns, rows), '']
+  if (survivors.length > 1) lines.push(`${dataDir} has the best log.`)
+  if (commitIndex < index)
+    lines.push(`Entries after index ${commitIndex} are kept, but may not have been acknowledged.`)
+  const absent = absentVoters.map(({ nodeId, name }) => `node ${nodeId} (${name})`).join(', ')
+  lines.push(
+    hasMajority
+      ? 'These nodes are a majority of the voters that they know. Start them: they should need no recovery.'
+      : `May be missing: acknowledged writes after index ${commitIndex} that reached only ${absent}.`,
+  )
+  return lines.join('\n')
+}
+
+async function requireConsent(question: string, io: CommandIo): Promise<void> {
+  const input = io.streams?.input
+  if (!input?.isTTY) throw usage('there is no terminal to ask: give --yes', 'recover')
+  io.err(`${question} Type 'yes' to continue.`)
+  const lines = createInterface({ input, signal: io.signal })
+  const answer = await new Promise<string>((resolve) => {
+    lines.once('line', resolve).once('close', () => resolve(''))
+  })
+  lines.close()
+  if (answer.trim() === 'yes') return
+  throw new QuorumliteError('ABORTED', 'not confirmed', { hint: 'Nothing was changed.' })
+}

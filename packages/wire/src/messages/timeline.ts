@@ -1,0 +1,31 @@
+// A timeline is one unbroken log of a cluster. Each recovery from a lost majority begins a new one.
+
+import { malformed } from '../errors.ts'
+
+/** The hexadecimal id of a timeline that a recovery has begun. Undefined for the first timeline, which has the id of the cluster. */
+export type Timeline = string | undefined
+
+export const TIMELINE_RANDOM_BYTES = 12
+const NUMBER_DIGITS = 8
+
+/** Counts from 1. Separate recoveries from one timeline result in different timelines with the same number. */
+export function timelineNumber(timeline: Timeline): number {
+  return timeline === undefined ? 1 : Number.parseInt(timeline.slice(0, NUMBER_DIGITS), 16)
+}
+
+export function nextTimeline(previous: Timeline, random: Uint8Array): string {
+  const number = (timelineNumber(previous) + 1).toString(16).padStart(NUMBER_DIGITS, '0')
+  return number + Buffer.from(random).toString('hex')
+}
+
+export function timelineOf(ids: { clusterId: Uint8Array; timelineId: Uint8Array }): Timeline {
+  const id = Buffer.from(ids.timelineId)
+  return id.equals(ids.clusterId) ? undefined : id.toString('hex')
+}
+
+/** Decodes the optional field `timeline` of a message. */
+export function readTimeline(timeline: string | null | undefined): { timeline?: string } {
+  if (!timeline) return {}
+  if (!/^[0-9a-f]{32}$/.test(timeline)) throw malformed('an invalid id of a timeline')
+  return { timeline }
+}

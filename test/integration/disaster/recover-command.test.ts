@@ -1,0 +1,60 @@
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { freeAddresses, generateSecret, open, recover, setDataAside } from 'quorumlite'
+import { afterAll, expect, test } from 'vitest'
+import { quorumlite, valuesOf } from './support.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-recover-'))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
+
+test('recover continues from the best directory, and keeps the data of the others', async () => {
+  const peers = await freeAddresses(3)
+  const shared = { secret: generateSecret(), client: { timeoutMs: 120_000, waitForMajority: true } }
+  const dirs = peers.map((_, i) => join(directory, `node-${i}`)) as [string, string, string]
+  const start = (i: number) =>
+    open({
+      ...shared,
+      dataDir: dirs[i]!,
+      name: `db-${i}`,
+      listen: [peers[i]!],
+      peers,
+      threads: 'inline',
+    })
+  const [behind, best, late] = await Promise.all([start(0), start(1), start(2)])
+  await best.db.execute('create table t as select 1 as a')
+  await behind.close()
+  await best.db.execute('insert into t values (2)')
+  expect((await quorumlite('recover', '--data', dirs[1], '--yes')).err).toContain('STORAGE_LOCKED')
+  await expect(setDataAside(dirs[1])).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
+  await Promise.all([best.close(), late.close()])
+
+  const inspected = await quorumlite('recover', '--data', dirs[1], '--inspect')
+  expect(inspected.out).toMatch(/May be missing: .* node 1 \(db-0\), node 3 \(db-2\)/)
+  expect((await quorumlite('recover', '--data', dirs[1])).err).toContain('give --yes')
+  const confirm = (): boolean => true
+  await expect(recover([dirs[0], directory], { confirm })).rejects.toThrow('not the data directory')
+  await expect(recover([dirs[0]], { confirm, signal: AbortSignal.abort() })).rejects.toThrow(
+    'aborted',
+  )
+  const { out } = await quorumlite('recover', '--data', dirs[0], dirs[1], '--yes', '--json')
+  const setAside = [join(dirs[0], 'set-aside-1')]
+  expect(JSON.parse(out)).toMatchObject({ recovered: { dataDir: dirs[1], timeline: 2, setAside } })
+  expect((await recover([dirs[0], dirs[1]], { confirm })).recovered?.timeline).toBe(3)
+
+  await using recovered = await start(1)
+  await recovered.db.execute('insert into t values (3)')
+  await expect(start(2)).rejects.toMatchObject({ code: 'TIMELINE_CHANGED' })
+  expect((await quorumlite('recover', '--rejoin', '--data', dirs[2], '--yes')).code).toBe(0)
+  await using joined = await start(2)
+  expect(await valuesOf(joined.db)).toEqual([1, 2, 3])
+
+  const old = join(dirs[2], 'set-aside-1')
+  expect(readdirSync(old)).toContain('storage')
+  await recover([old], { confirm })
+  const script = fileURLToPath(new URL('large-ids.js', import.meta.url))
+  expect((await promisify(execFile)(process.execPath, [script, old])).stdout).toBe('1,2,10\n')
+})
