@@ -80,10 +80,17 @@ async function openDirectory(
   return { level, files: journalDirectory(journal) }
 }
 
+/**
+ * The least that LevelDB accepts: 64 tables of 2 MiB. It maps open tables into memory, so that its default of 1,000 would add a second
+ * copy of the databases to the resident size of the process.
+ */
+const OPEN_FILES_MAX = 74
+
 export function openLevelDirectory(location: string): StorageLevel {
   return new ClassicLevel<Uint8Array, Uint8Array>(location, {
     keyEncoding: 'view',
     valueEncoding: 'view',
+    maxOpenFiles: OPEN_FILES_MAX,
   })
 }
 
