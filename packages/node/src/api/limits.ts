@@ -53,7 +53,7 @@ export interface NodeLimits {
   readonly evictIdleMs: number
   /** Size of an imported database file. It becomes one transaction. */
   readonly importBytesMax: number
-  /** Bytes of uploads to this node besides the oldest, until their writes are answered. Default: an eighth of `memoryBytesMax`. */
+  /** Bytes of uploads to this node besides the oldest, until their writes are answered. Default: a sixteenth of `memoryBytesMax`. */
   readonly uploadBytesMax: number
   /** Files that are being uploaded on one client stream. */
   readonly uploadsPerStreamMax: number
@@ -127,9 +127,7 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   storedResultsMax: 262_144,
   storedResultBytesMax: 32 << 20,
   storedResultBytesPerClientMax: 4 << 20,
-  requestBytesMax: 128 << 20,
   requestBytesPerStreamMax: 64 << 20,
-  unreadBytesMax: 128 << 20,
   unreadBytesPerStreamMax: 32 << 20,
   unreadTimeoutMs: 30_000,
   openReadsMax: 128,
@@ -151,10 +149,20 @@ export function resolveNodeLimits(given: Partial<NodeLimits> = {}): NodeLimits {
 /** A node with less memory for databases also uses less for other purposes. */
 function memoryLimits(
   memoryBytesMax: number,
-): Pick<NodeLimits, 'memoryBytesMax' | 'uploadBytesMax' | 'readerMemoryBytesMax'> {
+): Pick<
+  NodeLimits,
+  | 'memoryBytesMax'
+  | 'uploadBytesMax'
+  | 'readerMemoryBytesMax'
+  | 'requestBytesMax'
+  | 'unreadBytesMax'
+> {
+  const bufferBytesMax = Math.max(32 << 20, Math.floor(memoryBytesMax / 32))
   return {
     memoryBytesMax,
-    uploadBytesMax: Math.floor(memoryBytesMax / 8),
+    requestBytesMax: bufferBytesMax,
+    unreadBytesMax: bufferBytesMax,
+    uploadBytesMax: Math.floor(memoryBytesMax / 16),
     readerMemoryBytesMax: Math.max(2 * WASM_BYTES_MIN, Math.floor(memoryBytesMax / 4)),
   }
 }

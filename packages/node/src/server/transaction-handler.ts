@@ -157,18 +157,23 @@ export class TransactionHandler {
     const encoded =
       'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
     const command = { kind: 'step' as const, transaction, statement: encoded }
+    const transfer = 'upload' in statement ? [encoded.buffer as ArrayBuffer] : undefined
     open.steps++
-    this.#replica.sql.ask(command, (report) => {
-      open.steps--
-      if (report.kind === 'stepped') {
-        return responder.send({ kind: 'stepResult', value: report.result })
-      }
-      if (report.kind !== 'refused') return
-      const error = failureToError(report.failure)
-      // If the SQL worker ended the transaction before this step arrived, only its earlier report has the reason.
-      const ended = error.code === 'TRANSACTION_LOST' ? this.#ended.get(transaction) : undefined
-      responder.fail(ended ?? error)
-    })
+    this.#replica.sql.ask(
+      command,
+      (report) => {
+        open.steps--
+        if (report.kind === 'stepped') {
+          return responder.send({ kind: 'stepResult', value: report.result })
+        }
+        if (report.kind !== 'refused') return
+        const error = failureToError(report.failure)
+        // If the SQL worker ended the transaction before this step arrived, only its earlier report has the reason.
+        const ended = error.code === 'TRANSACTION_LOST' ? this.#ended.get(transaction) : undefined
+        responder.fail(ended ?? error)
+      },
+      transfer,
+    )
   }
 
   #commit({ transaction, request }: CommitRequest, responder: Responder): void {

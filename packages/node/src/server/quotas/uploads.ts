@@ -1,39 +1,35 @@
 import { QuorumliteError, limitExceeded, type ImportChunk, type LimitUsage } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 
-/** Smaller chunks share a buffer: each buffer costs some hundred bytes besides its content. */
-const BLOCK_BYTES_MIN = 16 * 1024
+/** Buffers double up to this size. */
+const SMALL_UPLOAD_BYTES_MAX = 4 << 20
 
-/** The bytes of one upload. */
+/**
+ * The bytes of one upload. A large one gets a buffer of the maximum size, so that this thread never copies it as a whole. The system
+ * provides memory only for the part that is written, and takes it back when the buffer is freed.
+ */
 class Upload {
   bytes = 0
-  readonly #blocks: Uint8Array[] = []
-  /** The unused end of the last block. */
-  #free = new Uint8Array(0)
+  readonly #bytesMax: number
+  #buffer = new Uint8Array(0)
 
-  append(data: Uint8Array): void {
-    for (let rest = data; rest.length > 0;) {
-      if (this.#free.length === 0) {
-        this.#free = new Uint8Array(Math.max(rest.length, BLOCK_BYTES_MIN))
-        this.#blocks.push(this.#free)
-      }
-      const part = rest.subarray(0, this.#free.length)
-      this.#free.set(part)
-      this.#free = this.#free.subarray(part.length)
-      rest = rest.subarray(part.length)
-    }
-    this.bytes += data.length
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
   }
 
-  /** Moves the content into one buffer. */
-  join(): Uint8Array<ArrayBuffer> {
-    const whole = new Uint8Array(this.bytes)
-    let offset = 0
-    for (const block of this.#blocks.splice(0)) {
-      whole.set(block.subarray(0, this.bytes - offset), offset)
-      offset += block.length
+  get content(): Uint8Array<ArrayBuffer> {
+    return this.#buffer.subarray(0, this.bytes)
+  }
+
+  append(data: Uint8Array): void {
+    const needed = this.bytes + data.length
+    if (needed > this.#buffer.length) {
+      const larger = new Uint8Array(needed > SMALL_UPLOAD_BYTES_MAX ? this.#bytesMax : 2 * needed)
+      larger.set(this.content)
+      this.#buffer = larger
     }
-    return whole
+    this.#buffer.set(data, this.bytes)
+    this.bytes = needed
   }
 }
 
@@ -123,7 +119,7 @@ export class Uploads {
     if (!upload) throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is not on this stream`)
     this.#uploads.delete(id)
     request.whenAnswered(() => this.#release(upload))
-    return upload.join()
+    return upload.content
   }
 
   close(): void {
@@ -145,7 +141,7 @@ export class Uploads {
       const message = `${this.#uploads.size} uploads are in progress on this stream`
       throw limitExceeded('TOO_MANY_REQUESTS', 'uploadsPerStreamMax', message)
     }
-    const upload = new Upload()
+    const upload = new Upload(this.#limits.importBytesMax)
     this.#uploads.set(id, upload)
     return upload
   }
