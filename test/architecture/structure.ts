@@ -15,6 +15,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'server',
     'server/quotas',
     'replica/wiring',
+    'replica/reporting',
     'replica',
     'replica/snapshot',
     'replica/integrity',

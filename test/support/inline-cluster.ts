@@ -82,6 +82,8 @@ interface Machine {
   engine: Engine | undefined
 }
 
+const ROUTINE_EVENT =
+  /^((leader|members)Changed|peer(C|Disc)onnected|snapshot(Sent|Installed)|checkpointWritten)$/
 const LIMIT_MS = 120_000
 const IDLE_TURNS_MAX = 10_000
 
@@ -241,7 +243,10 @@ export class InlineCluster {
       },
     }
     return async () => {
-      const onEvent = (event: NodeEvent): void => void this.events.push({ machine: i, event })
+      const onEvent = (event: NodeEvent): void => {
+        const events = ROUTINE_EVENT.test(event.kind) ? this.routineEvents : this.events
+        events.push({ machine: i, event })
+      }
       const onHealth = (health: NodeHealth): void => {
         // Dials of a crashed process still end.
         if (machine.clock === clock) machine.health = health
@@ -264,7 +269,10 @@ export class InlineCluster {
   /** Nodes that failed. A test that expects none checks this list at its end. */
   readonly failures: { machine: number; cause: Error }[] = []
 
-  /** Events that nodes reported to their services. */
+  /** Events that occur in most runs. */
+  readonly routineEvents: { machine: number; event: NodeEvent }[] = []
+
+  /** All other events that nodes reported to their services. */
   readonly events: { machine: number; event: NodeEvent }[] = []
 
   /** Kills the process. With `loss`, the power fails and unsynced writes are lost. */

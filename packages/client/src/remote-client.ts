@@ -4,6 +4,7 @@ import {
   type ClientRequestBody,
   DATABASE_PAGES_MAX,
   type Member,
+  type NodeMetrics,
   type NodeStatus,
   PAGE_BYTES,
   type LogPosition,
@@ -160,6 +161,12 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const { router } = this.#options
     using deadline = this.createDeadline(options, false)
     return await router.status(await router.node(nodeId, deadline), deadline, {})
+  }
+
+  async metrics(nodeId: number, options: OperationOptions = {}): Promise<NodeMetrics> {
+    using deadline = this.createDeadline(options, false)
+    const connection = await this.#options.router.node(nodeId, deadline)
+    return await connection.request({ kind: 'metrics', value: {} }, 'metrics', deadline)
   }
 
   async waitForLeader(options: OperationOptions = {}): Promise<number> {

@@ -7,6 +7,7 @@ import {
   type SizeLimitOptions,
 } from '@quorumlite/client'
 import { type Member, QuorumliteError } from '@quorumlite/wire'
+import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
 const STATUS_TIMEOUT_MS = 2000
@@ -43,6 +44,14 @@ export interface Cluster {
    * if (!healthy) console.error(problems.join('\n'))
    */
   status(options?: StatusOptions): Promise<ClusterStatus>
+
+  /**
+   * The metrics and slow statements of every member. Members that do not answer are listed with the error. Needs no leader.
+   *
+   * @example
+   * for (const { name, slowStatements } of await cluster.metrics()) console.log(name, slowStatements)
+   */
+  metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]>
 
   /** The members with their roles. */
   nodes(options?: StatusOptions): Promise<readonly NodeInfo[]>
@@ -133,6 +142,10 @@ class ClientCluster implements Cluster {
 
   async status(options: StatusOptions = {}): Promise<ClusterStatus> {
     return summarize(await this.#askAllMembers(options))
+  }
+
+  metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]> {
+    return collectMetrics(this.#client, { timeoutMs: STATUS_TIMEOUT_MS, ...options })
   }
 
   async nodes(options: StatusOptions = {}): Promise<readonly NodeInfo[]> {

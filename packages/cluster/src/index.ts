@@ -11,3 +11,4 @@ export {
   type StatusOptions,
 } from './cluster.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
+export type { MemberMetrics } from './metrics.ts'

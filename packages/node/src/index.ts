@@ -4,17 +4,7 @@
 // First, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
-export type {
-  AddressProblemEvent,
-  DamagedEvent,
-  NamedPage,
-  NodeEvent,
-  NodeEventListener,
-  RepairFailedEvent,
-  RepairSource,
-  RepairedEvent,
-  SnapshotFailedEvent,
-} from './api/events.ts'
+export type * from './api/events.ts'
 export { DEFAULT_NODE_LIMITS, type NodeLimits } from './api/limits.ts'
 export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger.ts'
 export type {
@@ -24,6 +14,7 @@ export type {
   Node,
   NodeHealth,
   NodeInfo,
+  ReadMetrics,
 } from './api/node.ts'
 export {
   DEFAULT_TIMING,
@@ -36,6 +27,7 @@ export {
 } from './api/options.ts'
 export { PRODUCT_VERSION } from './api/version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
+export { createMetricsReader } from './host/metrics-reader.ts'
 export { HealthMonitor } from './monitoring/health-monitor.ts'
 export { NodeLog } from './monitoring/node-log.ts'
 export {

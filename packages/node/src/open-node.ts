@@ -10,6 +10,7 @@ import {
   type ResolvedNodeOptions,
 } from './api/options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
+import { createMetricsReader } from './host/metrics-reader.ts'
 import { openWorkerNode } from './host/worker-node.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
@@ -49,9 +50,12 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
   })
   log.onStarted(node.info)
   void node.failed.then(onFailure)
+  const metrics = createMetricsReader(node, monitor)
+  server?.serveMetrics(() => metrics('prometheus'))
   const stopNode = node.stop.bind(node)
   return Object.assign(node, {
     health,
+    metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
     stop: async () => {
       monitor.end(new QuorumliteError('CLOSED', 'the node was stopped'))

@@ -65,7 +65,16 @@ export {
   setDataAside,
   type Survivor,
 } from '@quorumlite/node'
-export { type ErrorCode, type LogPosition, QuorumliteError, type SqlValue } from '@quorumlite/wire'
+export {
+  type ErrorCode,
+  type LogPosition,
+  type Metric,
+  type NodeMetrics,
+  type SlowStatement,
+  toPrometheusText,
+  QuorumliteError,
+  type SqlValue,
+} from '@quorumlite/wire'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'

@@ -16,6 +16,7 @@ import {
   type NodeInfo,
   type NodeOptions,
   openNode,
+  type ReadMetrics,
   SECRET_FILE,
 } from '@quorumlite/node'
 import { createIdentity, type Dialer } from '@quorumlite/transport'
@@ -52,6 +53,8 @@ export interface Quorumlite extends AsyncDisposable {
   readonly failed: Promise<Error>
   /** Whether this node is live, ready and the leader, or what it waits for. Sends nothing. */
   health(): NodeHealth
+  /** What this node has measured: `metrics()` as an object, `metrics('prometheus')` as text. */
+  readonly metrics: ReadMetrics
   /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
   database(name: string): EmbeddedDatabase
   /** Closes the client, then stops the node. Idempotent. */
@@ -177,6 +180,10 @@ class EmbeddedNode implements Quorumlite {
 
   get failed(): Promise<Error> {
     return this.#node.failed
+  }
+
+  get metrics(): ReadMetrics {
+    return this.#node.metrics
   }
 
   health(): NodeHealth {

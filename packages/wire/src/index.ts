@@ -5,7 +5,6 @@ export type * from './messages/client-response.ts'
 export type * from './messages/handshake-frame.ts'
 export type * from './messages/log-entry.ts'
 export type * from './messages/node-description.ts'
-export type * from './messages/node-metrics.ts'
 export type * from './messages/node-status.ts'
 export type * from './messages/one-of.ts'
 export type * from './messages/replicated-state.ts'
@@ -32,6 +31,7 @@ export {
   type RaftFrame,
 } from './codecs/raft-codec.ts'
 export {
+  decodeRecordedFailure,
   decodeRecordedResult,
   decodeResultList,
   decodeStatementResult,
@@ -64,6 +64,9 @@ export * from './messages/timeline.ts'
 export { constraintCode, errorToFailure, failureToError, type Failure } from './failure.ts'
 export { encodeFrame, encodeFrames, frameParts, FrameReader, ownFrame } from './frame.ts'
 export * from './limits.ts'
+export type * from './monitoring/node-metrics.ts'
+export { flattenMetric, toPrometheusText } from './monitoring/prometheus-text.ts'
+export { redactSql } from './monitoring/redact-sql.ts'
 export { checkDatabaseName, isValidDatabaseName } from './names.ts'
 export { SequentialIdMap } from './sequential-id-map.ts'
 export { databaseFull, memoryLow, sizeOf } from './size-errors.ts'

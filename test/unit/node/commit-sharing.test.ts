@@ -1,6 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import { createVirtualClock } from '@quorumlite/testing'
 import { beforeEach, expect, test } from 'vitest'
+import { MetricRegistry } from '../../../packages/node/src/monitoring/metrics.ts'
 import { ReadyLoop } from '../../../packages/node/src/replica/raft/ready-loop.ts'
 
 // The leader sends the commit index in a separate message only if no further entries carry it.
@@ -23,7 +24,13 @@ beforeEach(() => {
   const storage = { initialState: () => ({ hardState: {} }) }
   const handlers = { propose: () => undefined, expectsEntries: () => expectsEntries }
   const onFailure = (cause: unknown): void => expect.fail(String(cause))
-  loop = new ReadyLoop(raw as unknown as RawNode, storage as never, clock, onFailure)
+  loop = new ReadyLoop(
+    raw as unknown as RawNode,
+    storage as never,
+    clock,
+    new MetricRegistry(),
+    onFailure,
+  )
   loop.start(handlers as never)
   const startMs = clock.nowMs()
 })

@@ -84,6 +84,7 @@ function setUp(): {
     loader,
     queue: new ApplyQueue(sql as never, storage as never, DEFAULT_NODE_LIMITS),
     repair: { onSnapshotInstalled: () => undefined },
+    onEvent: () => undefined,
     onStateRestored: () => done.push('state'),
   })
   const requestPages = (database: number): void =>

@@ -150,8 +150,18 @@ describe('a failed transfer', () => {
       await clock.advance(20_000)
     }
     expect(events).toEqual([
-      { kind: 'snapshotFailed', nodeId: 3, message: 'at 0 ms', attempts: 1 },
-      { kind: 'snapshotFailed', nodeId: 3, message: 'at 60000 ms', attempts: 4 },
+      {
+        kind: 'snapshotFailed',
+        nodeId: 3,
+        message: expect.stringContaining('at 0 ms'),
+        attempts: 1,
+      },
+      {
+        kind: 'snapshotFailed',
+        nodeId: 3,
+        message: expect.stringContaining('at 60000 ms'),
+        attempts: 4,
+      },
     ])
   })
 

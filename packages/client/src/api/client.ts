@@ -1,4 +1,4 @@
-import type { Member, NodeStatus, LogPosition } from '@quorumlite/wire'
+import type { Member, NodeMetrics, NodeStatus, LogPosition } from '@quorumlite/wire'
 import type { Database } from './database.ts'
 import type {
   CopyDatabaseOptions,
@@ -84,6 +84,8 @@ export interface Client extends Database, AsyncDisposable {
 
   /** The status of one node, as it reports it. @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT */
   status(nodeId: number, options?: OperationOptions): Promise<NodeStatus>
+  /** The metrics and slow statements of one node. @throws as `status`; UPGRADE_REQUIRED for a node of an older release */
+  metrics(nodeId: number, options?: OperationOptions): Promise<NodeMetrics>
   /** Resolves with the node id of the leader when a node reports that it leads. */
   waitForLeader(options?: OperationOptions): Promise<number>
 

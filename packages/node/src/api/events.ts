@@ -1,3 +1,4 @@
+import type { SlowStatement } from '@quorumlite/wire'
 import type { LogLevel } from './logger.ts'
 
 /** A page of a database, by names that an operator knows. */
@@ -8,6 +9,12 @@ export interface NamedPage {
 
 /** Reported to the application as it happens, for its operator. The `message` of each is a complete log line. */
 export type NodeEvent =
+  | LeaderChangedEvent
+  | MembersChangedEvent
+  | PeerEvent
+  | CheckpointEvent
+  | DiskSpaceEvent
+  | SlowStatementEvent
   | DamagedEvent
   | ClusterVersionRaisedEvent
   | RepairedEvent
@@ -18,6 +25,16 @@ export type NodeEvent =
 
 /** The level at which each kind of event is logged. */
 export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
+  leaderChanged: 'info',
+  membersChanged: 'info',
+  peerConnected: 'info',
+  peerDisconnected: 'warn',
+  snapshotSent: 'info',
+  snapshotInstalled: 'info',
+  checkpointWritten: 'debug',
+  diskLow: 'error',
+  diskRecovered: 'info',
+  slowStatement: 'warn',
   damaged: 'error',
   clusterVersionRaised: 'info',
   repaired: 'warn',
@@ -26,6 +43,49 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   addressProblem: 'warn',
   secretsChanged: 'info',
   secretsUnreadable: 'warn',
+}
+
+export interface LeaderChangedEvent {
+  readonly kind: 'leaderChanged'
+  readonly message: string
+  /** 0: this node knows no leader any more. */
+  readonly leaderId: number
+  readonly term: number
+}
+
+/** Also reported at the start. The lists have node ids. */
+export interface MembersChangedEvent {
+  readonly kind: 'membersChanged'
+  readonly message: string
+  readonly voters: readonly number[]
+  readonly nonVoters: readonly number[]
+}
+
+export interface PeerEvent {
+  readonly kind: 'peerConnected' | 'peerDisconnected' | 'snapshotSent'
+  readonly message: string
+  /** Node id of the peer. */
+  readonly nodeId: number
+}
+
+/** The disk has all pages as of a log index: from the memory of this node, or from a peer. */
+export interface CheckpointEvent {
+  readonly kind: 'checkpointWritten' | 'snapshotInstalled'
+  readonly message: string
+  readonly index: number
+}
+
+/** The free space has fallen below `limits.diskReserveBytes`, or has risen above it again. */
+export interface DiskSpaceEvent {
+  readonly kind: 'diskLow' | 'diskRecovered'
+  readonly message: string
+}
+
+/** A statement has spent `limits.slowStatementMs` or more in SQLite. */
+export interface SlowStatementEvent extends Pick<SlowStatement, 'database' | 'sql' | 'plan'> {
+  readonly kind: 'slowStatement'
+  readonly message: string
+  readonly durationMs: number
 }
 
 /**

@@ -51,6 +51,8 @@ export interface NodeLimits {
    * from disk. Infinity: databases are evicted only if memory is short.
    */
   readonly evictIdleMs: number
+  /** A statement that spends so long in SQLite is logged with its plan. Infinity: none is. */
+  readonly slowStatementMs: number
   /** Size of an imported database file. It becomes one transaction. */
   readonly importBytesMax: number
   /** Bytes of uploads to this node besides the oldest, until their writes are answered. Default: a sixteenth of `memoryBytesMax`. */
@@ -119,6 +121,7 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   scrubBytesPerSecond: 1 << 20,
   checkpointPagesPerBatch: 64,
   evictIdleMs: 60_000,
+  slowStatementMs: 100,
   importBytesMax: TRANSACTION_BYTES_MAX,
   uploadsPerStreamMax: UPLOADS_PER_STREAM_MAX,
   pendingBytesMax: 2 * TRANSACTION_BYTES_MAX,
@@ -201,6 +204,7 @@ function checked(limits: NodeLimits): NodeLimits {
     'checkpoints have an interval',
   )
   assert(limits.joinExpiryMs > 0, 'nodes have time to catch up')
+  assert(limits.slowStatementMs > 0, 'slow statements take some time')
   assert(limits.evictIdleMs > 0, 'databases in use are not evicted')
   assert(limits.trailingEntries >= 0 && limits.trailingBytes >= 0, 'the trailing log has a size')
   const { memoryBytesMax } = limits

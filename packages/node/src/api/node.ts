@@ -1,7 +1,7 @@
 import type { Connection } from '@quorumlite/sqlite'
 import type { PointRows } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import type { LogPosition, Member, Statement } from '@quorumlite/wire'
+import type { LogPosition, Member, NodeMetrics, Statement } from '@quorumlite/wire'
 
 /** A running node of a cluster. Disposing stops it. */
 export interface Node extends AsyncDisposable {
@@ -19,6 +19,8 @@ export interface Node extends AsyncDisposable {
    * @throws QuorumliteError UNAVAILABLE if the system provides no shared memory
    */
   openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalDatabases>
+  /** May never resolve after the node has ended. */
+  collectMetrics(): Promise<NodeMetrics>
   /** Closes all streams, finishes what is being written and releases the data directory. Idempotent. */
   stop(): Promise<void>
 }
@@ -27,12 +29,24 @@ export interface Node extends AsyncDisposable {
 export interface MonitoredNode extends Node {
   /** The last health that the node has reported. Sends nothing. */
   health(): NodeHealth
+  readonly metrics: ReadMetrics
   /**
    * Resolves when `health().ready` is true.
    *
    * @throws the cause if the node fails; QuorumliteError CLOSED if it is stopped, ABORTED
    */
   whenReady(signal?: AbortSignal): Promise<void>
+}
+
+/**
+ * What this node has measured, as an object or in the text format of Prometheus. docs/monitoring.md lists the metrics. Needs no
+ * leader.
+ *
+ * @throws the cause if the node has failed; QuorumliteError CLOSED, INVALID_ARGUMENT
+ */
+export interface ReadMetrics {
+  (): Promise<NodeMetrics>
+  (format: 'prometheus'): Promise<string>
 }
 
 export interface NodeHealth {

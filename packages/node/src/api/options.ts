@@ -49,7 +49,10 @@ export interface NodeOptions extends AddressOptions {
   readonly readerThreads?: number
   readonly timing?: Partial<RaftTiming>
   readonly limits?: Partial<NodeLimits>
-  /** `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503, also before `open` resolves. */
+  /**
+   * `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503, also before `open` resolves.
+   * `/metrics` has the metrics for Prometheus. None needs a login.
+   */
   readonly health?: string
   /** Ends the wait for other nodes: `open` then rejects with ABORTED and what it has waited for. Has no effect afterwards. */
   readonly signal?: AbortSignal
@@ -58,7 +61,7 @@ export interface NodeOptions extends AddressOptions {
   /** Called repeatedly while the node loads its pages. Afterwards it replays the log. */
   readonly onProgress?: (progress: StartProgress) => void
   /**
-   * Called for events that matter to an operator: corrupt pages, repairs, snapshots that cannot be sent, wrong addresses. Its exceptions
+   * Called for events that matter to an operator: leaders, members, snapshots, slow statements, corrupt pages and others. Its exceptions
    * become uncaught exceptions of the process.
    */
   readonly onEvent?: NodeEventListener
@@ -109,7 +112,10 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
     secret: options.secret,
     readerThreads,
     timing,
-    limits: resolveNodeLimits(options.limits),
+    limits: resolveNodeLimits({
+      ...(options.metrics === false && { slowStatementMs: Infinity }),
+      ...options.limits,
+    }),
     metrics: options.metrics ?? true,
     pipeline: true,
   }

@@ -3,6 +3,7 @@ import { createInlinePorts, type PortDelay } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
 import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
+import type { NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import { NodeServer, type NodeServerEvents } from '../startup/node-server.ts'
@@ -72,6 +73,10 @@ export class InlineNode implements Node {
       .serveLocal(createThreadChannel(serverPort, peerId, CLIENT_PROTOCOL))
       .catch(() => undefined)
     return createThreadChannel(clientPort, this.info.peerId, CLIENT_PROTOCOL)
+  }
+
+  collectMetrics(): Promise<NodeMetrics> {
+    return this.server.replica.collectMetrics()
   }
 
   openLocalDatabases(): Promise<LocalDatabases> {

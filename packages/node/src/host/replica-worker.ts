@@ -8,7 +8,7 @@ import {
   type SqlReport,
 } from '@quorumlite/sql'
 import { CLIENT_PROTOCOL } from '@quorumlite/transport'
-import { errorToFailure, type Failure } from '@quorumlite/wire'
+import { errorToFailure, type Failure, type NodeMetrics } from '@quorumlite/wire'
 import type { NodeEvent } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
@@ -21,6 +21,8 @@ import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
 export type HostCommand =
   /** Opens a client stream. Its frames travel on `port`, which is transferred. */
   | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
+  /** Answered by `metrics`, in the order of the commands. */
+  | { readonly kind: 'collectMetrics' }
   /** Ends the wait for other nodes. */
   | { readonly kind: 'abortStart' }
   | { readonly kind: 'stop' }
@@ -31,6 +33,7 @@ export type HostReport =
   | { readonly kind: 'progress'; readonly pages: number; readonly pagesTotal: number }
   | { readonly kind: 'health'; readonly health: NodeHealth }
   | { readonly kind: 'event'; readonly event: NodeEvent }
+  | { readonly kind: 'metrics'; readonly metrics: NodeMetrics }
   /** The node did not start, or has failed since. No other report follows. */
   | { readonly kind: 'failed'; readonly failure: Failure }
   | { readonly kind: 'stopped' }
@@ -92,7 +95,7 @@ export function startReplicaWorker({
   void started.then((server) => server && host.post({ kind: 'ready', info: server.info }))
 
   async function handle(command: HostCommand): Promise<void> {
-    if (command.kind !== 'connect') starting.abort()
+    if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
     if (command.kind === 'abortStart') return
     const server = await started
     if (command.kind === 'stop') {
@@ -100,6 +103,10 @@ export function startReplicaWorker({
       sqlPort.close()
       host.post({ kind: 'stopped' })
       host.close()
+      return
+    }
+    if (command.kind === 'collectMetrics') {
+      if (server) host.post({ kind: 'metrics', metrics: await server.replica.collectMetrics() })
       return
     }
     const client = createThreadPort(command.port, systemClock, THREAD_FRAME_PACKING)

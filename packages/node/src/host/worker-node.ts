@@ -2,7 +2,7 @@ import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import { chooseWorkerEntry, createThreadPort, systemClock } from '@quorumlite/runtime'
 import { startSqlWorker } from '@quorumlite/sql'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
-import { QuorumliteError, failureToError } from '@quorumlite/wire'
+import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { NodeServerEvents } from '../startup/node-server.ts'
@@ -49,6 +49,7 @@ class WorkerNode implements Node {
   readonly #applied = new AppliedPosition()
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
+  readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
   #fail: (cause: Error) => void = () => undefined
   #onStopped: () => void = () => undefined
   #stopping: Promise<void> | undefined
@@ -94,6 +95,11 @@ class WorkerNode implements Node {
     return openSharedMemoryDatabases(this.#localPort, options, this.#applied)
   }
 
+  collectMetrics(): Promise<NodeMetrics> {
+    this.#hostPort.postMessage([{ kind: 'collectMetrics' } satisfies HostCommand])
+    return new Promise((resolve) => this.#metricsWaiters.push(resolve))
+  }
+
   abortStart(): void {
     this.#hostPort.postMessage([{ kind: 'abortStart' } satisfies HostCommand])
   }
@@ -129,6 +135,8 @@ class WorkerNode implements Node {
         return this.#listeners.onProgress?.({ pages: report.pages, pagesTotal: report.pagesTotal })
       case 'health':
         return this.#listeners.onHealth?.(report.health)
+      case 'metrics':
+        return this.#metricsWaiters.shift()?.(report.metrics)
       case 'event':
         return this.#listeners.onEvent?.(report.event)
     }

@@ -52,6 +52,18 @@ export class HealthMonitor {
     })
   }
 
+  /** As `run()`, but rejects with the cause if the node has ended, or ends first. */
+  whileLive<T>(run: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#ended) return reject(this.#ended)
+      const check = (): void => this.#ended && reject(this.#ended)
+      this.#waiters.add(check)
+      void run()
+        .then(resolve, reject)
+        .finally(() => this.#waiters.delete(check))
+    })
+  }
+
   #set(health: NodeHealth): void {
     this.#health = health
     for (const check of this.#waiters) check()

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import { toHostPort, toMultiaddr } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
@@ -7,13 +7,16 @@ import type { NodeHealth } from '../api/node.ts'
 const CHECKS = ['live', 'ready', 'leader'] as const
 const CONNECTIONS_MAX = 256
 const TIMEOUT_MS = 5_000
+const TEXT = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8', connection: 'close' }
 
 export interface HealthServer {
+  /** The node has started. Until then `/metrics` answers 503. */
+  serveMetrics(read: () => Promise<string>): void
   close(): Promise<void>
 }
 
 /**
- * Answers `/live`, `/ready` and `/leader` over HTTP with status 200 or 503, and the health as JSON.
+ * Answers `/live`, `/ready` and `/leader` over HTTP with status 200 or 503, and the health as JSON; and `/metrics` for Prometheus.
  *
  * @throws QuorumliteError INVALID_ARGUMENT; LISTEN_FAILED if the address cannot be listened on
  */
@@ -21,8 +24,11 @@ export async function serveHealth(address: string, read: () => NodeHealth): Prom
   const tcp = toHostPort(toMultiaddr(address))
   if (!tcp) throw new QuorumliteError('INVALID_ARGUMENT', 'option health must be host:port')
   const timeouts = { requestTimeout: TIMEOUT_MS, connectionsCheckingInterval: TIMEOUT_MS }
+  let sendMetrics = (response: ServerResponse): void => void response.writeHead(503, TEXT).end()
   const server = createServer(timeouts, (request, response) => {
-    const check = CHECKS.find((each) => `/${each}` === request.url?.split('?')[0])
+    const path = request.url?.split('?')[0]
+    if (path === '/metrics') return sendMetrics(response)
+    const check = CHECKS.find((each) => `/${each}` === path)
     const health = read()
     const headers = { 'content-type': 'application/json', connection: 'close' }
     if (!check) response.writeHead(404, headers).end()
@@ -39,10 +45,23 @@ export async function serveHealth(address: string, read: () => NodeHealth): Prom
   // A connection that cannot be accepted fails its check. It must not end the process.
   server.on('error', () => undefined)
   return {
+    serveMetrics: (readMetrics) => void (sendMetrics = createMetricsSender(readMetrics)),
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve())
         server.closeAllConnections()
       }),
+  }
+}
+
+/** Concurrent requests share one collection, so that strangers cannot fill the queue of the replica worker. */
+function createMetricsSender(read: () => Promise<string>): (response: ServerResponse) => void {
+  let reading: Promise<string> | undefined
+  return (response) => {
+    reading ??= read().finally(() => (reading = undefined))
+    reading.then(
+      (text) => response.writeHead(200, TEXT).end(text),
+      () => response.writeHead(503, TEXT).end(),
+    )
   }
 }

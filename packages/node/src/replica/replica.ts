@@ -1,7 +1,7 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { PointReads, PublishedIndex, SqlClient } from '@quorumlite/sql'
-import type { NodeStatus, QuorumliteError, StatusRequest } from '@quorumlite/wire'
+import type { NodeMetrics, NodeStatus, QuorumliteError, StatusRequest } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
@@ -50,6 +50,8 @@ export interface Replica {
   /** Set while corrupt pages are repaired: the node then answers only requests about the cluster. */
   readonly outOfService: QuorumliteError | undefined
   status(options?: StatusRequest): NodeStatus
+  /** May never resolve after the replica has ended. */
+  collectMetrics(): Promise<NodeMetrics>
   /** Starts a turn of the Ready loop. */
   wake(): void
   /**

@@ -7,6 +7,7 @@ import {
   limitExceeded,
   type ClientRequest,
 } from '@quorumlite/wire'
+import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { Replica } from '../replica/replica.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -28,6 +29,7 @@ export interface ClientConnectionOptions {
   readonly replica: Replica
   readonly transactions: TransactionRegistry
   readonly quotas: ClientQuotas
+  readonly metrics: RequestMetrics | undefined
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
 }
@@ -37,6 +39,7 @@ export class ClientConnection {
   readonly #channel: Channel
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
+  readonly #metrics: RequestMetrics | undefined
   readonly #responses: ResponseStream
   readonly #uploads: Uploads
   readonly #writes: WriteHandler
@@ -49,16 +52,19 @@ export class ClientConnection {
     replica,
     transactions,
     quotas,
+    metrics,
     isInProcess,
   }: ClientConnectionOptions) {
     this.#channel = channel
     this.#replica = replica
     this.#quotas = quotas
+    this.#metrics = metrics
     this.#responses = new ResponseStream({
       id,
       channel,
       isInProcess,
       clock: replica.clock,
+      metrics,
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
     })
@@ -94,6 +100,7 @@ export class ClientConnection {
       // After a malformed frame, the rest of the stream cannot be trusted.
       return this.#channel.abort(cause as Error)
     }
+    this.#metrics?.onRequest(request.body.kind, responder)
     try {
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
       this.#dispatch(request, responder)
@@ -141,6 +148,11 @@ export class ClientConnection {
       case 'cancel':
         this.#reads.cancel(body.value.requestId)
         return responder.send({ kind: 'done', value: { position: undefined } })
+      case 'metrics':
+        return void this.#replica
+          .collectMetrics()
+          .then((value) => responder.send({ kind: 'metrics', value }))
+          .catch((cause: unknown) => responder.fail(cause))
       case 'status':
       case 'join':
       case 'changeRole':
@@ -167,6 +179,7 @@ export class ClientConnection {
 const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'cancel',
   'status',
+  'metrics',
   'join',
   'changeRole',
   'removeNode',

@@ -8,6 +8,7 @@ import {
   type ClientResponse,
 } from '@quorumlite/wire'
 import { assert, type Clock } from '@quorumlite/runtime'
+import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Quota } from './quotas/quota.ts'
 
@@ -63,6 +64,8 @@ export interface ResponseStreamOptions {
   readonly channel: Channel
   readonly isInProcess: boolean
   readonly clock: Clock
+  /** Undefined if requests are not measured. */
+  readonly metrics: RequestMetrics | undefined
   readonly unreadBytes: Quota
   readonly unreadTimeoutMs: number
 }
@@ -102,6 +105,7 @@ export class ResponseStream implements WriteOrigin {
   /** Responds to `count` requests from `id` on. Reading pauses while the client does not read its responses. */
   send(id: number, count: number, body: ResponseBody, isLast: boolean): Promise<void> | undefined {
     if (!this.#inFlight.has(id)) assert(false, `request ${id} has one last response`)
+    this.#options.metrics?.onResponse(body)
     const frame = encodeClientResponse({ id, body })
     if (!this.#options.channel.send(frame)) {
       this.#unreadBytes += frame.length

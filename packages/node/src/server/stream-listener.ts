@@ -6,6 +6,7 @@ import {
   type Transport,
 } from '@quorumlite/transport'
 import { failureToError } from '@quorumlite/wire'
+import { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -25,13 +26,20 @@ export class StreamListener {
   readonly quotas: ClientQuotas
   readonly #options: StreamListenerOptions
   readonly #connections = new Set<ClientConnection>()
+  readonly #metrics: RequestMetrics | undefined
   #nextStreamId = 1
   #closed: Error | undefined
 
   constructor(options: StreamListenerOptions) {
     this.#options = options
-    const { sql } = options.replica
+    const { sql, metrics, clock } = options.replica
     this.quotas = new ClientQuotas(options.replica)
+    this.#metrics = metrics.isEnabled ? new RequestMetrics(metrics, clock) : undefined
+    metrics.gauge('client_streams', 'Connected clients.', () => this.#connections.size)
+    metrics.gauge('open_transactions', 'Interactive transactions.', () => this.transactions.count)
+    metrics.gauge('limit_usage_ratio', 'The share of a limit that is in use.', () =>
+      this.quotas.usage().map(({ name, used, max }) => [{ limit: name }, used && used / max]),
+    )
     sql.on('transactionEnded', ({ transaction, failure }) =>
       this.transactions.end(transaction, failureToError(failure)),
     )
@@ -62,6 +70,7 @@ export class StreamListener {
       replica,
       transactions,
       quotas,
+      metrics: this.#metrics,
       isInProcess,
     }
     const connection = new ClientConnection(options)

@@ -8,6 +8,7 @@ import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
 import { MetricRegistry } from '../monitoring/metrics.ts'
+import { measureReports } from '../monitoring/report-metrics.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -80,7 +81,8 @@ export class NodeServer implements AsyncDisposable {
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)
       const resources = { options, metrics, platform, clock, storage, transport, key }
-      return await NodeServer.#startReplica(resources, sqlPort, events)
+      const measured = { ...events, ...measureReports(metrics, events) }
+      return await NodeServer.#startReplica(resources, sqlPort, measured)
     } catch (cause) {
       await transport?.close()
       await storage.close()

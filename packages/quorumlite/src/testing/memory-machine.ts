@@ -1,4 +1,5 @@
 import {
+  createMetricsReader,
   HealthMonitor,
   inlineCompression,
   type InlinePlatform,
@@ -127,6 +128,7 @@ export class MemoryMachine {
     return Object.assign(node, {
       failed,
       health: () => monitor.health,
+      metrics: createMetricsReader(node, monitor),
       whenReady: () => monitor.whenReady(),
       // An orderly stop would need the clock of a node that may be killed already.
       stop: async () => life.abort(),

@@ -149,6 +149,7 @@ export class DatabaseFactory {
     return { store, writer: store.restore({ sharePagesWith }) }
   }
 
+  /** Reports of slow statements take the database from this name. */
   #newStoreName(database: number): string {
     return `${database}.${++this.#storeCount}`
   }

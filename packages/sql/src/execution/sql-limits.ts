@@ -37,6 +37,8 @@ export interface SqlLimits {
   readonly readerMemoryBytesMax: number
   /** All statements of a batch. Checked between statements. */
   readonly batchTimeLimitMs: number
+  /** A statement that runs so long is reported. */
+  readonly slowStatementMs: number
   /** A time slice: how long queues run before new messages are read. */
   readonly sliceMs: number
   /** What a query returns in one time slice. */
@@ -94,6 +96,7 @@ export const DEFAULT_SQL_LIMITS: SqlLimits = checkedSqlLimits({
   readerTimeLimitMs: 60_000,
   readerMemoryBytesMax: 1024 * MIB,
   batchTimeLimitMs: 5_000,
+  slowStatementMs: Infinity,
   sliceMs: 10,
   sliceRowsMax: 1_024,
   sliceBytes: ROWS_CHUNK_BYTES,

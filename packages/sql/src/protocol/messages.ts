@@ -5,6 +5,7 @@ import type { EvictionCommand, EvictionReport } from './eviction-messages.ts'
 import type { IntegrityCommand, IntegrityReport } from './integrity-messages.ts'
 import type { ReplicationCommand, ReplicationReport } from './replication-messages.ts'
 import type { RequestCommand, RequestReport } from './request-messages.ts'
+import type { SlowStatementReport } from './slow-statement-messages.ts'
 
 /**
  * Commands of the replica to the SQL worker. The replica owns the log, sessions, and sequence
@@ -31,6 +32,7 @@ export type SqlReport =
   | EvictionReport
   | IntegrityReport
   | AddressReport
+  | SlowStatementReport
 
 /** `transfer` lists buffers that are moved instead of copied. */
 export type SendReport = (report: SqlReport, transfer?: readonly ArrayBuffer[]) => void

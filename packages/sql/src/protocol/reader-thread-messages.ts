@@ -49,7 +49,14 @@ export interface CloseStoreCommand {
 export type ReaderReport = Extract<
   SqlReport,
   {
-    kind: 'rows' | 'refused' | 'begun' | 'stepped' | 'rolledBack' | 'transactionEnded'
+    kind:
+      | 'rows'
+      | 'refused'
+      | 'begun'
+      | 'stepped'
+      | 'rolledBack'
+      | 'transactionEnded'
+      | 'slowStatement'
   }
 >
 

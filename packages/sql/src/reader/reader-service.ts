@@ -13,6 +13,7 @@ import { Scheduler } from '../execution/scheduler.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
 import { checkContent } from '../import/content-check.ts'
 import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
+import { reportSlowStatements } from '../protocol/slow-statement-messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { beginReadTransaction } from './read-transaction.ts'
@@ -51,6 +52,7 @@ export class ReaderService {
     this.#queries = new QueryRunner(this.#services, onRun)
     engine.setTimeLimit(limits.readerTimeLimitMs, 'readerTimeLimitMs')
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
+    reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#handle(command)))
   }
 

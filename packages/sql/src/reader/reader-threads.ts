@@ -248,6 +248,7 @@ class ReaderThread {
   }
 
   #onReport(report: ReaderReport): void {
+    if (report.kind === 'slowStatement') return this.#report(report)
     if (report.kind === 'transactionEnded') {
       if (this.#transactions.delete(report.transaction)) this.#report(report)
       return

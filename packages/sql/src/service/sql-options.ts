@@ -19,6 +19,8 @@ export interface SqlOptions {
     readonly fragmentBytesMax: number
     /** A database that was not used for so long may be evicted. */
     readonly evictIdleMs: number
+    /** A statement that runs so long is reported. */
+    readonly slowStatementMs: number
     /** Idle time of a write transaction while another client waits. */
     readonly contendedTransactionIdleMs: number
     /** Page caches and sorting of one reader thread. */

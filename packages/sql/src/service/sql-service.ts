@@ -24,6 +24,7 @@ import { DEFAULT_SQL_LIMITS, checkedSqlLimits, type SqlLimits } from '../executi
 import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/replication-messages.ts'
 import type { RequestCommand } from '../protocol/request-messages.ts'
+import { reportSlowStatements } from '../protocol/slow-statement-messages.ts'
 import { DatabaseExports } from '../reader/database-exports.ts'
 import { QueryRunner } from '../reader/query-runner.ts'
 import { ReaderThreads } from '../reader/reader-threads.ts'
@@ -153,6 +154,7 @@ export class SqlService {
     this.#exports = new DatabaseExports(readServices, memory, report)
     this.#reads = new ReadRouter(engine, readServices, this.#queries, threads)
 
+    reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#receive(command)))
     port.onClosed(() => this.close())
     scheduler.run(() => this.#start(limits))

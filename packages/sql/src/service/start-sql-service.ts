@@ -78,7 +78,7 @@ export class SqlSupervisor {
   #serve(engine: Engine, corruption?: Failure): SqlService {
     const { options, clock, startReader, storeListener } = this.#options
     const { pipeline, readerThreads: threadsMax } = options
-    const { memoryBytesMax, fragmentBytesMax, evictIdleMs } = options.limits
+    const { memoryBytesMax, fragmentBytesMax, evictIdleMs, slowStatementMs } = options.limits
     const { contendedTransactionIdleMs, readerMemoryBytesMax } = options.limits
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
@@ -86,7 +86,13 @@ export class SqlSupervisor {
       engine,
       clock,
       pipeline,
-      limits: { fragmentBytesMax, evictIdleMs, contendedTransactionIdleMs, readerMemoryBytesMax },
+      limits: {
+        fragmentBytesMax,
+        slowStatementMs,
+        evictIdleMs,
+        contendedTransactionIdleMs,
+        readerMemoryBytesMax,
+      },
       readerThreads: startReader && threadsMax > 0 ? { threadsMax, start: startReader } : undefined,
       storeListener: this.#hostPort
         ? connectHostThread(this.#hostPort, engine, (database) => this.loadDatabase(database))

@@ -129,6 +129,7 @@ export class WasmConnection implements Connection, StatementConnection {
   readonly writable: boolean
   readonly profile: ConnectionProfile
   readonly runtime: Runtime
+  readonly storeName: string
   readonly integers: IntegerMode
 
   readonly #onClose: (connection: WasmConnection) => void
@@ -149,10 +150,12 @@ export class WasmConnection implements Connection, StatementConnection {
   constructor(
     runtime: Runtime,
     pointer: Pointer,
+    storeName: string,
     options: ConnectOptions,
     onClose: (connection: WasmConnection) => void,
   ) {
     this.runtime = runtime
+    this.storeName = storeName
     this.view = options.view
     this.writable = options.writable ?? false
     this.profile = options.profile

@@ -25,6 +25,7 @@ import {
 import { type ClosedReason, ClosedError, ParameterError, SqliteError } from '../errors.ts'
 import type { Runtime } from '../module/runtime.ts'
 import type { StatementKind } from './statement-kind.ts'
+import { StatementTimer } from './statement-timer.ts'
 import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './values.ts'
 
 export interface CellBatch {
@@ -93,6 +94,7 @@ export interface Statement extends Disposable {
 /** The connection that a statement belongs to. */
 export interface StatementConnection {
   readonly runtime: Runtime
+  readonly storeName: string
   readonly integers: IntegerMode
   /** Reads autocommit state, changes and rowid from the header of an output. */
   readState(output: Pointer): void
@@ -111,8 +113,10 @@ const NO_PARAMETERS: EncodedParameters = { address: 0, bytes: 0 }
 export class WasmStatement implements Statement {
   readonly sql: string
   readonly kind: StatementKind
+  readonly parameterCount: number
   readonly #connection: StatementConnection
   readonly #runtime: Runtime
+  readonly #timer: StatementTimer
   #pointer: Pointer
   #closed: ClosedReason | undefined
   #running = false
@@ -132,6 +136,10 @@ export class WasmStatement implements Statement {
     this.#pointer = pointer
     this.sql = sql
     this.kind = kind
+    const parameterCount = this.#runtime.exports.sqlite3_bind_parameter_count(pointer)
+    this.parameterCount = parameterCount
+    const timed = { store: connection.storeName, sql, parameterCount }
+    this.#timer = new StatementTimer(this.#runtime.interrupts, timed)
   }
 
   get closed(): boolean {
@@ -162,15 +170,10 @@ export class WasmStatement implements Statement {
   get parameterNames(): readonly (string | undefined)[] {
     const pointer = this.usePointer()
     const { exports, heap } = this.#runtime
-    this.#parameterNames ??= Array.from(
-      { length: exports.sqlite3_bind_parameter_count(pointer) },
-      (_, index) => heap.readText(exports.sqlite3_bind_parameter_name(pointer, index + 1) >>> 0),
+    this.#parameterNames ??= Array.from({ length: this.parameterCount }, (_, index) =>
+      heap.readText(exports.sqlite3_bind_parameter_name(pointer, index + 1) >>> 0),
     )
     return this.#parameterNames
-  }
-
-  get parameterCount(): number {
-    return this.parameterNames.length
   }
 
   get readonly(): boolean {
@@ -196,27 +199,27 @@ export class WasmStatement implements Statement {
     const pointer = this.usePointer()
     const { address, bytes } = this.#parametersOrBound(parameters)
     if (bytes > 0) this.#bound = false
-    this.#runtime.interrupts.begin()
-    this.#readOutput(this.#runtime.exports.ql_run(pointer, address, bytes) >>> 0)
+    this.#timed(() => this.#readOutput(this.#runtime.exports.ql_run(pointer, address, bytes) >>> 0))
   }
 
   runMany(rows: Uint8Array, names: readonly string[], onRun: () => void): void {
     const pointer = this.usePointer()
-    const { exports, heap, interrupts } = this.#runtime
+    const { exports, heap } = this.#runtime
     const { parameterCount, parameterNames } = this
     const isInOrder = names.every((name, i) => parameterNames[i]?.slice(1) === name)
     const view = new DataView(rows.buffer, rows.byteOffset, rows.length)
     this.#bound = false
-    interrupts.begin()
-    for (let offset = 0; offset < rows.length;) {
-      const row = rows.subarray(offset, endOfParameters(view, offset))
-      const count = view.getUint32(offset, true)
-      if (isInOrder && count !== parameterCount) throw this.#wrongCount(count)
-      const cells = isInOrder ? row : this.#orderCells(row, names)
-      this.#readOutput(exports.ql_run(pointer, heap.writeBytes(cells), cells.length) >>> 0)
-      onRun()
-      offset += row.length
-    }
+    this.#timed(() => {
+      for (let offset = 0; offset < rows.length;) {
+        const row = rows.subarray(offset, endOfParameters(view, offset))
+        const count = view.getUint32(offset, true)
+        if (isInOrder && count !== parameterCount) throw this.#wrongCount(count)
+        const cells = isInOrder ? row : this.#orderCells(row, names)
+        this.#readOutput(exports.ql_run(pointer, heap.writeBytes(cells), cells.length) >>> 0)
+        onRun()
+        offset += row.length
+      }
+    })
   }
 
   stepCells(maxRows: number, maxBytes: number): CellBatch {
@@ -273,6 +276,7 @@ export class WasmStatement implements Statement {
   reset(): void {
     const pointer = this.usePointer()
     if (!this.#running) return
+    this.#timer.endRun()
     this.#running = false
     this.#runtime.interrupts.begin()
     const code = this.#runtime.exports.sqlite3_reset(pointer)
@@ -297,6 +301,7 @@ export class WasmStatement implements Statement {
   close(reason: ClosedReason): void {
     if (this.#closed !== undefined) return
     this.#closed = reason
+    this.#timer.endRun()
     // SQLite must not finalize a statement from within a function that it calls: stepOnce does so afterwards.
     if (this.#runtime.closedReason === undefined && !this.#isExecuting && reason !== 'abandoned') {
       this.#runtime.exports.sqlite3_finalize(this.#pointer)
@@ -366,9 +371,19 @@ export class WasmStatement implements Statement {
     assert(maxRows > 0, 'a step returns at least one row')
     const pointer = this.usePointer()
     if (!this.#running) this.#parametersOrBound(undefined)
-    const { exports, interrupts } = this.#runtime
-    interrupts.begin()
-    return this.#readOutput(exports.ql_step_rows(pointer, maxRows, maxBytes) >>> 0)
+    const { exports } = this.#runtime
+    return this.#timed(() =>
+      this.#readOutput(exports.ql_step_rows(pointer, maxRows, maxBytes) >>> 0),
+    )
+  }
+
+  #timed<T>(call: () => T): T {
+    this.#runtime.interrupts.begin()
+    try {
+      return call()
+    } finally {
+      this.#timer.afterCall(this.#running)
+    }
   }
 
   /** Processes the header of an output. Throws if the run failed. */

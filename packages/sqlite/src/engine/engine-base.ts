@@ -3,6 +3,7 @@ import { ROW_BYTES_MAX } from '../connection/connection.ts'
 import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
 import { assert } from '../assert.ts'
+import type { TimedStatement } from '../module/interrupts.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
 import type { Runtime } from '../module/runtime.ts'
 
@@ -41,6 +42,11 @@ export interface EngineBase extends Disposable {
    * take a few tens of nanoseconds. It also bounds the work of compilations and of single steps.
    */
   setStepLimit(stepsMax: number | undefined): void
+  /**
+   * Calls `listener` after `run`, `runMany` or the last step of a statement, also after an error. It uses the clock of the time
+   * limit, so it needs one, and most statements of less than a thousand steps are not reported. It must not use the engine.
+   */
+  timeStatements(listener: (statement: TimedStatement) => void): void
 }
 
 export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
@@ -96,6 +102,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.assertOpen()
     const pollsMax = stepsMax === undefined ? Infinity : Math.ceil(stepsMax / POLL_EVERY_STEPS)
     this.#runtime.interrupts.pollLimit = pollsMax
+  }
+
+  timeStatements(listener: (statement: TimedStatement) => void): void {
+    this.#runtime.interrupts.onTimed = listener
   }
 
   [Symbol.dispose](): void {

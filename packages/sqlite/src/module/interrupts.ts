@@ -15,7 +15,18 @@ export interface InterruptSources {
   readonly monotonicMs: () => number
 }
 
+/** A run of a statement that has ended. */
+export interface TimedStatement {
+  /** The name of its page store. */
+  readonly store: string
+  readonly sql: string
+  readonly parameterCount: number
+  /** Time in SQLite, from the first poll of each call. */
+  readonly durationMs: number
+}
+
 export class Interrupts {
+  onTimed: ((statement: TimedStatement) => void) | undefined = undefined
   timeLimitMs: number | undefined = undefined
   timeLimitName: string | undefined = undefined
   /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
@@ -39,6 +50,11 @@ export class Interrupts {
     this.#watchdogCalls = 0
     this.#overdueCalls = 0
     this.#reason = undefined
+  }
+
+  /** Since the first poll of this run; 0 without one, or without a time limit. */
+  get elapsedMs(): number {
+    return this.#startedMs === undefined ? 0 : this.#sources.monotonicMs() - this.#startedMs
   }
 
   /** The error of a run that was interrupted. */

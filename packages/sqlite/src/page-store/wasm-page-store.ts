@@ -137,7 +137,7 @@ export class WasmPageStore implements StoreHandle {
     if (code !== SQLITE_OK) throw pageStoreError(code, `connect to ${this.name}`)
     heap.refresh()
     const pointer = heap.u32(heap.out)
-    const connection = new WasmConnection(this.runtime, pointer, options, (closed) =>
+    const connection = new WasmConnection(this.runtime, pointer, this.name, options, (closed) =>
       this.#connections.delete(closed),
     )
     this.#connections.add(connection)

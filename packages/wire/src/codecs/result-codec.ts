@@ -47,6 +47,15 @@ export function decodeRecordedResult(bytes: Uint8Array): RecordedResult {
   }
 }
 
+/** Field 2 of a RecordedResult, length-delimited. */
+const FAILURE_TAG = 0x12
+
+/** The failure in a result of `encodeRecordedResult`. Other results are not decoded. */
+export function decodeRecordedFailure(bytes: Uint8Array): Failure | undefined {
+  if (bytes[0] !== FAILURE_TAG) return undefined
+  return readFailure(decodeMessage(pb.RecordedResult, bytes).failure)
+}
+
 export function encodeStatementResult(result: StatementResult): Uint8Array {
   return encodeMessage(pb.StatementResult, result, resultCapacity(result))
 }

@@ -36,6 +36,7 @@ export interface ClientRequestBodies {
   readonly cancel: CancelRequest
   readonly listDatabases: Empty
   readonly status: StatusRequest
+  readonly metrics: Empty
   readonly join: JoinRequest
   readonly changeRole: ChangeRoleRequest
   readonly removeNode: RemoveNodeRequest

@@ -1,6 +1,7 @@
 // Responses to clients.
 
 import type { Failure } from '../failure.ts'
+import type { NodeMetrics } from '../monitoring/node-metrics.ts'
 import type { LogPosition } from './client-request.ts'
 import type { NodeStatus } from './node-status.ts'
 import type { OneOf } from './one-of.ts'
@@ -25,6 +26,7 @@ export interface ClientResponseBodies {
   readonly stepResult: Uint8Array
   readonly databases: DatabaseList
   readonly status: NodeStatus
+  readonly metrics: NodeMetrics
   readonly joined: Joined
   readonly exportChunk: ExportChunk
 }

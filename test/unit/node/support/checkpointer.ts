@@ -2,6 +2,7 @@ import type { ConfState } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import { expect } from 'vitest'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { MetricRegistry } from '../../../../packages/node/src/monitoring/metrics.ts'
 import { Checkpointer } from '../../../../packages/node/src/replica/checkpoint/checkpointer.ts'
 import { LogRetention } from '../../../../packages/node/src/replica/checkpoint/log-retention.ts'
 import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
@@ -36,7 +37,16 @@ export function createCheckpointer(
   const limits = DEFAULT_NODE_LIMITS
   const retention = new LogRetention(storage as never, raft, clock, limits)
   const parts = { nodeId: 1, storage: storage as never, sql: sql as never }
-  return new Checkpointer({ ...parts, state, retention, clock, limits, onFailure })
+  return new Checkpointer({
+    ...parts,
+    state,
+    retention,
+    clock,
+    limits,
+    onFailure,
+    metrics: new MetricRegistry(),
+    onEvent: () => undefined,
+  })
 }
 
 /** Events of the SQL worker that a test emits. */

@@ -29,6 +29,8 @@ import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protoco
 import type { Port } from '../../../../packages/runtime/src/port.ts'
 import type { WriteOperation } from '../../../../packages/node/src/replica/writes/write-operation.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
+import { MetricRegistry } from '../../../../packages/node/src/monitoring/metrics.ts'
+import { CommitStages } from '../../../../packages/node/src/replica/writes/commit-stages.ts'
 
 // The writes of a leader. The test appends to the log and answers the requests to the SQL worker.
 
@@ -106,7 +108,8 @@ export function beginLeading(): void {
   const limits = { ...DEFAULT_NODE_LIMITS, ...small }
   const pending = new PendingWrites(state)
   const epochs = new WriterEpochs()
-  const shared = { raft, state, sql, published, proposals, pending, epochs }
+  const stages = new CommitStages(new MetricRegistry(), clock)
+  const shared = { raft, stages, state, sql, published, proposals, pending, epochs }
   const disk = { isLow: false, freeBytes: undefined, reserveBytes: 0 }
   pages = new PageApplier({ ...shared, queue: new ApplyQueue(sql, storage as never, limits) })
   writes = new WriteService({

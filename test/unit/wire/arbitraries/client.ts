@@ -26,6 +26,8 @@ import {
   request,
 } from './log.ts'
 
+const FEW = { maxKeys: 3, noNullPrototype: true }
+const fraction = fc.double({ min: 0, noNaN: true })
 const positionFields = { group: natural, timelineId: bytes, index: natural }
 const position = fc.record(positionFields)
 const maybePosition = fc.option(position, { nil: undefined })
@@ -105,6 +107,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     outcome: fc.record({ request }),
     cancel: fc.record({ requestId: natural }),
     listDatabases: fc.constant({}),
+    metrics: fc.constant({}),
     status: fc.record({
       withoutDatabases: flag,
       waitForLeaderMs: fc.nat(),
@@ -257,6 +260,35 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       }),
     }),
     joined: fc.record({ nodeId: natural, clusterId: bytes, members: list(member) }),
+    metrics: fc.record({
+      metrics: fc.dictionary(
+        text,
+        fc.record({
+          type: fc.constantFrom('counter', 'gauge', 'histogram'),
+          help: text,
+          bounds: list(fraction),
+          samples: list(
+            fc.record({
+              labels: fc.dictionary(text, text, FEW),
+              value: fraction,
+              buckets: list(natural),
+            }),
+          ),
+        }),
+        FEW,
+      ),
+      slowStatements: list(
+        fc.record({
+          database: text,
+          sql: text,
+          plan: list(text),
+          count: natural,
+          totalMs: natural,
+          maxMs: natural,
+          lastAtMs: natural,
+        }),
+      ),
+    }),
     exportChunk: fc.record({
       offset: natural,
       data: bytes,

@@ -2,7 +2,9 @@ import type { Checkpoint, GroupStorage, PagePosition, PageWrite } from '@quoruml
 import { type Clock, assert } from '@quorumlite/runtime'
 import type { PinnedDatabase, SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { NodeEventListener } from '../../api/events.ts'
 import type { NodeLimits } from '../../api/limits.ts'
+import type { Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { BackgroundThrottle } from './background-throttle.ts'
 import { readChangedPages, toPageWrite, type ChangedPageSource } from './changed-page-reader.ts'
@@ -17,6 +19,8 @@ export interface CheckpointerOptions {
   readonly retention: LogRetention
   readonly clock: Clock
   readonly limits: NodeLimits
+  readonly metrics: MetricRegistry
+  readonly onEvent: NodeEventListener
   readonly onFailure: (cause: unknown) => void
 }
 
@@ -78,6 +82,7 @@ export class Checkpointer {
   readonly #throttle: BackgroundThrottle
   readonly #schedule: CheckpointSchedule
   readonly #source: ChangedPageSource
+  readonly #duration: Histogram
   /** Version of each database at the last completed checkpoint of this process. */
   #checkpointed = new Map<number, number>()
   /** Databases with pages on disk that belong to no completed checkpoint. */
@@ -95,6 +100,9 @@ export class Checkpointer {
     const { sql, clock, limits, nodeId } = options
     this.#throttle = new BackgroundThrottle(clock, limits.checkpointLogBytes * LATE_LOG_RATIO)
     this.#schedule = new CheckpointSchedule(clock, limits, nodeId)
+    this.#duration = options.metrics
+      .histogram('checkpoint_duration_seconds', 'Time of a checkpoint, with its pauses.')
+      .with()
     const assertWanted = (): void => this.#assertNotSuspended()
     this.#source = { sql, clock, pagesPerBatch: limits.checkpointPagesPerBatch, assertWanted }
   }
@@ -185,7 +193,7 @@ export class Checkpointer {
   }
 
   async #run(): Promise<void> {
-    const { state, clock, retention } = this.#options
+    const { state, clock, retention, onEvent } = this.#options
     // A node that has just joined has no state yet.
     if (state.appliedIndex === 0) return
     // A checkpoint inside a fragmented commit would lose its first fragments.
@@ -194,9 +202,15 @@ export class Checkpointer {
     this.#throttle.start()
     this.#schedule.start()
     const capture = this.#capture()
+    const pagesBefore = this.#written.checkpointPages
     await this.#write(capture)
     this.#written.checkpoints += 1
     this.#lastCheckpointMs = Math.round(clock.nowMs() - startMs)
+    this.#duration.record(clock.nowMs() - startMs)
+    const { index } = capture.checkpoint
+    const pages = this.#written.checkpointPages - pagesBefore
+    const message = `the checkpoint at index ${index} wrote ${pages} pages in ${this.#lastCheckpointMs} ms`
+    onEvent({ kind: 'checkpointWritten', message, index })
     await retention.truncate(capture.checkpoint.index)
   }
 

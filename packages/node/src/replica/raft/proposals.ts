@@ -11,6 +11,8 @@ export interface Proposal {
   readonly orderingKey?: number | undefined
   /** The speculative commit that the entry makes durable. */
   readonly execution?: Execution | undefined
+  /** All of it is in the log of this node, but not durable yet. */
+  readonly onAppended?: (() => void) | undefined
   readonly onApplied: (entry: Entry, result: ApplyResult) => void
   /** The term ended first. The entry may still be committed, but this node does not follow it any more. */
   readonly onLost?: (() => void) | undefined
@@ -56,6 +58,11 @@ export class Proposals {
     return this.#queue.length === 0 && this.#appended.size === 0
   }
 
+  /** Proposals that are not in the log yet. */
+  get queued(): number {
+    return this.#queue.length
+  }
+
   enqueue(proposal: Proposal): void {
     this.#queue.push(proposal)
     this.#wake()
@@ -64,10 +71,11 @@ export class Proposals {
   /** Follows an entry of this term that is in the log already. */
   follow(
     index: number,
-    { execution, onApplied, onLost }: Omit<Proposal, 'payload' | 'orderingKey'>,
+    { execution, onAppended, onApplied, onLost }: Omit<Proposal, 'payload' | 'orderingKey'>,
   ): void {
     // Without the payload: the log has it.
     this.#appended.set(index, { term: this.#raft.term, execution, onApplied, onLost })
+    onAppended?.()
   }
 
   /** Proposes what the Raft node accepts. The rest waits: too much is uncommitted, or the leadership is being transferred. */

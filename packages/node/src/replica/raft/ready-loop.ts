@@ -12,6 +12,7 @@ import {
 } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
 import { type Clock, type Timer, assert } from '@quorumlite/runtime'
+import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import { PeakDuration } from './peak-duration.ts'
 
 /**
@@ -56,6 +57,8 @@ export class ReadyLoop {
   readonly #raft: RawNode
   readonly #storage: GroupStorage
   readonly #clock: Clock
+  readonly #syncDuration: Histogram
+  readonly #writtenBytes: Counter
   readonly #onFailure: (cause: unknown) => void
   /** Undefined until `start`. */
   #handlers: ReadyHandlers | undefined
@@ -70,12 +73,19 @@ export class ReadyLoop {
     raft: RawNode,
     storage: GroupStorage,
     clock: Clock,
+    metrics: MetricRegistry,
     onFailure: (cause: unknown) => void,
   ) {
     this.appendDuration = new PeakDuration(clock, APPEND_HALF_LIFE_MS)
     this.#raft = raft
     this.#storage = storage
     this.#clock = clock
+    this.#syncDuration = metrics
+      .histogram('log_fsync_duration_seconds', 'Time of a synced write to the log.')
+      .with()
+    this.#writtenBytes = metrics
+      .counter('log_written_bytes_total', 'Entries written to the log.')
+      .with()
     this.#onFailure = onFailure
     this.#hardState = storage.initialState().hardState
   }
@@ -146,11 +156,17 @@ export class ReadyLoop {
     const startMs = this.#clock.nowMs()
     durable.then(
       () => {
-        if (!ready.snapshot) this.appendDuration.record(this.#clock.nowMs() - startMs)
+        if (!ready.snapshot) this.#measure(ready, this.#clock.nowMs() - startMs)
         this.#guard(() => this.#onPersisted(ready, handlers))
       },
       (cause: unknown) => this.#fail(cause),
     )
+  }
+
+  #measure({ entries, mustSync }: Ready, tookMs: number): void {
+    this.appendDuration.record(tookMs)
+    if (mustSync) this.#syncDuration.record(tookMs)
+    for (const { data } of entries) this.#writtenBytes.add(data.length)
   }
 
   /** The snapshot is installed first, since the entries follow it in the log. Undefined if there is nothing to write. */

@@ -3,6 +3,7 @@ import type { GroupStorage } from '@quorumlite/storage'
 import { assert } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { NodeEventListener } from '../../api/events.ts'
 import type { ApplyQueue } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
@@ -22,6 +23,7 @@ export interface SnapshotInstallerOptions {
   readonly loader: EvictedDatabaseLoader
   readonly queue: ApplyQueue
   readonly repair: Pick<Repair, 'onSnapshotInstalled'>
+  readonly onEvent: NodeEventListener
   /** The state machine has the state of the snapshot; its pages are not loaded yet. */
   readonly onStateRestored: () => void
 }
@@ -37,12 +39,18 @@ export class SnapshotInstaller {
 
   /** Called by the Ready loop, which applies no entries until the promise resolves. */
   async install({ metadata }: Snapshot, hardState: HardState): Promise<void> {
-    const { receiver, databases, repair } = this.#options
+    const { receiver, databases, repair, onEvent } = this.#options
     const staged = receiver.take(metadata)
     assert(staged, 'the Raft node accepts only snapshots that are staged')
     await databases.install(() => this.#replace(staged, hardState))
     repair.onSnapshotInstalled()
     staged.respond(true, '')
+    const { index } = metadata
+    onEvent({
+      kind: 'snapshotInstalled',
+      message: `a snapshot at index ${index} was installed`,
+      index,
+    })
   }
 
   /** Reads wait while the pages of the snapshot are being loaded. If that fails, the node ends. */

@@ -78,7 +78,7 @@ export class SnapshotSender {
     this.#transfers.set(nodeId, progress)
     this.#offer(nodeId, term, progress)
       .then(
-        () => this.#onFinished(nodeId),
+        () => this.#onFinished(progress.status),
         (cause: unknown) => this.#onFailed(nodeId, cause),
       )
       .finally(() => this.#transfers.delete(nodeId))
@@ -107,9 +107,11 @@ export class SnapshotSender {
     this.#channels.get(nodeId)?.abort(error)
   }
 
-  #onFinished(nodeId: number): void {
+  #onFinished({ nodeId, bytes, elapsedMs }: SnapshotProgress): void {
     this.#failures.delete(nodeId)
     this.#report(nodeId, 'finished')
+    const message = `a snapshot of ${bytes} bytes was sent to node ${nodeId} in ${elapsedMs} ms`
+    this.#options.onEvent({ kind: 'snapshotSent', message, nodeId })
   }
 
   #onFailed(nodeId: number, cause: unknown): void {
@@ -121,7 +123,8 @@ export class SnapshotSender {
     const reportedMs = isDue ? clock.nowMs() : last.reportedMs
     this.#failures.set(nodeId, { attempts, reportedMs })
     if (!isDue) return
-    const message = cause instanceof Error ? cause.message : String(cause)
+    const why = cause instanceof Error ? cause.message : String(cause)
+    const message = `a snapshot could not be sent to node ${nodeId}: ${why}`
     onEvent({ kind: 'snapshotFailed', nodeId, message, attempts })
   }
 

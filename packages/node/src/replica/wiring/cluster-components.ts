@@ -10,6 +10,7 @@ import { Decommission } from '../membership/decommission.ts'
 import { MembershipChanges } from '../membership/membership-changes.ts'
 import { MembershipReconciler } from '../membership/membership-reconciler.ts'
 import { ReplicaHealth } from '../replica-health.ts'
+import { ChangeReporter } from '../reporting/change-reporter.ts'
 import type { ReplicaCore } from './replica-core.ts'
 import type { RequestComponents } from './request-components.ts'
 
@@ -26,6 +27,7 @@ export interface ClusterComponents {
   readonly leaderWaiters: LeaderWaiters
   readonly decommission: Decommission
   readonly health: ReplicaHealth
+  readonly changes: ChangeReporter
 }
 
 export function createClusterComponents(core: ReplicaCore & RequestComponents): ClusterComponents {
@@ -66,5 +68,6 @@ export function createClusterComponents(core: ReplicaCore & RequestComponents): 
     leaderWaiters,
     decommission,
     health,
+    changes: new ChangeReporter(core),
   }
 }

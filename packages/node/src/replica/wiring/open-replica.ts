@@ -4,6 +4,8 @@ import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
 import { ReadConsistency } from '../reads/read-consistency.ts'
 import { describeStatus } from '../replica-status.ts'
 import { FOUNDING_TERM, type Replica } from '../replica.ts'
+import { SlowStatementLog } from '../reporting/slow-statement-log.ts'
+import { registerStateMetrics } from '../reporting/state-metrics.ts'
 import { Shutdown } from '../shutdown.ts'
 import { createClusterComponents, type ClusterComponents } from './cluster-components.ts'
 import { createPageComponents, type PageComponents } from './page-components.ts'
@@ -55,6 +57,7 @@ async function replayLog(components: Components): Promise<void> {
     onSoftState: () => {
       leader.endIfLost()
       leaderWaiters.refresh()
+      components.changes.checkLeader()
       components.health.refresh()
     },
     send: (to, messages) => {
@@ -114,6 +117,8 @@ function createReplica(components: Components): Replica {
     whenLoaded: (run) => snapshots.whenLoaded(run),
   })
   const sources = { ...components, memory }
+  registerStateMetrics(sources)
+  const slow = new SlowStatementLog(components)
   return {
     ...components,
     reads,
@@ -122,6 +127,10 @@ function createReplica(components: Components): Replica {
       return databases.corruption
     },
     status: ({ withoutDatabases = false } = {}) => describeStatus(sources, withoutDatabases),
+    collectMetrics: async () => {
+      await new Promise<void>((resolve) => memory.refresh(resolve))
+      return { metrics: options.metrics.collect(), slowStatements: slow.statements }
+    },
     start: () => Promise.race([shutdown.failed, start(components)]),
     checkpoint: () => checkpointer.checkpoint(),
     beforeClose: (close) => shutdown.add(close),
@@ -158,6 +167,7 @@ function tick(components: Components): void {
   decommission.tick()
   components.reconciler.tick()
   components.health.refresh()
+  components.changes.tick()
   components.readIndexes.expire()
   components.published.expire(clock.nowMs())
   components.wake()

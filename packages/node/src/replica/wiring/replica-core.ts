@@ -64,7 +64,7 @@ export async function restoreCore(
   options.onApplied(state)
   sql.send({ kind: 'markApplied', index: state.appliedIndex })
   const raft = createRaftNode(options, recovery.log, state.appliedIndex)
-  const loop = new ReadyLoop(raft, storage, clock, onFailure)
+  const loop = new ReadyLoop(raft, storage, clock, options.metrics, onFailure)
   const retention = new LogRetention(storage, raft, clock, limits)
   const core = { ...options, group: FIRST_GROUP, sql, state, raft, loop, published, onFailure }
   const checkpointer = new Checkpointer({ ...core, retention })

@@ -4,6 +4,7 @@ import { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { Proposals } from '../raft/proposals.ts'
 import { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
 import { CommitProposer } from '../writes/commit-proposer.ts'
+import { CommitStages } from '../writes/commit-stages.ts'
 import { PendingWrites } from '../writes/pending-writes.ts'
 import { WriteAdmission } from '../writes/write-admission.ts'
 import { WriteService } from '../writes/write-service.ts'
@@ -28,8 +29,9 @@ export function createRequestComponents(core: ReplicaCore): RequestComponents {
   const epochs = new WriterEpochs()
   const pending = new PendingWrites(state)
   const admission = new WriteAdmission(state, pending, diskSpace, limits)
-  const commits = new CommitProposer({ ...core, pending, epochs, proposals, wake })
-  const writes = new WriteService({ ...core, pending, epochs, admission, commits })
+  const stages = new CommitStages(core.metrics, clock)
+  const commits = new CommitProposer({ ...core, pending, stages, epochs, proposals, wake })
+  const writes = new WriteService({ ...core, pending, stages, epochs, admission, commits })
   // Contexts must not repeat those of an earlier run of this node, which may still be answered.
   const firstContext = Math.floor(random.next() * 2 ** 51)
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)

@@ -10,6 +10,7 @@ import type { NodeLimits } from '../../api/limits.ts'
 import type { Proposal, Proposals } from '../raft/proposals.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 import { encodeCommit, FragmentedProposal, type CommitEntry } from './commit-entries.ts'
+import type { CommitStages } from './commit-stages.ts'
 import { sessionExpired, type PendingWrite, type PendingWrites } from './pending-writes.ts'
 import { ResultRetention } from './result-retention.ts'
 import type { WriterEpochs } from './writer-epochs.ts'
@@ -17,6 +18,7 @@ import type { WriterEpochs } from './writer-epochs.ts'
 export interface CommitProposerOptions {
   readonly state: StateMachine
   readonly pending: PendingWrites
+  readonly stages: CommitStages
   readonly epochs: WriterEpochs
   readonly proposals: Proposals
   readonly sql: SqlClient
@@ -60,7 +62,7 @@ export class CommitProposer {
 
   /** Proposes the commit of writes that ran in one transaction. */
   propose(writes: readonly PendingWrite[], executed: Executed, retry: Retry): void {
-    const { pending, epochs } = this.#options
+    const { pending, epochs, stages } = this.#options
     const { database, term, epoch, speculation, pages, isFragmented } = executed
     if (!epochs.has(database)) {
       for (const write of writes) pending.fail(write, databaseDropped())
@@ -68,6 +70,7 @@ export class CommitProposer {
     }
     const execution: Execution = { database, term, epoch, speculation }
     if (!epochs.isCurrent(execution)) return writes.forEach(retry)
+    stages.end('execute', writes)
     const results = [executed, ...executed.others].map(({ result }) => result)
     const answers = writes.map((write, i) =>
       write.answer(this.#retention.retain(write, results[i]!)),
@@ -81,7 +84,9 @@ export class CommitProposer {
       logClockMs: this.#logClock.nowMs(),
     }
     const payload = isFragmented ? this.#fragment(commit, execution) : encodeCommit(commit, pages)
+    const onAppended = (): void => stages.end('propose', writes)
     const onApplied: Proposal['onApplied'] = ({ index }, applied) => {
+      stages.end('replicate', writes)
       writes.forEach((write, i) => {
         const result = results[i]!
         this.#retention.release(write)
@@ -92,7 +97,13 @@ export class CommitProposer {
       })
     }
     // Commits of a database build on each other: they keep their order.
-    this.#options.proposals.enqueue({ payload, orderingKey: database, execution, onApplied })
+    this.#options.proposals.enqueue({
+      payload,
+      orderingKey: database,
+      execution,
+      onAppended,
+      onApplied,
+    })
   }
 
   /** Proposes an operation on the replicated tables, for which no SQL is run. */

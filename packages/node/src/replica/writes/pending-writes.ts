@@ -40,6 +40,8 @@ export class PendingWrite {
   /** Approximate size in memory. */
   readonly bytes: number
   readonly waiters: Waiter[]
+  /** Set by `CommitStages`. */
+  stageStartMs = 0
 
   constructor(request: RequestKey, operation: WriteOperation, waiters: Waiter[]) {
     this.request = request
@@ -182,6 +184,7 @@ export class PendingWrites {
         { ...operation, writes },
         waiters.flatMap((waiter) => waiterOfOne(waiter, position)),
       )
+      single.stageStartMs = write.stageStartMs
       this.add(single)
       return single
     })

@@ -13,6 +13,7 @@ import type { PublishedIndex, SqlClient, Started, WriteCommand, WriteReport } fr
 import { notLeader } from '../raft/not-leader.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer } from './commit-proposer.ts'
+import type { CommitStages } from './commit-stages.ts'
 import {
   encodeMetadataOperation,
   memoryNeeded,
@@ -30,6 +31,7 @@ export interface WriteServiceOptions {
   readonly published: PublishedIndex
   readonly epochs: WriterEpochs
   readonly pending: PendingWrites
+  readonly stages: CommitStages
   readonly admission: WriteAdmission
   readonly commits: CommitProposer
   /** The first page of a new database. */
@@ -241,6 +243,7 @@ export class WriteService {
   #execute(write: PendingWrite, command: WriteCommand): void {
     const { operation } = write
     const transfer = 'upload' in operation ? [operation.upload] : undefined
+    this.#options.stages.begin(write)
     this.#options.sql.execute(command, write, this.#onReport, transfer)
   }
 

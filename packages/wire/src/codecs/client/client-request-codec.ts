@@ -181,6 +181,7 @@ const BODIES: {
   outcome: (value) => ({ request: readRequestKey(value.request) }),
   cancel: (value) => ({ requestId: readNumber(value.requestId) }),
   listDatabases: readEmpty,
+  metrics: readEmpty,
   status: (value) => ({
     withoutDatabases: readFlag(value.withoutDatabases),
     waitForLeaderMs: readNumber(value.waitForLeaderMs),

@@ -1,6 +1,7 @@
 // What a node answers a driver.
 
 import { decodeWriteResult, encodeWriteResult } from './write-result-codec.ts'
+import { readNodeMetrics, writeNodeMetrics } from './metrics-codec.ts'
 import { decodeRowsResponse, encodeRows } from './rows-codec.ts'
 import { readPosition } from '../position-codec.ts'
 import { readConfState } from '../raft-codec.ts'
@@ -63,6 +64,8 @@ export function decodeClientResponse(bytes: Uint8Array): ClientResponse {
 /** Most bodies have the shape of their message; the rest is brought into it. */
 function writeBody(body: ClientResponseBody): object {
   switch (body.kind) {
+    case 'metrics':
+      return writeNodeMetrics(body.value)
     case 'databases':
     case 'status':
       return { ...body.value, databases: body.value.databases.map(writeDatabaseState) }
@@ -109,6 +112,7 @@ const BODIES: {
     position: readOptional(value.position, readPosition),
   }),
   status: readNodeStatus,
+  metrics: readNodeMetrics,
   joined: (value) => ({
     nodeId: readNumber(value.nodeId),
     clusterId: readBytes(value.clusterId),

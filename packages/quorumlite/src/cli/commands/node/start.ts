@@ -20,7 +20,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
   -b, --bootstrap          creates a cluster of one node, and its secret if the file does not exist
   -l, --listen ADDRESS     default: all interfaces, at the port of --peers; without --peers, a free loopback port; repeatable
   -a, --advertise ADDRESS  the address that other nodes and clients use (default: this node's entry in --peers); repeatable
-      --health ADDRESS     answers /live, /ready and /leader over HTTP with 200 or 503, from the beginning of the start
+      --health ADDRESS     answers /live, /ready and /leader over HTTP with 200 or 503, from the beginning; and /metrics
       --role ROLE          voter (default; a learner until it has caught up), or learner
   -n, --name NAME          shown in status (default: the host's name)
   -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
@@ -31,6 +31,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       --scrub-kib N        pages whose hashes are checked each second, in memory and on disk (default: 1024; 0: none)
       --log-level LEVEL    debug, info (default), warn or error; audit events are written at every level
       --json               logs one object in each line, with time, level, msg, event and its facts
+      --slow-ms N          logs statements that run so long, with their plans (default: 100; 0: none)
       --no-metrics         measures nothing
       --limit NAME=N       any limit that docs/limits.md marks with *, or clusterVersionMax (docs/upgrades.md); repeatable
   -h, --help               this text`,
@@ -52,6 +53,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     'scrub-kib': { type: 'string' },
     'log-level': { type: 'string' },
     json: { type: 'boolean' },
+    'slow-ms': { type: 'string' },
     'no-metrics': { type: 'boolean' },
     limit: { type: 'string', multiple: true },
     help: { type: 'boolean', short: 'h' },
@@ -117,6 +119,9 @@ function toLimits(options: OptionValues): Partial<NodeLimits> {
   return {
     memoryBytesMax: memoryMib * MIB,
     ...(checkpointMib > 0 && { checkpointLogBytes: checkpointMib * MIB }),
+    ...(options['slow-ms'] !== undefined && {
+      slowStatementMs: count(options, 'slow-ms', 0, 'start') || Infinity,
+    }),
     ...(hasIdle && {
       evictIdleMs: count(options, 'evict-idle-seconds', 0, 'start') * 1_000 || Infinity,
     }),

@@ -21,3 +21,25 @@ export interface Metric {
 
 /** By name, such as `quorumlite_raft_term`. */
 export type Metrics = Readonly<Record<string, Metric>>
+
+/** The slow runs of one statement on one node. */
+export interface SlowStatement {
+  readonly database: string
+  /** Without comments, with `?` for each literal, and shortened to 2,000 characters. */
+  readonly sql: string
+  /** Lines of EXPLAIN QUERY PLAN, indented by depth. Empty if the statement has none, or it could not be determined. */
+  readonly plan: readonly string[]
+  readonly count: number
+  /** Time in SQLite, without waiting. */
+  readonly totalMs: number
+  readonly maxMs: number
+  /** The last run, in milliseconds since 1970 by the node's clock. */
+  readonly lastAtMs: number
+}
+
+/** What one node has measured. */
+export interface NodeMetrics {
+  readonly metrics: Metrics
+  /** At most 32, the most recent one first. */
+  readonly slowStatements: readonly SlowStatement[]
+}

@@ -1,0 +1,76 @@
+import type { Clock } from '@quorumlite/runtime'
+import {
+  decodeRecordedFailure,
+  type ClientRequestBody,
+  type ClientResponseBody,
+  type Failure,
+} from '@quorumlite/wire'
+import type { Counter, Histogram, MetricFamily, MetricRegistry } from './metrics.ts'
+
+const TIMED_KINDS = ['write', 'query', 'begin', 'step', 'commit'] as const
+/** These series begin at 0, because alarms depend on their first increase. */
+const ALARMING_CODES = ['INTERNAL', 'ENGINE_FAILED', 'MEMORY_LOW', 'DISK_LOW']
+/** Messages of other errors can quote the client, whose text must not become a label. */
+const LIMIT_CODES: ReadonlySet<string> = new Set([
+  'TOO_MANY_REQUESTS',
+  'INTERRUPTED',
+  'TIMEOUT',
+  'TRANSACTION_TIMEOUT',
+  'TRANSACTION_TOO_LARGE',
+  'RESULT_TOO_LARGE',
+  'SNAPSHOT_TOO_OLD',
+  'DATABASE_FULL',
+  'MEMORY_LOW',
+])
+/** As `limitExceeded` writes it. */
+const LIMIT_NAME = /\(limit (\w{1,48})\)/
+
+interface PendingResponse {
+  readonly count: number
+  whenAnswered(then: () => void): void
+}
+
+/** Durations and errors of the requests of all clients. */
+export class RequestMetrics {
+  readonly #clock: Clock
+  readonly #durations = new Map<string, Histogram>()
+  readonly #errors: MetricFamily<Counter>
+  readonly #refusals: MetricFamily<Counter>
+
+  constructor(metrics: MetricRegistry, clock: Clock) {
+    this.#clock = clock
+    const durations = metrics.histogram(
+      'request_duration_seconds',
+      'Time from the arrival of a request to its last response.',
+    )
+    for (const kind of TIMED_KINDS) this.#durations.set(kind, durations.with({ kind }))
+    this.#errors = metrics.counter(
+      'request_errors_total',
+      'Requests that were answered with an error.',
+    )
+    for (const code of ALARMING_CODES) this.#errors.with({ code })
+    this.#refusals = metrics.counter('limit_exceeded_total', 'Requests that failed at a limit.')
+  }
+
+  onRequest(kind: ClientRequestBody['kind'], response: PendingResponse): void {
+    const duration = this.#durations.get(kind)
+    if (!duration) return
+    const startMs = this.#clock.nowMs()
+    response.whenAnswered(() => duration.record(this.#clock.nowMs() - startMs, response.count))
+  }
+
+  onResponse(body: ClientResponseBody): void {
+    if (body.kind === 'failure') return this.#count(body.value)
+    // A write that fails is answered alone.
+    if (body.kind !== 'writeResult' || body.value.count > 1) return
+    const failure = decodeRecordedFailure(body.value.result)
+    if (failure) this.#count(failure)
+  }
+
+  #count({ code, message, hint }: Failure): void {
+    this.#errors.with({ code }).add()
+    if (!LIMIT_CODES.has(code)) return
+    const limit = LIMIT_NAME.exec(message + hint)?.[1]
+    if (limit) this.#refusals.with({ limit }).add()
+  }
+}

@@ -1,0 +1,104 @@
+import type { ConfState, RawNode } from '@quorumlite/raft'
+import type { NodeEventListener } from '../../api/events.ts'
+import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
+import type { Counter, MetricRegistry } from '../../monitoring/metrics.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+
+export interface ChangeReporterOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly network: PeerNetwork
+  readonly diskSpace: DiskSpaceMonitor
+  readonly metrics: MetricRegistry
+  readonly onEvent: NodeEventListener
+}
+
+/** Reports changes of leader, members, connections and disk space. It compares states, so a replay of the log reports nothing old. */
+export class ChangeReporter {
+  readonly #options: ChangeReporterOptions
+  readonly #elections: Counter
+  readonly #connected = new Set<number>()
+  #leaderId = 0
+  #leaderTerm = 0
+  #confState: ConfState | undefined
+  #members = ''
+  #isDiskLow = false
+
+  constructor(options: ChangeReporterOptions) {
+    this.#options = options
+    this.#elections = options.metrics
+      .counter('elections_total', 'Terms in which this node has known a leader.')
+      .with()
+  }
+
+  tick(): void {
+    this.#checkPeers()
+    this.checkLeader()
+    this.#checkMembers()
+    this.#checkDisk()
+  }
+
+  checkLeader(): void {
+    const { raft, onEvent } = this.#options
+    const { leader: leaderId, term } = raft
+    const isElected = leaderId !== 0 && term !== this.#leaderTerm
+    if (leaderId === this.#leaderId && !isElected) return
+    const message =
+      leaderId === 0
+        ? `the leadership of ${this.#describe(this.#leaderId)} has ended`
+        : `${this.#describe(leaderId)} leads in term ${term}`
+    this.#leaderId = leaderId
+    if (isElected) {
+      this.#leaderTerm = term
+      this.#elections.add()
+    }
+    onEvent({ kind: 'leaderChanged', message, leaderId, term })
+  }
+
+  #checkMembers(): void {
+    const { state, onEvent } = this.#options
+    if (state.confState === this.#confState) return
+    this.#confState = state.confState
+    const { voters, votersOutgoing, learners: nonVoters } = state.confState
+    const message = `the voters are ${voters.join(', ')}; other members: ${nonVoters.join(', ') || 'none'}`
+    if (voters.length === 0 || votersOutgoing.length > 0 || message === this.#members) return
+    this.#members = message
+    onEvent({ kind: 'membersChanged', message, voters: [...voters], nonVoters: [...nonVoters] })
+  }
+
+  #checkPeers(): void {
+    const { network, onEvent } = this.#options
+    for (const nodeId of this.#connected) {
+      if (network.isConnected(nodeId)) continue
+      this.#connected.delete(nodeId)
+      onEvent({
+        kind: 'peerDisconnected',
+        message: `${this.#describe(nodeId)} is disconnected`,
+        nodeId,
+      })
+    }
+    for (const { nodeId } of network.peers) {
+      if (this.#connected.has(nodeId) || !network.isConnected(nodeId)) continue
+      this.#connected.add(nodeId)
+      onEvent({ kind: 'peerConnected', message: `${this.#describe(nodeId)} is connected`, nodeId })
+    }
+  }
+
+  #checkDisk(): void {
+    const { diskSpace, onEvent } = this.#options
+    const { isLow, reserveBytes } = diskSpace
+    if (isLow === this.#isDiskLow) return
+    this.#isDiskLow = isLow
+    if (!isLow)
+      return onEvent({ kind: 'diskRecovered', message: 'the disk has enough space again' })
+    const message = `the disk has less than ${reserveBytes} bytes free: as a leader, this node refuses writes`
+    onEvent({ kind: 'diskLow', message })
+  }
+
+  #describe(nodeId: number): string {
+    const { raft, state } = this.#options
+    const name = state.members.get(nodeId)?.name
+    return nodeId === raft.id ? 'this node' : `node ${nodeId}${name ? ` (${name})` : ''}`
+  }
+}

@@ -1,0 +1,138 @@
+import type { PublishedIndex, SqlClient } from '@quorumlite/sql'
+import { PAGE_BYTES } from '@quorumlite/wire'
+import { PRODUCT_VERSION } from '../../api/version.ts'
+import type { MetricRegistry, Reading } from '../../monitoring/metrics.ts'
+import type { Proposals } from '../raft/proposals.ts'
+import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
+import type { StatusSources } from '../replica-status.ts'
+import type { WriteService } from '../writes/write-service.ts'
+
+export interface MetricSources extends StatusSources {
+  readonly metrics: MetricRegistry
+  readonly sql: SqlClient
+  readonly published: PublishedIndex
+  readonly proposals: Proposals
+  readonly writes: WriteService
+  readonly readIndexes: ReadIndexBatcher
+}
+
+/** Registers the metrics that are read from the state of components. They cost nothing until they are collected. */
+export function registerStateMetrics(sources: MetricSources): void {
+  registerRaft(sources)
+  registerPeers(sources)
+  registerLoad(sources)
+  registerStorage(sources)
+  registerMemory(sources)
+}
+
+function registerRaft({ metrics, raft, published, clock, startMs }: MetricSources): void {
+  const labels = { node: String(raft.id), version: PRODUCT_VERSION }
+  metrics.gauge('node_info', 'The id and the version of the node.', () => [[labels, 1]])
+  metrics.gauge(
+    'uptime_seconds',
+    'Time since the node started.',
+    () => (clock.nowMs() - startMs) / 1_000,
+  )
+  metrics.gauge('is_leader', '1 if this node leads.', () => Number(raft.role === 'leader'))
+  metrics.gauge('has_leader', '1 if this node knows a leader.', () => Number(raft.leader !== 0))
+  metrics.gauge('raft_term', 'The current term.', () => raft.term)
+  metrics.gauge('published_index', 'The log index that reads see.', () => published.index)
+}
+
+function registerPeers({ metrics, raft, network }: MetricSources): void {
+  const eachPeer = (read: (nodeId: number) => number | undefined): Reading =>
+    network.peers.map(({ nodeId }) => [{ peer: String(nodeId) }, read(nodeId)])
+  metrics.gauge('peer_connected', '1 if the peer is connected.', () =>
+    eachPeer((nodeId) => Number(network.isConnected(nodeId))),
+  )
+  metrics.gauge('peer_lag_entries', 'On the leader: committed entries that the peer lacks.', () => {
+    if (raft.role !== 'leader') return undefined
+    const { peers, commit } = raft.status()
+    return eachPeer((nodeId) => {
+      const peer = peers.find(({ id }) => id === nodeId)
+      return peer && Math.max(0, commit - peer.match)
+    })
+  })
+  metrics.observedCounter('peer_sent_bytes_total', 'Raft messages sent to the peer.', () =>
+    eachPeer((nodeId) => network.sentBytes(nodeId)),
+  )
+}
+
+function registerLoad(sources: MetricSources): void {
+  const { metrics, raft, state, sql, writes, proposals, readIndexes, published } = sources
+  metrics.gauge('queue_length', 'Requests or entries that wait.', () =>
+    by('queue', {
+      writes: writes.pendingCount,
+      sql: sql.pending,
+      proposals: proposals.queued,
+      uncommitted: raft.status().lastIndex - raft.commit,
+      apply: Math.max(0, raft.commit - published.index),
+      reads: readIndexes.pending,
+    }),
+  )
+  metrics.gauge('sessions', 'Open sessions of the cluster.', () => state.sessions.count)
+}
+
+function registerStorage(sources: MetricSources): void {
+  const { metrics, state, storage, checkpointer, diskSpace, loader } = sources
+  metrics.gauge(
+    'log_entries',
+    'Entries in the log on disk.',
+    () => storage.lastIndex() - storage.firstIndex() + 1,
+  )
+  metrics.gauge(
+    'log_replay_bytes',
+    'Log since the last checkpoint began.',
+    () => checkpointer.metrics.logBytesSinceCheckpoint,
+  )
+  metrics.observedCounter(
+    'checkpoint_written_bytes_total',
+    'Pages written by checkpoints.',
+    () => checkpointer.metrics.checkpointBytes,
+  )
+  metrics.gauge('disk_free_bytes', 'Free space for the data directory.', () => diskSpace.freeBytes)
+  metrics.gauge(
+    'disk_reserve_bytes',
+    'With less free space, writes are refused.',
+    () => diskSpace.reserveBytes,
+  )
+  metrics.gauge('databases', 'Databases of the cluster.', () => state.databases.size)
+  metrics.gauge(
+    'database_bytes',
+    'The size of all databases.',
+    () => state.databases.pageCount * PAGE_BYTES,
+  )
+  metrics.observedCounter('database_loads_total', 'Loads of evicted databases.', () => loader.loads)
+}
+
+function registerMemory({ metrics, memory }: MetricSources): void {
+  metrics.gauge('memory_bytes', 'Memory of the node, by use.', () => {
+    const { pageBytes, pinnedBytes, freePageBytes, otherBytes, heapBytes } = memory.status
+    return by('use', {
+      pages: pageBytes - pinnedBytes,
+      snapshots: pinnedBytes,
+      free: freePageBytes,
+      sqlite: otherBytes,
+      replica: heapBytes,
+    })
+  })
+  metrics.gauge(
+    'memory_limit_bytes',
+    'The most memory for databases.',
+    () => memory.status.wasmLimitBytes,
+  )
+  metrics.gauge(
+    'memory_available_bytes',
+    'How much the databases may still grow.',
+    () => memory.status.growthBytes,
+  )
+  metrics.gauge(
+    'memory_resident_bytes',
+    'Resident memory of the whole process.',
+    () => memory.status.residentBytes,
+  )
+}
+
+function by(label: string, values: Record<string, number | undefined>): Reading {
+  return Object.entries(values).map(([name, value]) => [{ [label]: name }, value])
+}

@@ -1,0 +1,30 @@
+import type { EngineBase } from '@quorumlite/sqlite'
+
+/** A statement has run for `slowStatementMs` or longer, whether it succeeded or not. */
+export interface SlowStatementReport {
+  readonly kind: 'slowStatement'
+  readonly database: number
+  /** Its beginning, if it `isTruncated`. */
+  readonly sql: string
+  readonly isTruncated: boolean
+  readonly parameterCount: number
+  readonly durationMs: number
+}
+
+const SQL_LENGTH_MAX = 64 * 1024
+
+/** Reports the slow statements of this engine from now on. */
+export function reportSlowStatements(
+  engine: EngineBase,
+  slowStatementMs: number,
+  report: (report: SlowStatementReport) => void,
+): void {
+  if (slowStatementMs === Infinity) return
+  engine.timeStatements(({ store, sql, parameterCount, durationMs }) => {
+    // The name of a store begins with the id of its database. Other stores have files that are being checked.
+    const database = Number.parseInt(store)
+    if (durationMs < slowStatementMs || Number.isNaN(database)) return
+    const text = { sql: sql.slice(0, SQL_LENGTH_MAX), isTruncated: sql.length > SQL_LENGTH_MAX }
+    report({ kind: 'slowStatement', database, ...text, parameterCount, durationMs })
+  })
+}
