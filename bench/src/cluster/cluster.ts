@@ -74,7 +74,11 @@ export class BenchCluster implements AsyncDisposable {
     args.push('--peers', this.peers.join(), '--secret', this.secretFile)
     args.push('--listen', this.peers[i] ?? '127.0.0.1:0')
     const child = spawn(process.execPath, [...nodeFlags(), ...this.#execArgv, CLI, ...args], {
-      stdio: ['ignore', 'pipe', 'inherit'],
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
+    // Suites kill and overload nodes on purpose, so only errors are news.
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      if (!/^\S+ (INFO|WARN) /.test(line)) console.error(line)
     })
     endWithUs(child)
     const line = await new Promise<string>((resolve, reject) => {

@@ -271,6 +271,9 @@ export namespace quorumlite {
         /** ClientRequest status. */
         status?: (quorumlite.StatusRequest.$Properties|null|undefined);
 
+        /** ClientRequest metrics. */
+        metrics?: (quorumlite.MetricsRequest.$Properties|null|undefined);
+
         /** ClientRequest join. */
         join?: (quorumlite.JoinRequest.$Properties|null|undefined);
 
@@ -296,7 +299,7 @@ export namespace quorumlite {
         grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
         /** ClientRequest body. */
-        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
+        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
 
         /**
          * Encodes the specified ClientRequest message. Does not implicitly {@link quorumlite.ClientRequest.verify|verify} messages.
@@ -370,6 +373,9 @@ export namespace quorumlite {
             /** ClientRequest status */
             status?: (quorumlite.StatusRequest.$Properties|null|undefined);
 
+            /** ClientRequest metrics */
+            metrics?: (quorumlite.MetricsRequest.$Properties|null|undefined);
+
             /** ClientRequest join */
             join?: (quorumlite.JoinRequest.$Properties|null|undefined);
 
@@ -395,7 +401,7 @@ export namespace quorumlite {
             grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
             /** ClientRequest body */
-            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
+            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -419,6 +425,7 @@ export namespace quorumlite {
           cancel?: quorumlite.CancelRequest.$Shape|null;
           listDatabases?: quorumlite.ListDatabasesRequest.$Shape|null;
           status?: quorumlite.StatusRequest.$Shape|null;
+          metrics?: quorumlite.MetricsRequest.$Shape|null;
           join?: quorumlite.JoinRequest.$Shape|null;
           changeRole?: quorumlite.ChangeRoleRequest.$Shape|null;
           removeNode?: quorumlite.RemoveNodeRequest.$Shape|null;
@@ -429,7 +436,7 @@ export namespace quorumlite {
           grantCredit?: quorumlite.GrantCreditRequest.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status: quorumlite.StatusRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape })
+          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status: quorumlite.StatusRequest.$Shape; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "metrics"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics: quorumlite.MetricsRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape })
         );
     }
 
@@ -2288,6 +2295,9 @@ export namespace quorumlite {
         /** ClientResponse status. */
         status?: (quorumlite.NodeStatus.$Properties|null|undefined);
 
+        /** ClientResponse metrics. */
+        metrics?: (quorumlite.NodeMetrics.$Properties|null|undefined);
+
         /** ClientResponse joined. */
         joined?: (quorumlite.Joined.$Properties|null|undefined);
 
@@ -2295,7 +2305,7 @@ export namespace quorumlite {
         exportChunk?: (quorumlite.ExportChunk.$Properties|null|undefined);
 
         /** ClientResponse body. */
-        body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"joined"|"exportChunk");
+        body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"metrics"|"joined"|"exportChunk");
 
         /**
          * Encodes the specified ClientResponse message. Does not implicitly {@link quorumlite.ClientResponse.verify|verify} messages.
@@ -2351,6 +2361,9 @@ export namespace quorumlite {
             /** ClientResponse status */
             status?: (quorumlite.NodeStatus.$Properties|null|undefined);
 
+            /** ClientResponse metrics */
+            metrics?: (quorumlite.NodeMetrics.$Properties|null|undefined);
+
             /** ClientResponse joined */
             joined?: (quorumlite.Joined.$Properties|null|undefined);
 
@@ -2358,7 +2371,7 @@ export namespace quorumlite {
             exportChunk?: (quorumlite.ExportChunk.$Properties|null|undefined);
 
             /** ClientResponse body */
-            body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"joined"|"exportChunk");
+            body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"metrics"|"joined"|"exportChunk");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2376,11 +2389,12 @@ export namespace quorumlite {
           stepResult?: Uint8Array|null;
           databases?: quorumlite.DatabaseList.$Shape|null;
           status?: quorumlite.NodeStatus.$Shape|null;
+          metrics?: quorumlite.NodeMetrics.$Shape|null;
           joined?: quorumlite.Joined.$Shape|null;
           exportChunk?: quorumlite.ExportChunk.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "failure"; failure: quorumlite.Failure.$Shape; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "sessionOpened"; failure?: null; sessionOpened: quorumlite.SessionOpened.$Shape; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "done"; failure?: null; sessionOpened?: null; done: quorumlite.Done.$Shape; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "writeResult"; failure?: null; sessionOpened?: null; done?: null; writeResult: quorumlite.WriteResult.$Shape; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "rows"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows: quorumlite.Rows.$Shape; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "begun"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun: quorumlite.Begun.$Shape; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "stepResult"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult: Uint8Array; databases?: null; status?: null; joined?: null; exportChunk?: null }|{ body?: "databases"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases: quorumlite.DatabaseList.$Shape; status?: null; joined?: null; exportChunk?: null }|{ body?: "status"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status: quorumlite.NodeStatus.$Shape; joined?: null; exportChunk?: null }|{ body?: "joined"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined: quorumlite.Joined.$Shape; exportChunk?: null }|{ body?: "exportChunk"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; joined?: null; exportChunk: quorumlite.ExportChunk.$Shape })
+          ({ body?: undefined; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "failure"; failure: quorumlite.Failure.$Shape; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "sessionOpened"; failure?: null; sessionOpened: quorumlite.SessionOpened.$Shape; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "done"; failure?: null; sessionOpened?: null; done: quorumlite.Done.$Shape; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "writeResult"; failure?: null; sessionOpened?: null; done?: null; writeResult: quorumlite.WriteResult.$Shape; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "rows"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows: quorumlite.Rows.$Shape; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "begun"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun: quorumlite.Begun.$Shape; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "stepResult"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult: Uint8Array; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "databases"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases: quorumlite.DatabaseList.$Shape; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "status"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status: quorumlite.NodeStatus.$Shape; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "metrics"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics: quorumlite.NodeMetrics.$Shape; joined?: null; exportChunk?: null }|{ body?: "joined"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined: quorumlite.Joined.$Shape; exportChunk?: null }|{ body?: "exportChunk"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk: quorumlite.ExportChunk.$Shape })
         );
     }
 
@@ -4274,6 +4288,426 @@ export namespace quorumlite {
 
         /** Shape of a PeerStatus. */
         type $Shape = quorumlite.PeerStatus.$Properties;
+    }
+
+    /**
+     * Properties of a MetricsRequest.
+     * @deprecated Use quorumlite.MetricsRequest.$Properties instead.
+     */
+    interface IMetricsRequest extends quorumlite.MetricsRequest.$Properties {
+    }
+
+    /** Represents a MetricsRequest. */
+    class MetricsRequest {
+
+        /**
+         * Constructs a new MetricsRequest.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.MetricsRequest.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /**
+         * Encodes the specified MetricsRequest message. Does not implicitly {@link quorumlite.MetricsRequest.verify|verify} messages.
+         * @param message MetricsRequest message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.MetricsRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MetricsRequest message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.MetricsRequest & quorumlite.MetricsRequest.$Shape} MetricsRequest
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.MetricsRequest & quorumlite.MetricsRequest.$Shape;
+    }
+
+    namespace MetricsRequest {
+
+        /** Properties of a MetricsRequest. */
+        interface $Properties {
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MetricsRequest. */
+        type $Shape = quorumlite.MetricsRequest.$Properties;
+    }
+
+    /**
+     * Properties of a NodeMetrics.
+     * @deprecated Use quorumlite.NodeMetrics.$Properties instead.
+     */
+    interface INodeMetrics extends quorumlite.NodeMetrics.$Properties {
+    }
+
+    /** Represents a NodeMetrics. */
+    class NodeMetrics {
+
+        /**
+         * Constructs a new NodeMetrics.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.NodeMetrics.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** NodeMetrics metrics. */
+        metrics: quorumlite.Metric.$Properties[];
+
+        /** NodeMetrics slowStatements. */
+        slowStatements: quorumlite.SlowStatement.$Properties[];
+
+        /**
+         * Encodes the specified NodeMetrics message. Does not implicitly {@link quorumlite.NodeMetrics.verify|verify} messages.
+         * @param message NodeMetrics message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.NodeMetrics.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a NodeMetrics message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.NodeMetrics & quorumlite.NodeMetrics.$Shape} NodeMetrics
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.NodeMetrics & quorumlite.NodeMetrics.$Shape;
+    }
+
+    namespace NodeMetrics {
+
+        /** Properties of a NodeMetrics. */
+        interface $Properties {
+
+            /** NodeMetrics metrics */
+            metrics?: (readonly quorumlite.Metric.$Properties[]|null|undefined);
+
+            /** NodeMetrics slowStatements */
+            slowStatements?: (readonly quorumlite.SlowStatement.$Properties[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a NodeMetrics. */
+        type $Shape = quorumlite.NodeMetrics.$Properties;
+    }
+
+    /**
+     * Properties of a Metric.
+     * @deprecated Use quorumlite.Metric.$Properties instead.
+     */
+    interface IMetric extends quorumlite.Metric.$Properties {
+    }
+
+    /** Represents a Metric. */
+    class Metric {
+
+        /**
+         * Constructs a new Metric.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.Metric.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Metric name. */
+        name: string;
+
+        /** Metric type. */
+        type: string;
+
+        /** Metric help. */
+        help: string;
+
+        /** Metric bounds. */
+        bounds: number[];
+
+        /** Metric samples. */
+        samples: quorumlite.MetricSample.$Properties[];
+
+        /**
+         * Encodes the specified Metric message. Does not implicitly {@link quorumlite.Metric.verify|verify} messages.
+         * @param message Metric message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.Metric.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Metric message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.Metric & quorumlite.Metric.$Shape} Metric
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Metric & quorumlite.Metric.$Shape;
+    }
+
+    namespace Metric {
+
+        /** Properties of a Metric. */
+        interface $Properties {
+
+            /** Metric name */
+            name?: (string|null|undefined);
+
+            /** Metric type */
+            type?: (string|null|undefined);
+
+            /** Metric help */
+            help?: (string|null|undefined);
+
+            /** Metric bounds */
+            bounds?: (readonly number[]|null|undefined);
+
+            /** Metric samples */
+            samples?: (readonly quorumlite.MetricSample.$Properties[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Metric. */
+        type $Shape = quorumlite.Metric.$Properties;
+    }
+
+    /**
+     * Properties of a MetricSample.
+     * @deprecated Use quorumlite.MetricSample.$Properties instead.
+     */
+    interface IMetricSample extends quorumlite.MetricSample.$Properties {
+    }
+
+    /** Represents a MetricSample. */
+    class MetricSample {
+
+        /**
+         * Constructs a new MetricSample.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.MetricSample.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** MetricSample labels. */
+        labels: quorumlite.MetricLabel.$Properties[];
+
+        /** MetricSample value. */
+        value: number;
+
+        /** MetricSample buckets. */
+        buckets: number[];
+
+        /**
+         * Encodes the specified MetricSample message. Does not implicitly {@link quorumlite.MetricSample.verify|verify} messages.
+         * @param message MetricSample message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.MetricSample.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MetricSample message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.MetricSample & quorumlite.MetricSample.$Shape} MetricSample
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.MetricSample & quorumlite.MetricSample.$Shape;
+    }
+
+    namespace MetricSample {
+
+        /** Properties of a MetricSample. */
+        interface $Properties {
+
+            /** MetricSample labels */
+            labels?: (readonly quorumlite.MetricLabel.$Properties[]|null|undefined);
+
+            /** MetricSample value */
+            value?: (number|null|undefined);
+
+            /** MetricSample buckets */
+            buckets?: (readonly number[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MetricSample. */
+        type $Shape = quorumlite.MetricSample.$Properties;
+    }
+
+    /**
+     * Properties of a MetricLabel.
+     * @deprecated Use quorumlite.MetricLabel.$Properties instead.
+     */
+    interface IMetricLabel extends quorumlite.MetricLabel.$Properties {
+    }
+
+    /** Represents a MetricLabel. */
+    class MetricLabel {
+
+        /**
+         * Constructs a new MetricLabel.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.MetricLabel.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** MetricLabel name. */
+        name: string;
+
+        /** MetricLabel value. */
+        value: string;
+
+        /**
+         * Encodes the specified MetricLabel message. Does not implicitly {@link quorumlite.MetricLabel.verify|verify} messages.
+         * @param message MetricLabel message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.MetricLabel.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MetricLabel message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.MetricLabel & quorumlite.MetricLabel.$Shape} MetricLabel
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.MetricLabel & quorumlite.MetricLabel.$Shape;
+    }
+
+    namespace MetricLabel {
+
+        /** Properties of a MetricLabel. */
+        interface $Properties {
+
+            /** MetricLabel name */
+            name?: (string|null|undefined);
+
+            /** MetricLabel value */
+            value?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MetricLabel. */
+        type $Shape = quorumlite.MetricLabel.$Properties;
+    }
+
+    /**
+     * Properties of a SlowStatement.
+     * @deprecated Use quorumlite.SlowStatement.$Properties instead.
+     */
+    interface ISlowStatement extends quorumlite.SlowStatement.$Properties {
+    }
+
+    /** Represents a SlowStatement. */
+    class SlowStatement {
+
+        /**
+         * Constructs a new SlowStatement.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.SlowStatement.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** SlowStatement database. */
+        database: string;
+
+        /** SlowStatement sql. */
+        sql: string;
+
+        /** SlowStatement plan. */
+        plan: string[];
+
+        /** SlowStatement count. */
+        count: number;
+
+        /** SlowStatement totalMs. */
+        totalMs: number;
+
+        /** SlowStatement maxMs. */
+        maxMs: number;
+
+        /** SlowStatement lastAtMs. */
+        lastAtMs: number;
+
+        /**
+         * Encodes the specified SlowStatement message. Does not implicitly {@link quorumlite.SlowStatement.verify|verify} messages.
+         * @param message SlowStatement message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.SlowStatement.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a SlowStatement message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.SlowStatement & quorumlite.SlowStatement.$Shape} SlowStatement
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.SlowStatement & quorumlite.SlowStatement.$Shape;
+    }
+
+    namespace SlowStatement {
+
+        /** Properties of a SlowStatement. */
+        interface $Properties {
+
+            /** SlowStatement database */
+            database?: (string|null|undefined);
+
+            /** SlowStatement sql */
+            sql?: (string|null|undefined);
+
+            /** SlowStatement plan */
+            plan?: (readonly string[]|null|undefined);
+
+            /** SlowStatement count */
+            count?: (number|null|undefined);
+
+            /** SlowStatement totalMs */
+            totalMs?: (number|null|undefined);
+
+            /** SlowStatement maxMs */
+            maxMs?: (number|null|undefined);
+
+            /** SlowStatement lastAtMs */
+            lastAtMs?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a SlowStatement. */
+        type $Shape = quorumlite.SlowStatement.$Properties;
     }
 
     /**

@@ -354,6 +354,7 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientRequest.prototype.cancel = null;
         ClientRequest.prototype.listDatabases = null;
         ClientRequest.prototype.status = null;
+        ClientRequest.prototype.metrics = null;
         ClientRequest.prototype.join = null;
         ClientRequest.prototype.changeRole = null;
         ClientRequest.prototype.removeNode = null;
@@ -366,7 +367,7 @@ export const quorumlite = $root.quorumlite = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(ClientRequest.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "status", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit"]),
+            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -425,6 +426,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.ExportRequest.encode(message["export"], writer.uint32(234).fork(), _depth + 1).ldelim();
             if (message.grantCredit != null && $Object.hasOwnProperty.call(message, "grantCredit"))
                 $root.quorumlite.GrantCreditRequest.encode(message.grantCredit, writer.uint32(242).fork(), _depth + 1).ldelim();
+            if (message.metrics != null && $Object.hasOwnProperty.call(message, "metrics"))
+                $root.quorumlite.MetricsRequest.encode(message.metrics, writer.uint32(722).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -574,6 +577,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.status = $root.quorumlite.StatusRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.status);
                         message.body = "status";
+                        continue;
+                    }
+                case 90: {
+                        if (wireType !== 2)
+                            break;
+                        message.metrics = $root.quorumlite.MetricsRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.metrics);
+                        message.body = "metrics";
                         continue;
                     }
                 case 23: {
@@ -3350,13 +3360,14 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientResponse.prototype.stepResult = null;
         ClientResponse.prototype.databases = null;
         ClientResponse.prototype.status = null;
+        ClientResponse.prototype.metrics = null;
         ClientResponse.prototype.joined = null;
         ClientResponse.prototype.exportChunk = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(ClientResponse.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["failure", "sessionOpened", "done", "writeResult", "rows", "begun", "stepResult", "databases", "status", "joined", "exportChunk"]),
+            get: $oneOfGetter($oneOfFields = ["failure", "sessionOpened", "done", "writeResult", "rows", "begun", "stepResult", "databases", "status", "metrics", "joined", "exportChunk"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -3391,6 +3402,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Joined.encode(message.joined, writer.uint32(154).fork(), _depth + 1).ldelim();
             if (message.exportChunk != null && $Object.hasOwnProperty.call(message, "exportChunk"))
                 $root.quorumlite.ExportChunk.encode(message.exportChunk, writer.uint32(162).fork(), _depth + 1).ldelim();
+            if (message.metrics != null && $Object.hasOwnProperty.call(message, "metrics"))
+                $root.quorumlite.NodeMetrics.encode(message.metrics, writer.uint32(722).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3494,6 +3507,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.status = $root.quorumlite.NodeStatus.decode(reader, reader.size(), $undefined, _depth + 1, message.status);
                         message.body = "status";
+                        continue;
+                    }
+                case 90: {
+                        if (wireType !== 2)
+                            break;
+                        message.metrics = $root.quorumlite.NodeMetrics.decode(reader, reader.size(), $undefined, _depth + 1, message.metrics);
+                        message.body = "metrics";
                         continue;
                     }
                 case 19: {
@@ -6582,6 +6602,667 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return PeerStatus;
+    })();
+
+    quorumlite.MetricsRequest = (function() {
+
+        const MetricsRequest = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        MetricsRequest.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        MetricsRequest.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.MetricsRequest();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                reader.skipType(tag & 7, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return MetricsRequest;
+    })();
+
+    quorumlite.NodeMetrics = (function() {
+
+        const NodeMetrics = function (properties) {
+            this.metrics = [];
+            this.slowStatements = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        NodeMetrics.prototype.metrics = $util.emptyArray;
+        NodeMetrics.prototype.slowStatements = $util.emptyArray;
+
+        NodeMetrics.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.metrics != null && message.metrics.length)
+                for (let i = 0; i < message.metrics.length; ++i)
+                    $root.quorumlite.Metric.encode(message.metrics[i], writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.slowStatements != null && message.slowStatements.length)
+                for (let i = 0; i < message.slowStatements.length; ++i)
+                    $root.quorumlite.SlowStatement.encode(message.slowStatements[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        NodeMetrics.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.NodeMetrics();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.metrics && message.metrics.length))
+                            message.metrics = [];
+                        message.metrics.push($root.quorumlite.Metric.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.slowStatements && message.slowStatements.length))
+                            message.slowStatements = [];
+                        message.slowStatements.push($root.quorumlite.SlowStatement.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return NodeMetrics;
+    })();
+
+    quorumlite.Metric = (function() {
+
+        const Metric = function (properties) {
+            this.bounds = [];
+            this.samples = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Metric.prototype.name = "";
+        Metric.prototype.type = "";
+        Metric.prototype.help = "";
+        Metric.prototype.bounds = $util.emptyArray;
+        Metric.prototype.samples = $util.emptyArray;
+
+        Metric.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(10).string(message.name);
+            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== "")
+                writer.uint32(18).string(message.type);
+            if (message.help != null && $Object.hasOwnProperty.call(message, "help") && message.help !== "")
+                writer.uint32(26).string(message.help);
+            if (message.bounds != null && message.bounds.length)
+                writer.uint32(34).doubles(message.bounds);
+            if (message.samples != null && message.samples.length)
+                for (let i = 0; i < message.samples.length; ++i)
+                    $root.quorumlite.MetricSample.encode(message.samples[i], writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Metric.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.Metric();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.type = value;
+                        else
+                            delete message.type;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.help = value;
+                        else
+                            delete message.help;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType === 2) {
+                            if (!(message.bounds && message.bounds.length))
+                                message.bounds = [];
+                            reader.doubles(message.bounds);
+                            continue;
+                        }
+                        if (wireType !== 1)
+                            break;
+                        if (!(message.bounds && message.bounds.length))
+                            message.bounds = [];
+                        message.bounds.push(reader.double());
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.samples && message.samples.length))
+                            message.samples = [];
+                        message.samples.push($root.quorumlite.MetricSample.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return Metric;
+    })();
+
+    quorumlite.MetricSample = (function() {
+
+        const MetricSample = function (properties) {
+            this.labels = [];
+            this.buckets = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        MetricSample.prototype.labels = $util.emptyArray;
+        MetricSample.prototype.value = 0;
+        MetricSample.prototype.buckets = $util.emptyArray;
+
+        MetricSample.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.labels != null && message.labels.length)
+                for (let i = 0; i < message.labels.length; ++i)
+                    $root.quorumlite.MetricLabel.encode(message.labels[i], writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.value != null && $Object.hasOwnProperty.call(message, "value") && !$Object.is(message.value, 0))
+                writer.uint32(17).double(message.value);
+            if (message.buckets != null && message.buckets.length)
+                writer.uint32(26).uint64s(message.buckets);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        MetricSample.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.MetricSample();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.labels && message.labels.length))
+                            message.labels = [];
+                        message.labels.push($root.quorumlite.MetricLabel.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.value = value;
+                        else
+                            delete message.value;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType === 2) {
+                            if (!(message.buckets && message.buckets.length))
+                                message.buckets = [];
+                            reader.uint64s(message.buckets);
+                            continue;
+                        }
+                        if (wireType !== 0)
+                            break;
+                        if (!(message.buckets && message.buckets.length))
+                            message.buckets = [];
+                        message.buckets.push(reader.uint64());
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return MetricSample;
+    })();
+
+    quorumlite.MetricLabel = (function() {
+
+        const MetricLabel = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        MetricLabel.prototype.name = "";
+        MetricLabel.prototype.value = "";
+
+        MetricLabel.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(10).string(message.name);
+            if (message.value != null && $Object.hasOwnProperty.call(message, "value") && message.value !== "")
+                writer.uint32(18).string(message.value);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        MetricLabel.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.MetricLabel();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.value = value;
+                        else
+                            delete message.value;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return MetricLabel;
+    })();
+
+    quorumlite.SlowStatement = (function() {
+
+        const SlowStatement = function (properties) {
+            this.plan = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        SlowStatement.prototype.database = "";
+        SlowStatement.prototype.sql = "";
+        SlowStatement.prototype.plan = $util.emptyArray;
+        SlowStatement.prototype.count = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SlowStatement.prototype.totalMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SlowStatement.prototype.maxMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SlowStatement.prototype.lastAtMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+        SlowStatement.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.database != null && $Object.hasOwnProperty.call(message, "database") && message.database !== "")
+                writer.uint32(10).string(message.database);
+            if (message.sql != null && $Object.hasOwnProperty.call(message, "sql") && message.sql !== "")
+                writer.uint32(18).string(message.sql);
+            if (message.plan != null && message.plan.length)
+                for (let i = 0; i < message.plan.length; ++i)
+                    writer.uint32(26).string(message.plan[i]);
+            if (message.count != null && $Object.hasOwnProperty.call(message, "count") && (typeof message.count === "object" ? message.count.low || message.count.high : message.count !== 0))
+                writer.uint32(32).uint64(message.count);
+            if (message.totalMs != null && $Object.hasOwnProperty.call(message, "totalMs") && (typeof message.totalMs === "object" ? message.totalMs.low || message.totalMs.high : message.totalMs !== 0))
+                writer.uint32(40).uint64(message.totalMs);
+            if (message.maxMs != null && $Object.hasOwnProperty.call(message, "maxMs") && (typeof message.maxMs === "object" ? message.maxMs.low || message.maxMs.high : message.maxMs !== 0))
+                writer.uint32(48).uint64(message.maxMs);
+            if (message.lastAtMs != null && $Object.hasOwnProperty.call(message, "lastAtMs") && (typeof message.lastAtMs === "object" ? message.lastAtMs.low || message.lastAtMs.high : message.lastAtMs !== 0))
+                writer.uint32(56).uint64(message.lastAtMs);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        SlowStatement.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.SlowStatement();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.database = value;
+                        else
+                            delete message.database;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.sql = value;
+                        else
+                            delete message.sql;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.plan && message.plan.length))
+                            message.plan = [];
+                        message.plan.push(reader.stringVerify());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.count = value;
+                        else
+                            delete message.count;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.totalMs = value;
+                        else
+                            delete message.totalMs;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.maxMs = value;
+                        else
+                            delete message.maxMs;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.lastAtMs = value;
+                        else
+                            delete message.lastAtMs;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return SlowStatement;
     })();
 
     quorumlite.EntryPayload = (function() {
