@@ -11,6 +11,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'host',
     'offline',
     'startup',
+    'keys',
     'formation',
     'server',
     'server/quotas',

@@ -10,6 +10,7 @@ import {
   type NodeEvent,
   type NodeHealth,
   type NodeOptions,
+  type NodeKeyFiles,
 } from '@quorumlite/node'
 import type { Engine, PageStore, WebAssemblyMemory } from '@quorumlite/sqlite'
 import {
@@ -70,6 +71,8 @@ interface Machine {
   host?: string
   /** The content of its file of secrets; by default `key`. */
   secretFile?: string
+  /** For rotations of its key. Without them, `peerId` is only a name. */
+  keyFiles?: NodeKeyFiles
   /** As its last process has reported it. */
   health?: NodeHealth
   readonly disk: SimulatedDisk
@@ -236,6 +239,7 @@ export class InlineCluster {
         return Promise.resolve(transport)
       },
       resolveAddress: async (name: string) => this.network.resolve(name),
+      ...(machine.keyFiles && { keyFiles: () => machine.keyFiles! }),
       readFreeBytes: () => Promise.resolve(machine.disk.freeBytes),
       loadKey: () => {
         const load = (): Promise<Uint8Array[]> => loadSecrets(machine.secretFile ?? this.key)

@@ -2,7 +2,7 @@
 
 import type { AbstractLevel } from 'abstract-level'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
-import type { Member, Timeline } from '@quorumlite/wire'
+import type { Member, Timeline, KeySuccession } from '@quorumlite/wire'
 
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
@@ -49,6 +49,12 @@ export interface NodeIdentity {
   readonly clusterId: string
   readonly timeline?: Timeline
   readonly peerId: string
+  /** The option `keyGeneration` when the key of `peerId` was created. Absent: 1. */
+  readonly keyGeneration?: number
+  /** The rotations that have led to that key, the oldest first. */
+  readonly keySuccessions?: readonly KeySuccession[]
+  /** The highest cluster version that this node has applied, if that is above the founding one. */
+  readonly clusterVersion?: number
   readonly members: readonly KnownMember[]
   /** The first members of the cluster, if this node is one of them. */
   readonly founders?: readonly Member[]

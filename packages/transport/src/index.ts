@@ -17,6 +17,7 @@ export {
 export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './handshake/relay.ts'
 export { ScramKeys, tokenIdOf } from './handshake/scram.ts'
 export { type KeySource, looksLikeKey } from './keys/generated-key.ts'
+export { isValidSuccession, signSuccession } from './keys/key-succession.ts'
 export { generateToken, loadToken } from './keys/token.ts'
 export {
   addSecret,
@@ -39,6 +40,7 @@ export {
   CLIENT_PROTOCOL,
   type Dialer,
   DISCOVERY_PROTOCOL,
+  NODE_KEYS_PROTOCOL,
   type OpenOptions,
   RAFT_PROTOCOL,
   RELAY_PROTOCOL,

@@ -7402,6 +7402,138 @@ export namespace quorumlite {
     }
 
     /**
+     * Properties of a KeyHistory.
+     * @deprecated Use quorumlite.KeyHistory.$Properties instead.
+     */
+    interface IKeyHistory extends quorumlite.KeyHistory.$Properties {
+    }
+
+    /** Represents a KeyHistory. */
+    class KeyHistory {
+
+        /**
+         * Constructs a new KeyHistory.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.KeyHistory.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** KeyHistory nodeId. */
+        nodeId: number;
+
+        /** KeyHistory successions. */
+        successions: quorumlite.KeySuccession.$Properties[];
+
+        /**
+         * Encodes the specified KeyHistory message. Does not implicitly {@link quorumlite.KeyHistory.verify|verify} messages.
+         * @param message KeyHistory message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.KeyHistory.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a KeyHistory message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.KeyHistory & quorumlite.KeyHistory.$Shape} KeyHistory
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.KeyHistory & quorumlite.KeyHistory.$Shape;
+    }
+
+    namespace KeyHistory {
+
+        /** Properties of a KeyHistory. */
+        interface $Properties {
+
+            /** KeyHistory nodeId */
+            nodeId?: (number|null|undefined);
+
+            /** KeyHistory successions */
+            successions?: (readonly quorumlite.KeySuccession.$Properties[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a KeyHistory. */
+        type $Shape = quorumlite.KeyHistory.$Properties;
+    }
+
+    /**
+     * Properties of a KeySuccession.
+     * @deprecated Use quorumlite.KeySuccession.$Properties instead.
+     */
+    interface IKeySuccession extends quorumlite.KeySuccession.$Properties {
+    }
+
+    /** Represents a KeySuccession. */
+    class KeySuccession {
+
+        /**
+         * Constructs a new KeySuccession.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.KeySuccession.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** KeySuccession from. */
+        from: string;
+
+        /** KeySuccession to. */
+        to: string;
+
+        /** KeySuccession signature. */
+        signature: string;
+
+        /**
+         * Encodes the specified KeySuccession message. Does not implicitly {@link quorumlite.KeySuccession.verify|verify} messages.
+         * @param message KeySuccession message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.KeySuccession.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a KeySuccession message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.KeySuccession & quorumlite.KeySuccession.$Shape} KeySuccession
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.KeySuccession & quorumlite.KeySuccession.$Shape;
+    }
+
+    namespace KeySuccession {
+
+        /** Properties of a KeySuccession. */
+        interface $Properties {
+
+            /** KeySuccession from */
+            from?: (string|null|undefined);
+
+            /** KeySuccession to */
+            to?: (string|null|undefined);
+
+            /** KeySuccession signature */
+            signature?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a KeySuccession. */
+        type $Shape = quorumlite.KeySuccession.$Properties;
+    }
+
+    /**
      * Properties of a SnapshotFrame.
      * @deprecated Use quorumlite.SnapshotFrame.$Properties instead.
      */

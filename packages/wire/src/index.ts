@@ -3,6 +3,7 @@
 export type * from './messages/client-request.ts'
 export type * from './messages/client-response.ts'
 export type * from './messages/handshake-frame.ts'
+export type * from './messages/keys.ts'
 export type * from './messages/log-entry.ts'
 export type * from './messages/node-description.ts'
 export type * from './messages/node-status.ts'
@@ -24,6 +25,7 @@ export {
   MAC_BYTES,
   NONCE_BYTES,
 } from './codecs/handshake-codec.ts'
+export { decodeKeyHistory, encodeKeyHistory } from './codecs/keys-codec.ts'
 export {
   decodeRaftFrame,
   encodeRaftFrame,

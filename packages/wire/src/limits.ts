@@ -93,6 +93,9 @@ export const MEMBERS_MAX = 64
 /** Cluster secrets that one side has at the same time. A rotation needs two. */
 export const SECRETS_MAX = 4
 
+/** Rotations of its key that a node can prove to a member that has missed them. */
+export const KEY_SUCCESSIONS_MAX = 64
+
 const RAFT_FRAME_MAX =
   RAFT_FRAME_BYTES + MESSAGE_BYTES_MAX + ENTRY_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX
 

@@ -106,7 +106,7 @@ async function sendSnapshotStreams(
 ): Promise<void> {
   await using transport = cluster.network.createTransport(localPeer, { listen: false })
   const leader = replicaOf(cluster, await cluster.awaitLeader())
-  const side = { clusterId: leader.state.clusterId, nodeId: leader.nodeId, storageId: '' }
+  const side = { clusterId: leader.state.clusterId, nodeId: UNKNOWN_NODE, storageId: '' }
   const credential = { role: 'member', key: cluster.key }
   const send = async (i: number): Promise<void> => {
     const channel = await transport.open(address(cluster.machines[i]!.peerId), SNAPSHOT_PROTOCOL)

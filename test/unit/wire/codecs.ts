@@ -29,9 +29,20 @@ const nodeDescription: Arbitrary<wire.NodeDescription> = fc.record({
   foundingVersion: fc.integer({ min: 1 }),
 })
 
+const succession = fc.record({
+  from: arbitrary.text,
+  to: arbitrary.text,
+  signature: arbitrary.text,
+})
+const keyHistory: Arbitrary<wire.KeyHistory> = fc.record({
+  nodeId: arbitrary.natural,
+  successions: fc.array(succession, { maxLength: 5 }),
+})
+
 export const CODECS: readonly Codec[] = [
   codec('RaftFrame', arbitrary.raftFrame, wire.encodeRaftFrame, wire.decodeRaftFrame),
   codec('EntryPayload', arbitrary.entryPayload, wire.encodeEntryPayload, wire.decodeEntryPayload),
+  codec('KeyHistory', keyHistory, wire.encodeKeyHistory, wire.decodeKeyHistory),
   codec('MemberChange', memberChange, wire.encodeMemberChange, wire.decodeMemberChange),
   codec('NodeDescription', nodeDescription, wire.encodeNodeDescription, wire.decodeNodeDescription),
   codec(

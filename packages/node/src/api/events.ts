@@ -22,6 +22,7 @@ export type NodeEvent =
   | SnapshotFailedEvent
   | AddressProblemEvent
   | SecretsEvent
+  | KeyRotationEvent
 
 /** The level at which each kind of event is logged. */
 export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
@@ -43,6 +44,8 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   addressProblem: 'warn',
   secretsChanged: 'info',
   secretsUnreadable: 'warn',
+  keyRotated: 'info',
+  keyNotRotated: 'warn',
 }
 
 export interface LeaderChangedEvent {
@@ -147,6 +150,14 @@ export interface SecretsEvent {
   readonly message: string
   /** Of the secrets that the node has now. */
   readonly fingerprints: readonly string[]
+}
+
+/** The node was started with a higher `keyGeneration`. It cannot rotate its key while nodes of cluster version 1 are members. */
+export interface KeyRotationEvent {
+  readonly kind: 'keyRotated' | 'keyNotRotated'
+  readonly message: string
+  /** Of the key that the node has now. */
+  readonly peerId: string
 }
 
 export type RepairSource = 'disk' | 'memory' | 'peer'

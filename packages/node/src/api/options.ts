@@ -38,8 +38,13 @@ export interface NodeOptions extends AddressOptions {
   readonly role?: 'voter' | 'learner'
   /** Shown in `status`. Default: the host name. */
   readonly name?: string
-  /** The cluster secret from `quorumlite secret`, or its file. Default: `cluster.secret` in the data directory, created at bootstrap. */
+  /**
+   * The cluster secret from `quorumlite secret`, or its file, which is read again every second. During a rotation: several, separated
+   * by white space. Default: `cluster.secret` in the data directory, created at bootstrap.
+   */
   readonly secret?: Uint8Array | string | { readonly file: string }
+  /** The node replaces its key when it starts with a higher number than before. It keeps its id, data and vote. Default: 1. */
+  readonly keyGeneration?: number
   /** `inline` runs everything in the calling thread, for tests. */
   readonly threads?: 'workers' | 'inline'
   /**
@@ -77,6 +82,7 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly role: 'voter' | 'learner'
   readonly name: string
   readonly secret: Uint8Array | string | { readonly file: string } | undefined
+  readonly keyGeneration: number
   readonly readerThreads: number
   readonly timing: RaftTiming
   readonly limits: NodeLimits
@@ -87,6 +93,8 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
 
 /** The file in the data directory that holds the secret, unless the option `secret` is given. */
 export const SECRET_FILE = 'cluster.secret'
+
+export const FIRST_KEY_GENERATION = 1
 
 export const READER_THREADS_MAX = 16
 
@@ -104,12 +112,17 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
   if (!Number.isInteger(readerThreads) || readerThreads < 0 || readerThreads > READER_THREADS_MAX) {
     throw invalidOption('readerThreads', `must be an integer from 0 to ${READER_THREADS_MAX}`)
   }
+  const { keyGeneration = FIRST_KEY_GENERATION } = options
+  if (!Number.isSafeInteger(keyGeneration) || keyGeneration < FIRST_KEY_GENERATION) {
+    throw invalidOption('keyGeneration', 'must be a positive integer')
+  }
   return {
     dataDir: options.dataDir,
     ...resolveAddressOptions(options),
     role: options.role ?? 'voter',
     name: options.name ?? hostname,
     secret: options.secret,
+    keyGeneration,
     readerThreads,
     timing,
     limits: resolveNodeLimits({

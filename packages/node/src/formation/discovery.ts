@@ -7,6 +7,7 @@ import {
   withPeer,
   type Channel,
   type HandshakeResult,
+  hasPeer,
 } from '@quorumlite/transport'
 import {
   decodeNodeDescription,
@@ -81,7 +82,9 @@ export class Discovery {
     const own = this.#own
     const chosen = own && advertise.length === 0 ? [own.address] : advertise
     const addresses =
-      chosen.length > 0 ? chosen.map((each) => withPeer(each, peerId)) : preferExternal(listening)
+      chosen.length > 0
+        ? chosen.map((each) => withPeer(withoutPeer(each), peerId))
+        : preferExternal(listening)
     const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
     const { storageId } = this.#storage
     return { peerId, storageId, addresses, name, entry, staysLearner: role === 'learner' }
@@ -153,7 +156,7 @@ export class Discovery {
     const { address, resolved } = endpoint
     const found = (node: NodeDescription): FoundNode => ({
       ...node,
-      address: withPeer(address, node.self.peerId),
+      address: withPeer(withoutPeer(address), node.self.peerId),
     })
     // Behind NAT, a node may not reach itself at its advertised address.
     if (!this.#options.advertise.includes(address)) {
@@ -161,6 +164,14 @@ export class Discovery {
         const call = { address: resolved, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
         return found(decodeNodeDescription(await callPeer(this.#caller, call)))
       } catch (cause) {
+        // A listed peer id is outdated after a rotation. A member has the keys of the others in its table.
+        if (
+          this.#storage.identity &&
+          hasPeer(resolved) &&
+          (cause as QuorumliteError).code === 'WRONG_PEER'
+        ) {
+          return this.#ask({ ...endpoint, resolved: withoutPeer(resolved) })
+        }
         if (!(cause instanceof SelfDialError)) return toCallFailure(address, cause)
       }
     }

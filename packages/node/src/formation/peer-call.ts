@@ -73,7 +73,8 @@ export function pause(clock: Clock, ms: number): Promise<void> {
   })
 }
 
-function receiveFrame(channel: Channel, clock: Clock): Promise<Uint8Array> {
+/** @throws QuorumliteError TIMEOUT, UNAVAILABLE */
+export function receiveFrame(channel: Channel, clock: Clock): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(ANSWER_TIMEOUT_MS, () =>
       reject(new QuorumliteError('TIMEOUT', 'no answer in time')),

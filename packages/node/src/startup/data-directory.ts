@@ -1,17 +1,46 @@
 import { existsSync } from 'node:fs'
+import { rename } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
-import { createSecretFile, openSecretRing, type SecretRing } from '@quorumlite/transport'
+import {
+  createSecretFile,
+  openSecretRing,
+  type SecretRing,
+  loadOrCreateIdentity,
+} from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { SECRET_FILE, type ResolvedNodeOptions } from '../api/options.ts'
+import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 
 // Files in the data directory of a node.
 export const STORAGE_DIRECTORY = 'storage'
 export const KEY_FILE = 'node.key'
+const NEXT_KEY_FILE = 'node.key.next'
 
 /** Creates the directory if necessary. Opens and locks the storage in it. */
 export function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
   return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY) })
+}
+
+export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {
+  const current = joinPath(dataDir, KEY_FILE)
+  const next = joinPath(dataDir, NEXT_KEY_FILE)
+  return {
+    current: () => loadOrCreateIdentity(current),
+    next: () => loadOrCreateIdentity(next),
+    // Not synced: if a power failure undoes it, the next start repeats it.
+    advance: () =>
+      rename(next, current).catch((cause: Error) => {
+        throw new QuorumliteError(
+          'INVALID_ARGUMENT',
+          `cannot replace ${current}: ${cause.message}`,
+          {
+            cause,
+            hint: `Move ${next} there: it has the new key of this node.`,
+          },
+        )
+      }),
+  }
 }
 
 /** Loads the cluster secret from the options or from its file. The first node of a cluster creates it. */

@@ -1,9 +1,10 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
 import { decodeReplicatedState, QuorumliteError, timelineOf } from '@quorumlite/wire'
-import type { ResolvedNodeOptions } from '../api/options.ts'
+import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
 import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
+import { storedClusterVersion } from '../keys/key-rotation.ts'
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { KEY_FILE } from './data-directory.ts'
@@ -48,10 +49,11 @@ export function assertCanStart(
 /** Returns the identity in the data directory. An empty directory gets one: this node founds or joins a cluster. */
 export async function establishIdentity(
   formation: FormationOptions,
-  bootstrap: boolean,
+  { bootstrap, keyGeneration }: ResolvedNodeOptions,
 ): Promise<NodeIdentity> {
   const { storage, caller } = formation
   const { peerId } = caller.transport
+  const isNew = !storage.identity
   const identity = storage.identity ?? (await (bootstrap ? foundAlone : formCluster)(formation))
   if (identity.peerId !== peerId) {
     throw new QuorumliteError(
@@ -60,6 +62,9 @@ export async function establishIdentity(
       { hint: `Put the key file ${KEY_FILE} of this node back.` },
     )
   }
+  // Otherwise the next start would rotate a key that is new.
+  if (isNew && keyGeneration > FIRST_KEY_GENERATION)
+    await storage.writeIdentity({ ...identity, keyGeneration })
   await ensureFirstCheckpoint(storage, identity)
   return identity
 }
@@ -72,14 +77,20 @@ export function toHandshakeSide(
   return { clusterId: new Uint8Array(Buffer.from(clusterId, 'hex')), nodeId, storageId, timeline }
 }
 
-/** Stores the members, so that this node can dial them before it has replayed the log. */
-export async function storeMembers(storage: NodeStorage, { members }: StateMachine): Promise<void> {
+/** Stores the members and the cluster version, which this node needs before it has replayed the log. */
+export async function storeMembers(
+  storage: NodeStorage,
+  { members, clusterVersion }: StateMachine,
+): Promise<void> {
   const { identity } = storage
   const list = members.all()
   if (!identity || list.length === 0) return
-  if (JSON.stringify(identity.members) === JSON.stringify(list)) return
+  const isRaised = clusterVersion > storedClusterVersion(identity)
+  if (!isRaised && JSON.stringify(identity.members) === JSON.stringify(list)) return
   // A failed write fails the storage, and the next tick of the replica ends the node.
-  await storage.writeIdentity({ ...identity, members: list }).catch(() => undefined)
+  await storage
+    .writeIdentity({ ...identity, members: list, ...(isRaised && { clusterVersion }) })
+    .catch(() => undefined)
 }
 
 /** Replaces port 0 by the port that was chosen at an earlier start, where other nodes and clients expect this node. */

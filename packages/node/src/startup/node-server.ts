@@ -6,6 +6,9 @@ import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
+import { announceKeys } from '../keys/key-announcement.ts'
+import { rotateNodeKey, storedClusterVersion } from '../keys/key-rotation.ts'
+import { reloadSecrets } from '../keys/secret-reload.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
 import { MetricRegistry } from '../monitoring/metrics.ts'
 import { measureReports } from '../monitoring/report-metrics.ts'
@@ -22,7 +25,6 @@ import {
   withRecordedPort,
 } from './node-identity.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
-import { reloadSecrets } from './secret-reload.ts'
 
 export interface NodeServerEvents {
   /** The node has failed and answers no more requests. Called at most once. */
@@ -72,6 +74,11 @@ export class NodeServer implements AsyncDisposable {
       await adoptTimeline(storage)
       assertCanStart(options, storage)
       const key = await platform.loadKey(options)
+      const keyFiles = platform.keyFiles?.(options)
+      if (keyFiles)
+        await rotateNodeKey(storage, keyFiles, options.keyGeneration, (event) =>
+          events.onEvent?.(event),
+        )
       const listen = withRecordedPort(options.listen, storage)
       transport = await platform.openTransport({ ...options, listen }).catch((cause: unknown) => {
         if (listen.join() === options.listen.join()) throw cause
@@ -96,7 +103,7 @@ export class NodeServer implements AsyncDisposable {
     events: NodeServerEvents,
   ): Promise<NodeServer> {
     const { options, platform, clock, storage, transport, key } = resources
-    const { size, bootstrap } = options
+    const { size } = options
     const { signal, onHealth, onEvent = () => undefined } = events
     const caller = { transport, clock, random: platform.random, key }
     const discovery = new Discovery(caller, storage, options, platform.resolveAddress)
@@ -104,13 +111,15 @@ export class NodeServer implements AsyncDisposable {
     const onWaiting = (reason: string): void =>
       onHealth?.({ live: true, ready: false, leader: false, reason })
     const formation = { caller, discovery, storage, size, signal, onWaiting }
-    const identity = await establishIdentity(formation, bootstrap)
+    const identity = await establishIdentity(formation, options)
     onWaiting('the node is loading its data')
     const { clusterVersionMax } = options.limits
     const self = { ...toHandshakeSide(storage, identity), clusterVersionMax }
     const network = new PeerNetwork({ ...caller, self })
     // The log may not have them yet.
     for (const member of identity.members) network.locate(member)
+    const { nodeId, keySuccessions: successions = [] } = identity
+    await announceKeys(caller, network, { nodeId, successions })
     let replica: Replica | undefined
     try {
       replica = await openReplica({
@@ -180,6 +189,7 @@ function replicaOptions(
   'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'onFailure'
 > {
   const { random, compression, openReader, readFreeBytes, readProcessMemory } = platform
+  let storedVersion = storedClusterVersion(storage.identity!)
   return {
     storage: storage.group(FIRST_GROUP),
     clock,
@@ -195,7 +205,12 @@ function replicaOptions(
     readProcessMemory,
     storageFailure: () => storage.failed,
     onProgress,
-    onApplied: (state) => onApplied?.(state),
+    onApplied: (state) => {
+      onApplied?.(state)
+      if (state.clusterVersion <= storedVersion) return
+      storedVersion = state.clusterVersion
+      void storeMembers(storage, state)
+    },
     onMembersChanged: (state) => void storeMembers(storage, state),
     onEvent: (event) => onEvent?.(event),
     onHealth: (health) => onHealth?.(health),

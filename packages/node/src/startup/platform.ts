@@ -16,13 +16,15 @@ import {
   resolveAddress,
   type Transport,
   type SecretRing,
+  withoutPeer,
 } from '@quorumlite/transport'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolveAddress } from '../formation/discovery.ts'
+import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
-import { KEY_FILE, loadClusterSecret, openNodeStorage } from './data-directory.ts'
+import { KEY_FILE, loadClusterSecret, openNodeStorage, nodeKeyFiles } from './data-directory.ts'
 
 /** Clock, disk and network of a node. Simulations provide their own. */
 export interface Platform {
@@ -34,6 +36,8 @@ export interface Platform {
   /** Absent if this thread shares no memory with the SQL worker. */
   readonly openReader?: OpenReader
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
+  /** Absent if the transport has no key. */
+  readonly keyFiles?: (options: ResolvedNodeOptions) => NodeKeyFiles
   readonly resolveAddress: ResolveAddress
   /** Loads the cluster secret. */
   readonly loadKey: (options: ResolvedNodeOptions) => Promise<SecretRing>
@@ -64,10 +68,11 @@ export const systemPlatform: Platform = {
     openLibp2pTransport({
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),
       listen: (await Promise.all(listen.map(resolveAddress))).flat(),
-      announce: advertise,
+      announce: advertise.map(withoutPeer),
       strangerLimits: STRANGER_LIMITS,
     }),
   resolveAddress,
+  keyFiles: nodeKeyFiles,
   loadKey: loadClusterSecret,
   readFreeBytes: async ({ dataDir }) => {
     const { bavail, bsize } = await statfs(dataDir)

@@ -80,7 +80,7 @@ export class MembershipChanges {
   }
 
   /**
-   * Adds a node with an empty directory as a learner, or updates name, entry and addresses of a member. A repeated request returns
+   * Adds a node with an empty directory as a learner, or updates key, name, entry and addresses of a member. A repeated request returns
    * the same id.
    */
   async join(applicant: Applicant): Promise<Member> {
@@ -93,11 +93,21 @@ export class MembershipChanges {
       const outdated = refuseOutdatedNode(state.clusterVersion, protocol)
       if (outdated) throw outdated
       const { members } = state
-      const known = members.all().find((member) => isSameNode(member, applicant))
+      const known = members
+        .all()
+        .find((member) =>
+          isSameNode({ ...member, peerId: network.currentKeyOf(member) }, applicant),
+        )
       if (known) {
         if (isUpToDate(known, applicant)) return known
         // The role stays: the options of a restarted node do not undo a later promotion or demotion.
-        const moved = { ...known, name: applicant.name, entry: applicant.entry, addresses }
+        const moved = {
+          ...known,
+          peerId: applicant.peerId,
+          name: applicant.name,
+          entry: applicant.entry,
+          addresses,
+        }
         await this.#put(ConfChangeType.update, moved)
         return moved
       }

@@ -16,8 +16,9 @@ import {
   type SecretRing,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
-import { PROTOCOL_VERSION, QuorumliteError } from '@quorumlite/wire'
+import { PROTOCOL_VERSION, QuorumliteError, type KeyHistory } from '@quorumlite/wire'
 import { MemberTable, type Applicant } from '../state-machine/member-table.ts'
+import { RotatedKeys } from './rotated-keys.ts'
 
 export interface PeerNetworkOptions {
   readonly transport: Transport
@@ -35,6 +36,10 @@ export class PeerNetwork {
   #members = new MemberTable()
   /** Where members were seen last. The table may lack them or have old addresses: it changes only while there is a leader. */
   readonly #located = new Map<number, Peer>()
+  readonly #rotated = new RotatedKeys()
+  /** Open streams to and from members, with their node ids. */
+  readonly #streams = new Map<Channel, number>()
+  readonly #wrongPeerListeners: ((peer: Peer) => void)[] = []
   /** Undefined before `connect`: recovery replays the log without peers. */
   #connections: PeerConnections | undefined
   #isClosed = false
@@ -56,7 +61,14 @@ export class PeerNetwork {
     const connections = await createPeerConnections({
       ...this.#options,
       isRemoved: (nodeId) => this.#members.isRemoved(nodeId),
-      events,
+      events: {
+        ...events,
+        onRefused: (nodeId, error) => {
+          const peer = error.code === 'WRONG_PEER' && this.#peer(nodeId)
+          if (peer) for (const listener of this.#wrongPeerListeners) listener(peer)
+          events.onRefused?.(nodeId, error)
+        },
+      },
     })
     if (this.#isClosed) return connections.close()
     this.#connections = connections
@@ -71,6 +83,28 @@ export class PeerNetwork {
       if (isRecorded || members.isRemoved(nodeId)) this.#located.delete(nodeId)
     }
     this.#connections?.setPeers(this.peers)
+    for (const [channel, nodeId] of this.#streams) {
+      const error = this.#checkKey(nodeId, channel)
+      if (error) channel.abort(error)
+    }
+  }
+
+  /** Calls `listener` when a dial of a member fails because one side has another key than the other expects. */
+  onWrongPeer(listener: (peer: Peer) => void): void {
+    this.#wrongPeerListeners.push(listener)
+  }
+
+  /** Accepts the new key of a member instead of its old one, if that has signed it. */
+  learnKeys({ nodeId, successions }: KeyHistory): void {
+    const peer = this.#peer(nodeId)
+    if (peer && this.#rotated.learn(peer, successions)) this.setMembers(this.#members)
+  }
+
+  /** The peer id that a member has now, which its record may not have yet. */
+  currentKeyOf(member: Peer): string {
+    return member.nodeId === this.#options.self.nodeId
+      ? this.peerId
+      : this.#rotated.update(member).peerId
   }
 
   /** Dials a member at these addresses before its recorded ones. */
@@ -88,7 +122,25 @@ export class PeerNetwork {
       peers.set(member.nodeId, { ...member, addresses })
     }
     peers.delete(this.#options.self.nodeId)
-    return [...peers.values()]
+    return [...peers.values()].map((peer) => this.#rotated.update(peer))
+  }
+
+  #peer(nodeId: number): Peer | undefined {
+    return this.peers.find((peer) => peer.nodeId === nodeId)
+  }
+
+  #checkKey(nodeId: number, { remotePeer }: Channel): QuorumliteError | undefined {
+    const expected = nodeId === this.#options.self.nodeId ? this.peerId : this.#peer(nodeId)?.peerId
+    if (expected === undefined || expected === remotePeer) return undefined
+    return new QuorumliteError('WRONG_PEER', `${remotePeer} is not the key of node ${nodeId}`)
+  }
+
+  /** Returns an error if the other end claims to be a member whose key it lacks. Otherwise the stream ends when that key is retired. */
+  #bindToKey(nodeId: number, channel: Channel): QuorumliteError | undefined {
+    if (nodeId === 0) return undefined
+    this.#streams.set(channel, nodeId)
+    void channel.closed.then(() => this.#streams.delete(channel))
+    return this.#checkKey(nodeId, channel)
   }
 
   /**
@@ -145,7 +197,7 @@ export class PeerNetwork {
 
   /** Opens a stream to a member, and proves the cluster secret on it. */
   async openStream(nodeId: number, protocol: string): Promise<Channel> {
-    const address = this.peers.find((peer) => peer.nodeId === nodeId)?.addresses[0]
+    const address = this.#peer(nodeId)?.addresses[0]
     if (!address) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} has no address`)
     // A machine that has lost its storage but not its key answers as another node.
     const { channel } = await this.#open(address, protocol, (remote) => remote.nodeId === nodeId)
@@ -168,7 +220,7 @@ export class PeerNetwork {
       credential,
       admit: ({ remote }) =>
         isExpected(remote)
-          ? undefined
+          ? this.#bindToKey(remote.nodeId, channel)
           : new QuorumliteError('WRONG_PEER', `another node answers at ${address}`),
     })
     return { channel, version }
@@ -188,7 +240,7 @@ export class PeerNetwork {
         if (remote.nodeId > 0 && this.#members.isRemoved(remote.nodeId)) {
           return new QuorumliteError('REMOVED', `node ${remote.nodeId} was removed`)
         }
-        return undefined
+        return this.#bindToKey(remote.nodeId, channel)
       },
     })
   }

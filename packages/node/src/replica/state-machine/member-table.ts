@@ -63,8 +63,10 @@ export function isSameNode(a: Applicant, b: Applicant): boolean {
   return a.peerId === b.peerId && a.storageId === b.storageId
 }
 
-/** Whether the record of a member has the name, entry and addresses that its node has now. */
-export function isUpToDate(member: Member, { name, entry, addresses }: Applicant): boolean {
+/** Whether the record of a member has the key, name, entry and addresses that its node has now. */
+export function isUpToDate(member: Member, { peerId, name, entry, addresses }: Applicant): boolean {
   const hasSameAddresses = member.addresses.toSorted().join() === addresses.toSorted().join()
-  return hasSameAddresses && member.name === name && member.entry === entry
+  return (
+    hasSameAddresses && member.peerId === peerId && member.name === name && member.entry === entry
+  )
 }

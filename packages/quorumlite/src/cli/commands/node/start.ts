@@ -24,6 +24,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       --role ROLE          voter (default; a learner until it has caught up), or learner
   -n, --name NAME          shown in status (default: the host's name)
   -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
+      --key-generation N   the node replaces its key when N is higher than at its earlier starts (default: 1)
       --checkpoint-mib N   log size that starts a checkpoint (default: 16); a restart replays about that much at most
       --memory-mib N       memory for all databases (default: 4096); they can grow to 7/8 of it. Must be the same on all nodes
       --evict-idle-seconds N  unused databases are evicted from memory after this time (default: 60; 0: never)
@@ -46,6 +47,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     role: { type: 'string' },
     name: { type: 'string', short: 'n' },
     secret: { type: 'string', short: 's' },
+    'key-generation': { type: 'string' },
     'checkpoint-mib': { type: 'string' },
     'evict-idle-seconds': { type: 'string' },
     'disk-reserve-mib': { type: 'string' },
@@ -79,6 +81,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       ...(listen.length > 0 && { listen }),
       ...(secret !== undefined && { secret: { file: secret } }),
       ...(name !== undefined && { name }),
+      keyGeneration: count(options, 'key-generation', 1, 'start'),
       limits: toLimits(options),
       onProgress: ({ pages, pagesTotal }) =>
         io.progress?.(`loading: ${pages} of ${pagesTotal} pages`),

@@ -1,0 +1,60 @@
+// Replaces the key of a member while it starts, in three durable steps:
+//
+// 1. The new key is created beside the old one.
+// 2. The identity in the storage gets its peer id, and the signature of the old key.
+// 3. The new key overwrites the old one.
+//
+// Step 2 decides: after a crash before it the node still has its old key, and after it the next start makes step 3.
+
+import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
+import { signSuccession, type Identity } from '@quorumlite/transport'
+import { FIRST_CLUSTER_VERSION, KEY_SUCCESSIONS_MAX } from '@quorumlite/wire'
+import type { NodeEventListener } from '../api/events.ts'
+import { FIRST_KEY_GENERATION } from '../api/options.ts'
+
+/** The private keys of a node. */
+export interface NodeKeyFiles {
+  current(): Promise<Identity>
+  /** Created, durably, if it does not exist. */
+  next(): Promise<Identity>
+  /** Makes the next key the current one, atomically. */
+  advance(): Promise<void>
+}
+
+/** Rotates the key if `generation` is above that of the current one, and completes an interrupted rotation. */
+export async function rotateNodeKey(
+  storage: NodeStorage,
+  files: NodeKeyFiles,
+  generation: number,
+  onEvent: NodeEventListener,
+): Promise<void> {
+  const { identity } = storage
+  if (!identity) return
+  const { peerId, keyGeneration = FIRST_KEY_GENERATION, keySuccessions = [] } = identity
+  const holds = async (file: Promise<Identity>): Promise<boolean> => (await file).peerId === peerId
+  if (keySuccessions.length > 0 && !(await holds(files.current())) && (await holds(files.next()))) {
+    await files.advance()
+  }
+  // The start reports a wrong key file.
+  if (generation <= keyGeneration || !(await holds(files.current()))) return
+  if (storedClusterVersion(identity) === FIRST_CLUSTER_VERSION) {
+    const message =
+      'this node keeps its key, because a rotation needs cluster version 2: upgrade all nodes, then restart this one'
+    return onEvent({ kind: 'keyNotRotated', message, peerId })
+  }
+  const succession = signSuccession(await files.current(), (await files.next()).peerId)
+  await storage.writeIdentity({
+    ...identity,
+    peerId: succession.to,
+    keyGeneration: generation,
+    keySuccessions: [...keySuccessions, succession].slice(-KEY_SUCCESSIONS_MAX),
+  })
+  await files.advance()
+  const message = `this node has replaced its key ${peerId} by ${succession.to}`
+  onEvent({ kind: 'keyRotated', message, peerId: succession.to })
+}
+
+/** The cluster version that this node knows before it has replayed its log. */
+export function storedClusterVersion({ clusterVersion, foundingVersion }: NodeIdentity): number {
+  return clusterVersion ?? foundingVersion ?? FIRST_CLUSTER_VERSION
+}

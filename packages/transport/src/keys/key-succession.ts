@@ -1,0 +1,38 @@
+// A node that replaces its key signs the new peer id with the old key. Members that know the old one can then accept the new one
+// without a leader.
+
+import { createPrivateKey, createPublicKey, sign, verify, type KeyObject } from 'node:crypto'
+import type { KeySuccession } from '@quorumlite/wire'
+import type { Identity } from '../libp2p/identity.ts'
+
+const KEY_BYTES = 32
+const ED25519 = { kty: 'OKP', crv: 'Ed25519' }
+const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
+const ED25519_PEER_ID = new RegExp(`^12D3KooW[${BASE58}]{44}$`)
+
+export function signSuccession({ peerId: from, privateKey }: Identity, to: string): KeySuccession {
+  // libp2p's encoding ends with the seed and the public key.
+  const pair = Buffer.from(privateKey.subarray(-2 * KEY_BYTES))
+  const d = pair.toString('base64url', 0, KEY_BYTES)
+  const x = pair.toString('base64url', KEY_BYTES)
+  const key = createPrivateKey({ format: 'jwk', key: { ...ED25519, d, x } })
+  return { from, to, signature: sign(null, statementOf(from, to), key).toString('base64url') }
+}
+
+export function isValidSuccession({ from, to, signature }: KeySuccession): boolean {
+  if (!ED25519_PEER_ID.test(from) || !ED25519_PEER_ID.test(to)) return false
+  return verify(null, statementOf(from, to), publicKeyOf(from), Buffer.from(signature, 'base64url'))
+}
+
+/** The prefix differs from that of Noise, which signs with the same key. */
+function statementOf(from: string, to: string): Uint8Array {
+  return Buffer.from(`quorumlite key succession ${from} ${to}`)
+}
+
+/** A peer id ends with its public key. It is decoded here, because nodes on a simulated network do not load libp2p. */
+function publicKeyOf(peerId: string): KeyObject {
+  let value = 0n
+  for (const digit of peerId) value = value * 58n + BigInt(BASE58.indexOf(digit))
+  const x = Buffer.from(value.toString(16).slice(-2 * KEY_BYTES), 'hex').toString('base64url')
+  return createPublicKey({ format: 'jwk', key: { ...ED25519, x } })
+}
