@@ -14,6 +14,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'keys',
     'formation',
     'server',
+    'server/access',
     'server/quotas',
     'replica/wiring',
     'replica/reporting',

@@ -1,5 +1,5 @@
 import { systemClock, systemRandom } from '@quorumlite/runtime'
-import { openLibp2pTransport, openSecretRing, toMultiaddr } from '@quorumlite/transport'
+import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
 import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
 import { checkOptions } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
@@ -11,6 +11,7 @@ import { MajorityWatch } from './connections/majority-watch.ts'
 import { MemberRefresh } from './connections/member-refresh.ts'
 import { PositionTracker } from './connections/position-tracker.ts'
 import { Router } from './connections/router.ts'
+import { openCredentialSource } from './credential-source.ts'
 import { DIALS_MAX, OPERATION_TIMEOUT_MS, OUTCOME_GRACE_MS, ROWS_BYTES_MAX } from './limits.ts'
 import { ReadRequests } from './reads/read-requests.ts'
 import { RemoteClient } from './remote-client.ts'
@@ -32,7 +33,7 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
  * @example
  * const client = await connect({
  *   addresses: ['db-1:4100', 'db-2:4100'],
- *   secret: { file: '/etc/service/cluster.secret' },
+ *   token: { file: '/etc/service/shop.token' },
  * })
  * const rows = await client.query('select 1 + 1 as two')
  * await client.close()
@@ -47,13 +48,21 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options
-  const key = await openSecretRing(options.secret)
+  const credential = await openCredentialSource(options)
   const transport = options.transport ?? (await openLibp2pTransport())
   const lifetime = new Deadline({ clock })
   // Connections and routing.
   const topology = new ClusterTopology(seeds, clock)
   const dials = options.transport ? new Semaphore(DIALS_MAX) : dialsOfProcess
-  const pool = new ConnectionPool({ transport, key, topology, clock, random, lifetime, dials })
+  const pool = new ConnectionPool({
+    transport,
+    credential,
+    topology,
+    clock,
+    random,
+    lifetime,
+    dials,
+  })
   const operations = new Deadline({ clock, parent: lifetime })
   const { waitForMajority = false } = options
   const majority = new MajorityWatch({ topology, pool, clock, operations, waitForMajority })

@@ -1,5 +1,7 @@
 import type { Dialer } from '@quorumlite/transport'
 import {
+  type AccessChange,
+  type AccessList,
   checkDatabaseName,
   type ClientRequestBody,
   DATABASE_PAGES_MAX,
@@ -187,6 +189,19 @@ export class RemoteClient extends RemoteDatabase implements Client {
     void this.#options.members.refresh()
   }
 
+  changeAccess(change: AccessChange, options: OperationOptions = {}): Promise<void> {
+    return this.#write({ kind: 'changeAccess', value: change }, options)
+  }
+
+  async listAccess(options: OperationOptions = {}): Promise<AccessList> {
+    using deadline = this.createDeadline(options)
+    return await this.#options.router.requestLeader(
+      { kind: 'listAccess', value: {} },
+      'access',
+      deadline,
+    )
+  }
+
   queryInProcess(
     statement: StatementInput,
     params: SqlParameters | undefined,
@@ -262,6 +277,14 @@ export async function administer(
 ): Promise<void> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   await client.administer(request, options)
+}
+
+/** The requests about principals and tokens. For @quorumlite/cluster, which has a method for each change. */
+export function accessRequestsOf(
+  client: Client,
+): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  return client
 }
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */

@@ -8,6 +8,7 @@ import {
 } from '@quorumlite/client'
 import { type Member, QuorumliteError } from '@quorumlite/wire'
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
+import { accessOf, type ClusterAccess } from './access.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
 const STATUS_TIMEOUT_MS = 2000
@@ -36,6 +37,9 @@ export interface NodeInfo extends Member {
  * TIMEOUT, with the reason for the delay, after their time limit. The change may still be made after that.
  */
 export interface Cluster {
+  /** Principals, their roles and their tokens. */
+  readonly access: ClusterAccess
+
   /**
    * Asks every member for its status. Members that do not answer are listed with the error. Throws only if none answers.
    *
@@ -134,9 +138,11 @@ export async function openCluster(options: ClusterOptions): Promise<OwnedCluster
 }
 
 class ClientCluster implements Cluster {
+  readonly access: ClusterAccess
   readonly #client: Client
 
   constructor(client: Client) {
+    this.access = accessOf(client)
     this.#client = client
   }
 

@@ -1,3 +1,10 @@
+export type {
+  ClusterAccess,
+  CreatedToken,
+  CreateTokenOptions,
+  PrincipalInfo,
+  TokenInfo,
+} from './access.ts'
 export {
   type Cluster,
   type ClusterOptions,

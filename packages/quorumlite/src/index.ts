@@ -47,8 +47,17 @@ export {
   type WriteHandle,
   type WriteOutcome,
 } from '@quorumlite/client'
-export { type Cluster, openCluster } from '@quorumlite/cluster'
+export {
+  type Cluster,
+  type ClusterAccess,
+  type CreatedToken,
+  type CreateTokenOptions,
+  type PrincipalInfo,
+  type TokenInfo,
+  openCluster,
+} from '@quorumlite/cluster'
 export type {
+  AuditEvent,
   LogFields,
   Logger,
   NodeEvent,
@@ -66,7 +75,9 @@ export {
   type Survivor,
 } from '@quorumlite/node'
 export {
+  type AccessRole,
   type ErrorCode,
+  type Grant,
   type LogPosition,
   type Metric,
   type NodeMetrics,

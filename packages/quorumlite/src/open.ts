@@ -29,7 +29,10 @@ export interface OpenOptions extends NodeOptions {
   /** The default database, `db`. Default: `main`, which exists in every cluster. */
   readonly database?: string
   /** Defaults of the client: time limit, integers and others. */
-  readonly client?: Omit<ConnectOptions, 'addresses' | 'secret' | 'database' | 'transport'>
+  readonly client?: Omit<
+    ConnectOptions,
+    'addresses' | 'secret' | 'token' | 'database' | 'transport'
+  >
   /** Options of synchronous reads: `db.local`. */
   readonly local?: LocalDatabasesOptions
 }

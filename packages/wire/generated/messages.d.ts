@@ -4,6 +4,681 @@ import * as $protobuf from "protobufjs/minimal.js";
 export namespace quorumlite {
 
     /**
+     * Properties of a Grant.
+     * @deprecated Use quorumlite.Grant.$Properties instead.
+     */
+    interface IGrant extends quorumlite.Grant.$Properties {
+    }
+
+    /** Represents a Grant. */
+    class Grant {
+
+        /**
+         * Constructs a new Grant.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.Grant.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Grant database. */
+        database: string;
+
+        /** Grant role. */
+        role: string;
+
+        /**
+         * Encodes the specified Grant message. Does not implicitly {@link quorumlite.Grant.verify|verify} messages.
+         * @param message Grant message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.Grant.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Grant message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.Grant & quorumlite.Grant.$Shape} Grant
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.Grant & quorumlite.Grant.$Shape;
+    }
+
+    namespace Grant {
+
+        /** Properties of a Grant. */
+        interface $Properties {
+
+            /** Grant database */
+            database?: (string|null|undefined);
+
+            /** Grant role */
+            role?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Grant. */
+        type $Shape = quorumlite.Grant.$Properties;
+    }
+
+    /**
+     * Properties of a PrincipalState.
+     * @deprecated Use quorumlite.PrincipalState.$Properties instead.
+     */
+    interface IPrincipalState extends quorumlite.PrincipalState.$Properties {
+    }
+
+    /** Represents a PrincipalState. */
+    class PrincipalState {
+
+        /**
+         * Constructs a new PrincipalState.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.PrincipalState.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** PrincipalState id. */
+        id: number;
+
+        /** PrincipalState name. */
+        name: string;
+
+        /** PrincipalState grants. */
+        grants: quorumlite.Grant.$Properties[];
+
+        /**
+         * Encodes the specified PrincipalState message. Does not implicitly {@link quorumlite.PrincipalState.verify|verify} messages.
+         * @param message PrincipalState message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.PrincipalState.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a PrincipalState message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.PrincipalState & quorumlite.PrincipalState.$Shape} PrincipalState
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.PrincipalState & quorumlite.PrincipalState.$Shape;
+    }
+
+    namespace PrincipalState {
+
+        /** Properties of a PrincipalState. */
+        interface $Properties {
+
+            /** PrincipalState id */
+            id?: (number|null|undefined);
+
+            /** PrincipalState name */
+            name?: (string|null|undefined);
+
+            /** PrincipalState grants */
+            grants?: (readonly quorumlite.Grant.$Properties[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a PrincipalState. */
+        type $Shape = quorumlite.PrincipalState.$Properties;
+    }
+
+    /**
+     * Properties of a TokenState.
+     * @deprecated Use quorumlite.TokenState.$Properties instead.
+     */
+    interface ITokenState extends quorumlite.TokenState.$Properties {
+    }
+
+    /** Represents a TokenState. */
+    class TokenState {
+
+        /**
+         * Constructs a new TokenState.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.TokenState.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** TokenState id. */
+        id: string;
+
+        /** TokenState principal. */
+        principal: string;
+
+        /** TokenState createdAtMs. */
+        createdAtMs: number;
+
+        /** TokenState expiresAtMs. */
+        expiresAtMs: number;
+
+        /** TokenState storedKey. */
+        storedKey: Uint8Array;
+
+        /** TokenState serverKey. */
+        serverKey: Uint8Array;
+
+        /**
+         * Encodes the specified TokenState message. Does not implicitly {@link quorumlite.TokenState.verify|verify} messages.
+         * @param message TokenState message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.TokenState.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a TokenState message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.TokenState & quorumlite.TokenState.$Shape} TokenState
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.TokenState & quorumlite.TokenState.$Shape;
+    }
+
+    namespace TokenState {
+
+        /** Properties of a TokenState. */
+        interface $Properties {
+
+            /** TokenState id */
+            id?: (string|null|undefined);
+
+            /** TokenState principal */
+            principal?: (string|null|undefined);
+
+            /** TokenState createdAtMs */
+            createdAtMs?: (number|null|undefined);
+
+            /** TokenState expiresAtMs */
+            expiresAtMs?: (number|null|undefined);
+
+            /** TokenState storedKey */
+            storedKey?: (Uint8Array|null|undefined);
+
+            /** TokenState serverKey */
+            serverKey?: (Uint8Array|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a TokenState. */
+        type $Shape = quorumlite.TokenState.$Properties;
+    }
+
+    /**
+     * Properties of an AccessChange.
+     * @deprecated Use quorumlite.AccessChange.$Properties instead.
+     */
+    interface IAccessChange extends quorumlite.AccessChange.$Properties {
+    }
+
+    /** Represents an AccessChange. */
+    class AccessChange {
+
+        /**
+         * Constructs a new AccessChange.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.AccessChange.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** AccessChange grant. */
+        grant?: (quorumlite.GrantRole.$Properties|null|undefined);
+
+        /** AccessChange revokeGrant. */
+        revokeGrant?: (quorumlite.RevokeGrant.$Properties|null|undefined);
+
+        /** AccessChange removePrincipal. */
+        removePrincipal?: (quorumlite.RemovePrincipal.$Properties|null|undefined);
+
+        /** AccessChange createToken. */
+        createToken?: (quorumlite.TokenState.$Properties|null|undefined);
+
+        /** AccessChange revokeToken. */
+        revokeToken?: (quorumlite.RevokeToken.$Properties|null|undefined);
+
+        /** AccessChange change. */
+        change?: ("grant"|"revokeGrant"|"removePrincipal"|"createToken"|"revokeToken");
+
+        /**
+         * Encodes the specified AccessChange message. Does not implicitly {@link quorumlite.AccessChange.verify|verify} messages.
+         * @param message AccessChange message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.AccessChange.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an AccessChange message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.AccessChange & quorumlite.AccessChange.$Shape} AccessChange
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.AccessChange & quorumlite.AccessChange.$Shape;
+    }
+
+    namespace AccessChange {
+
+        /** Properties of an AccessChange. */
+        interface $Properties {
+
+            /** AccessChange grant */
+            grant?: (quorumlite.GrantRole.$Properties|null|undefined);
+
+            /** AccessChange revokeGrant */
+            revokeGrant?: (quorumlite.RevokeGrant.$Properties|null|undefined);
+
+            /** AccessChange removePrincipal */
+            removePrincipal?: (quorumlite.RemovePrincipal.$Properties|null|undefined);
+
+            /** AccessChange createToken */
+            createToken?: (quorumlite.TokenState.$Properties|null|undefined);
+
+            /** AccessChange revokeToken */
+            revokeToken?: (quorumlite.RevokeToken.$Properties|null|undefined);
+
+            /** AccessChange change */
+            change?: ("grant"|"revokeGrant"|"removePrincipal"|"createToken"|"revokeToken");
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Narrowed shape of an AccessChange. */
+        type $Shape = {
+          grant?: quorumlite.GrantRole.$Shape|null;
+          revokeGrant?: quorumlite.RevokeGrant.$Shape|null;
+          removePrincipal?: quorumlite.RemovePrincipal.$Shape|null;
+          createToken?: quorumlite.TokenState.$Shape|null;
+          revokeToken?: quorumlite.RevokeToken.$Shape|null;
+          $unknowns?: Uint8Array[];
+        } & (
+          ({ change?: undefined; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null }|{ change?: "grant"; grant: quorumlite.GrantRole.$Shape; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null }|{ change?: "revokeGrant"; grant?: null; revokeGrant: quorumlite.RevokeGrant.$Shape; removePrincipal?: null; createToken?: null; revokeToken?: null }|{ change?: "removePrincipal"; grant?: null; revokeGrant?: null; removePrincipal: quorumlite.RemovePrincipal.$Shape; createToken?: null; revokeToken?: null }|{ change?: "createToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken: quorumlite.TokenState.$Shape; revokeToken?: null }|{ change?: "revokeToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken: quorumlite.RevokeToken.$Shape })
+        );
+    }
+
+    /**
+     * Properties of a GrantRole.
+     * @deprecated Use quorumlite.GrantRole.$Properties instead.
+     */
+    interface IGrantRole extends quorumlite.GrantRole.$Properties {
+    }
+
+    /** Represents a GrantRole. */
+    class GrantRole {
+
+        /**
+         * Constructs a new GrantRole.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.GrantRole.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** GrantRole principal. */
+        principal: string;
+
+        /** GrantRole database. */
+        database: string;
+
+        /** GrantRole role. */
+        role: string;
+
+        /**
+         * Encodes the specified GrantRole message. Does not implicitly {@link quorumlite.GrantRole.verify|verify} messages.
+         * @param message GrantRole message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.GrantRole.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a GrantRole message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.GrantRole & quorumlite.GrantRole.$Shape} GrantRole
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.GrantRole & quorumlite.GrantRole.$Shape;
+    }
+
+    namespace GrantRole {
+
+        /** Properties of a GrantRole. */
+        interface $Properties {
+
+            /** GrantRole principal */
+            principal?: (string|null|undefined);
+
+            /** GrantRole database */
+            database?: (string|null|undefined);
+
+            /** GrantRole role */
+            role?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a GrantRole. */
+        type $Shape = quorumlite.GrantRole.$Properties;
+    }
+
+    /**
+     * Properties of a RevokeGrant.
+     * @deprecated Use quorumlite.RevokeGrant.$Properties instead.
+     */
+    interface IRevokeGrant extends quorumlite.RevokeGrant.$Properties {
+    }
+
+    /** Represents a RevokeGrant. */
+    class RevokeGrant {
+
+        /**
+         * Constructs a new RevokeGrant.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RevokeGrant.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RevokeGrant principal. */
+        principal: string;
+
+        /** RevokeGrant database. */
+        database: string;
+
+        /**
+         * Encodes the specified RevokeGrant message. Does not implicitly {@link quorumlite.RevokeGrant.verify|verify} messages.
+         * @param message RevokeGrant message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RevokeGrant.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RevokeGrant message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RevokeGrant & quorumlite.RevokeGrant.$Shape} RevokeGrant
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RevokeGrant & quorumlite.RevokeGrant.$Shape;
+    }
+
+    namespace RevokeGrant {
+
+        /** Properties of a RevokeGrant. */
+        interface $Properties {
+
+            /** RevokeGrant principal */
+            principal?: (string|null|undefined);
+
+            /** RevokeGrant database */
+            database?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RevokeGrant. */
+        type $Shape = quorumlite.RevokeGrant.$Properties;
+    }
+
+    /**
+     * Properties of a RemovePrincipal.
+     * @deprecated Use quorumlite.RemovePrincipal.$Properties instead.
+     */
+    interface IRemovePrincipal extends quorumlite.RemovePrincipal.$Properties {
+    }
+
+    /** Represents a RemovePrincipal. */
+    class RemovePrincipal {
+
+        /**
+         * Constructs a new RemovePrincipal.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RemovePrincipal.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RemovePrincipal principal. */
+        principal: string;
+
+        /**
+         * Encodes the specified RemovePrincipal message. Does not implicitly {@link quorumlite.RemovePrincipal.verify|verify} messages.
+         * @param message RemovePrincipal message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RemovePrincipal.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RemovePrincipal message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RemovePrincipal & quorumlite.RemovePrincipal.$Shape} RemovePrincipal
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RemovePrincipal & quorumlite.RemovePrincipal.$Shape;
+    }
+
+    namespace RemovePrincipal {
+
+        /** Properties of a RemovePrincipal. */
+        interface $Properties {
+
+            /** RemovePrincipal principal */
+            principal?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RemovePrincipal. */
+        type $Shape = quorumlite.RemovePrincipal.$Properties;
+    }
+
+    /**
+     * Properties of a RevokeToken.
+     * @deprecated Use quorumlite.RevokeToken.$Properties instead.
+     */
+    interface IRevokeToken extends quorumlite.RevokeToken.$Properties {
+    }
+
+    /** Represents a RevokeToken. */
+    class RevokeToken {
+
+        /**
+         * Constructs a new RevokeToken.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RevokeToken.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RevokeToken id. */
+        id: string;
+
+        /**
+         * Encodes the specified RevokeToken message. Does not implicitly {@link quorumlite.RevokeToken.verify|verify} messages.
+         * @param message RevokeToken message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RevokeToken.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RevokeToken message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RevokeToken & quorumlite.RevokeToken.$Shape} RevokeToken
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RevokeToken & quorumlite.RevokeToken.$Shape;
+    }
+
+    namespace RevokeToken {
+
+        /** Properties of a RevokeToken. */
+        interface $Properties {
+
+            /** RevokeToken id */
+            id?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RevokeToken. */
+        type $Shape = quorumlite.RevokeToken.$Properties;
+    }
+
+    /**
+     * Properties of a ListAccessRequest.
+     * @deprecated Use quorumlite.ListAccessRequest.$Properties instead.
+     */
+    interface IListAccessRequest extends quorumlite.ListAccessRequest.$Properties {
+    }
+
+    /** Represents a ListAccessRequest. */
+    class ListAccessRequest {
+
+        /**
+         * Constructs a new ListAccessRequest.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.ListAccessRequest.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /**
+         * Encodes the specified ListAccessRequest message. Does not implicitly {@link quorumlite.ListAccessRequest.verify|verify} messages.
+         * @param message ListAccessRequest message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.ListAccessRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a ListAccessRequest message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.ListAccessRequest & quorumlite.ListAccessRequest.$Shape} ListAccessRequest
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ListAccessRequest & quorumlite.ListAccessRequest.$Shape;
+    }
+
+    namespace ListAccessRequest {
+
+        /** Properties of a ListAccessRequest. */
+        interface $Properties {
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a ListAccessRequest. */
+        type $Shape = quorumlite.ListAccessRequest.$Properties;
+    }
+
+    /**
+     * Properties of an AccessList.
+     * @deprecated Use quorumlite.AccessList.$Properties instead.
+     */
+    interface IAccessList extends quorumlite.AccessList.$Properties {
+    }
+
+    /** Represents an AccessList. */
+    class AccessList {
+
+        /**
+         * Constructs a new AccessList.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.AccessList.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** AccessList principals. */
+        principals: quorumlite.PrincipalState.$Properties[];
+
+        /** AccessList tokens. */
+        tokens: quorumlite.TokenState.$Properties[];
+
+        /**
+         * Encodes the specified AccessList message. Does not implicitly {@link quorumlite.AccessList.verify|verify} messages.
+         * @param message AccessList message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.AccessList.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an AccessList message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.AccessList & quorumlite.AccessList.$Shape} AccessList
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.AccessList & quorumlite.AccessList.$Shape;
+    }
+
+    namespace AccessList {
+
+        /** Properties of an AccessList. */
+        interface $Properties {
+
+            /** AccessList principals */
+            principals?: (readonly quorumlite.PrincipalState.$Properties[]|null|undefined);
+
+            /** AccessList tokens */
+            tokens?: (readonly quorumlite.TokenState.$Properties[]|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an AccessList. */
+        type $Shape = quorumlite.AccessList.$Properties;
+    }
+
+    /**
      * Properties of a LogPosition.
      * @deprecated Use quorumlite.LogPosition.$Properties instead.
      */
@@ -268,6 +943,9 @@ export namespace quorumlite {
         /** ClientRequest listDatabases. */
         listDatabases?: (quorumlite.ListDatabasesRequest.$Properties|null|undefined);
 
+        /** ClientRequest listAccess. */
+        listAccess?: (quorumlite.ListAccessRequest.$Properties|null|undefined);
+
         /** ClientRequest status. */
         status?: (quorumlite.StatusRequest.$Properties|null|undefined);
 
@@ -299,7 +977,7 @@ export namespace quorumlite {
         grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
         /** ClientRequest body. */
-        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
+        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"listAccess"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
 
         /**
          * Encodes the specified ClientRequest message. Does not implicitly {@link quorumlite.ClientRequest.verify|verify} messages.
@@ -370,6 +1048,9 @@ export namespace quorumlite {
             /** ClientRequest listDatabases */
             listDatabases?: (quorumlite.ListDatabasesRequest.$Properties|null|undefined);
 
+            /** ClientRequest listAccess */
+            listAccess?: (quorumlite.ListAccessRequest.$Properties|null|undefined);
+
             /** ClientRequest status */
             status?: (quorumlite.StatusRequest.$Properties|null|undefined);
 
@@ -401,7 +1082,7 @@ export namespace quorumlite {
             grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
             /** ClientRequest body */
-            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
+            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"listAccess"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -424,6 +1105,7 @@ export namespace quorumlite {
           outcome?: quorumlite.OutcomeRequest.$Shape|null;
           cancel?: quorumlite.CancelRequest.$Shape|null;
           listDatabases?: quorumlite.ListDatabasesRequest.$Shape|null;
+          listAccess?: quorumlite.ListAccessRequest.$Shape|null;
           status?: quorumlite.StatusRequest.$Shape|null;
           metrics?: quorumlite.MetricsRequest.$Shape|null;
           join?: quorumlite.JoinRequest.$Shape|null;
@@ -436,7 +1118,7 @@ export namespace quorumlite {
           grantCredit?: quorumlite.GrantCreditRequest.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status: quorumlite.StatusRequest.$Shape; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "metrics"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics: quorumlite.MetricsRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape })
+          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listAccess"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess: quorumlite.ListAccessRequest.$Shape; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status: quorumlite.StatusRequest.$Shape; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "metrics"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics: quorumlite.MetricsRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape })
         );
     }
 
@@ -486,8 +1168,11 @@ export namespace quorumlite {
         /** WriteRequest coalescedWrites. */
         coalescedWrites?: (quorumlite.CoalescedWrites.$Properties|null|undefined);
 
+        /** WriteRequest changeAccess. */
+        changeAccess?: (quorumlite.AccessChange.$Properties|null|undefined);
+
         /** WriteRequest operation. */
-        operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"coalescedWrites");
+        operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"coalescedWrites"|"changeAccess");
 
         /**
          * Encodes the specified WriteRequest message. Does not implicitly {@link quorumlite.WriteRequest.verify|verify} messages.
@@ -540,8 +1225,11 @@ export namespace quorumlite {
             /** WriteRequest coalescedWrites */
             coalescedWrites?: (quorumlite.CoalescedWrites.$Properties|null|undefined);
 
+            /** WriteRequest changeAccess */
+            changeAccess?: (quorumlite.AccessChange.$Properties|null|undefined);
+
             /** WriteRequest operation */
-            operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"coalescedWrites");
+            operation?: ("execute"|"createDatabase"|"dropDatabase"|"import"|"copyDatabase"|"executeUploaded"|"setSizeLimit"|"coalescedWrites"|"changeAccess");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -558,9 +1246,10 @@ export namespace quorumlite {
           executeUploaded?: quorumlite.UploadedBatch.$Shape|null;
           setSizeLimit?: quorumlite.SetSizeLimitRequest.$Shape|null;
           coalescedWrites?: quorumlite.CoalescedWrites.$Shape|null;
+          changeAccess?: quorumlite.AccessChange.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ operation?: undefined; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "execute"; execute: Uint8Array; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "createDatabase"; execute?: null; createDatabase: quorumlite.CreateDatabaseRequest.$Shape; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "dropDatabase"; execute?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabaseRequest.$Shape; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "import"; execute?: null; createDatabase?: null; dropDatabase?: null; "import": quorumlite.ImportRequest.$Shape; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "copyDatabase"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase: quorumlite.CopyDatabaseRequest.$Shape; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "executeUploaded"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded: quorumlite.UploadedBatch.$Shape; setSizeLimit?: null; coalescedWrites?: null }|{ operation?: "setSizeLimit"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit: quorumlite.SetSizeLimitRequest.$Shape; coalescedWrites?: null }|{ operation?: "coalescedWrites"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites: quorumlite.CoalescedWrites.$Shape })
+          ({ operation?: undefined; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "execute"; execute: Uint8Array; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "createDatabase"; execute?: null; createDatabase: quorumlite.CreateDatabaseRequest.$Shape; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "dropDatabase"; execute?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabaseRequest.$Shape; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "import"; execute?: null; createDatabase?: null; dropDatabase?: null; "import": quorumlite.ImportRequest.$Shape; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "copyDatabase"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase: quorumlite.CopyDatabaseRequest.$Shape; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "executeUploaded"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded: quorumlite.UploadedBatch.$Shape; setSizeLimit?: null; coalescedWrites?: null; changeAccess?: null }|{ operation?: "setSizeLimit"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit: quorumlite.SetSizeLimitRequest.$Shape; coalescedWrites?: null; changeAccess?: null }|{ operation?: "coalescedWrites"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites: quorumlite.CoalescedWrites.$Shape; changeAccess?: null }|{ operation?: "changeAccess"; execute?: null; createDatabase?: null; dropDatabase?: null; "import"?: null; copyDatabase?: null; executeUploaded?: null; setSizeLimit?: null; coalescedWrites?: null; changeAccess: quorumlite.AccessChange.$Shape })
         );
     }
 
@@ -2292,6 +2981,9 @@ export namespace quorumlite {
         /** ClientResponse databases. */
         databases?: (quorumlite.DatabaseList.$Properties|null|undefined);
 
+        /** ClientResponse access. */
+        access?: (quorumlite.AccessList.$Properties|null|undefined);
+
         /** ClientResponse status. */
         status?: (quorumlite.NodeStatus.$Properties|null|undefined);
 
@@ -2305,7 +2997,7 @@ export namespace quorumlite {
         exportChunk?: (quorumlite.ExportChunk.$Properties|null|undefined);
 
         /** ClientResponse body. */
-        body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"metrics"|"joined"|"exportChunk");
+        body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"access"|"status"|"metrics"|"joined"|"exportChunk");
 
         /**
          * Encodes the specified ClientResponse message. Does not implicitly {@link quorumlite.ClientResponse.verify|verify} messages.
@@ -2358,6 +3050,9 @@ export namespace quorumlite {
             /** ClientResponse databases */
             databases?: (quorumlite.DatabaseList.$Properties|null|undefined);
 
+            /** ClientResponse access */
+            access?: (quorumlite.AccessList.$Properties|null|undefined);
+
             /** ClientResponse status */
             status?: (quorumlite.NodeStatus.$Properties|null|undefined);
 
@@ -2371,7 +3066,7 @@ export namespace quorumlite {
             exportChunk?: (quorumlite.ExportChunk.$Properties|null|undefined);
 
             /** ClientResponse body */
-            body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"status"|"metrics"|"joined"|"exportChunk");
+            body?: ("failure"|"sessionOpened"|"done"|"writeResult"|"rows"|"begun"|"stepResult"|"databases"|"access"|"status"|"metrics"|"joined"|"exportChunk");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2388,13 +3083,14 @@ export namespace quorumlite {
           begun?: quorumlite.Begun.$Shape|null;
           stepResult?: Uint8Array|null;
           databases?: quorumlite.DatabaseList.$Shape|null;
+          access?: quorumlite.AccessList.$Shape|null;
           status?: quorumlite.NodeStatus.$Shape|null;
           metrics?: quorumlite.NodeMetrics.$Shape|null;
           joined?: quorumlite.Joined.$Shape|null;
           exportChunk?: quorumlite.ExportChunk.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "failure"; failure: quorumlite.Failure.$Shape; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "sessionOpened"; failure?: null; sessionOpened: quorumlite.SessionOpened.$Shape; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "done"; failure?: null; sessionOpened?: null; done: quorumlite.Done.$Shape; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "writeResult"; failure?: null; sessionOpened?: null; done?: null; writeResult: quorumlite.WriteResult.$Shape; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "rows"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows: quorumlite.Rows.$Shape; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "begun"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun: quorumlite.Begun.$Shape; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "stepResult"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult: Uint8Array; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "databases"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases: quorumlite.DatabaseList.$Shape; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "status"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status: quorumlite.NodeStatus.$Shape; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "metrics"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics: quorumlite.NodeMetrics.$Shape; joined?: null; exportChunk?: null }|{ body?: "joined"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined: quorumlite.Joined.$Shape; exportChunk?: null }|{ body?: "exportChunk"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; status?: null; metrics?: null; joined?: null; exportChunk: quorumlite.ExportChunk.$Shape })
+          ({ body?: undefined; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "failure"; failure: quorumlite.Failure.$Shape; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "sessionOpened"; failure?: null; sessionOpened: quorumlite.SessionOpened.$Shape; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "done"; failure?: null; sessionOpened?: null; done: quorumlite.Done.$Shape; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "writeResult"; failure?: null; sessionOpened?: null; done?: null; writeResult: quorumlite.WriteResult.$Shape; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "rows"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows: quorumlite.Rows.$Shape; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "begun"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun: quorumlite.Begun.$Shape; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "stepResult"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult: Uint8Array; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "databases"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases: quorumlite.DatabaseList.$Shape; access?: null; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "access"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access: quorumlite.AccessList.$Shape; status?: null; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "status"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status: quorumlite.NodeStatus.$Shape; metrics?: null; joined?: null; exportChunk?: null }|{ body?: "metrics"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics: quorumlite.NodeMetrics.$Shape; joined?: null; exportChunk?: null }|{ body?: "joined"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined: quorumlite.Joined.$Shape; exportChunk?: null }|{ body?: "exportChunk"; failure?: null; sessionOpened?: null; done?: null; writeResult?: null; rows?: null; begun?: null; stepResult?: null; databases?: null; access?: null; status?: null; metrics?: null; joined?: null; exportChunk: quorumlite.ExportChunk.$Shape })
         );
     }
 
@@ -4762,6 +5458,9 @@ export namespace quorumlite {
         /** EntryPayload setSizeLimit. */
         setSizeLimit?: (quorumlite.SetSizeLimit.$Properties|null|undefined);
 
+        /** EntryPayload changeAccess. */
+        changeAccess?: (quorumlite.ChangeAccess.$Properties|null|undefined);
+
         /** EntryPayload groupCommit. */
         groupCommit?: (quorumlite.GroupCommit.$Properties|null|undefined);
 
@@ -4769,7 +5468,7 @@ export namespace quorumlite {
         raiseClusterVersion?: (quorumlite.RaiseClusterVersion.$Properties|null|undefined);
 
         /** EntryPayload body. */
-        body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit"|"raiseClusterVersion");
+        body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"changeAccess"|"groupCommit"|"raiseClusterVersion");
 
         /**
          * Encodes the specified EntryPayload message. Does not implicitly {@link quorumlite.EntryPayload.verify|verify} messages.
@@ -4828,6 +5527,9 @@ export namespace quorumlite {
             /** EntryPayload setSizeLimit */
             setSizeLimit?: (quorumlite.SetSizeLimit.$Properties|null|undefined);
 
+            /** EntryPayload changeAccess */
+            changeAccess?: (quorumlite.ChangeAccess.$Properties|null|undefined);
+
             /** EntryPayload groupCommit */
             groupCommit?: (quorumlite.GroupCommit.$Properties|null|undefined);
 
@@ -4835,7 +5537,7 @@ export namespace quorumlite {
             raiseClusterVersion?: (quorumlite.RaiseClusterVersion.$Properties|null|undefined);
 
             /** EntryPayload body */
-            body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"groupCommit"|"raiseClusterVersion");
+            body?: ("commit"|"openSession"|"keepSessions"|"closeSession"|"notExecuted"|"createDatabase"|"dropDatabase"|"fragment"|"copyDatabase"|"setSizeLimit"|"changeAccess"|"groupCommit"|"raiseClusterVersion");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4854,11 +5556,12 @@ export namespace quorumlite {
           fragment?: quorumlite.Fragment.$Shape|null;
           copyDatabase?: quorumlite.CopyDatabase.$Shape|null;
           setSizeLimit?: quorumlite.SetSizeLimit.$Shape|null;
+          changeAccess?: quorumlite.ChangeAccess.$Shape|null;
           groupCommit?: quorumlite.GroupCommit.$Shape|null;
           raiseClusterVersion?: quorumlite.RaiseClusterVersion.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "commit"; commit: quorumlite.Commit.$Shape; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "openSession"; commit?: null; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "keepSessions"; commit?: null; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "closeSession"; commit?: null; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "notExecuted"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted: quorumlite.NotExecuted.$Shape; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "createDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase: quorumlite.CreateDatabase.$Shape; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "dropDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabase.$Shape; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "fragment"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment: quorumlite.Fragment.$Shape; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "copyDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase: quorumlite.CopyDatabase.$Shape; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "setSizeLimit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit: quorumlite.SetSizeLimit.$Shape; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "groupCommit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit: quorumlite.GroupCommit.$Shape; raiseClusterVersion?: null }|{ body?: "raiseClusterVersion"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; groupCommit?: null; raiseClusterVersion: quorumlite.RaiseClusterVersion.$Shape })
+          ({ body?: undefined; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "commit"; commit: quorumlite.Commit.$Shape; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "openSession"; commit?: null; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "keepSessions"; commit?: null; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "closeSession"; commit?: null; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "notExecuted"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted: quorumlite.NotExecuted.$Shape; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "createDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase: quorumlite.CreateDatabase.$Shape; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "dropDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase: quorumlite.DropDatabase.$Shape; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "fragment"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment: quorumlite.Fragment.$Shape; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "copyDatabase"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase: quorumlite.CopyDatabase.$Shape; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "setSizeLimit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit: quorumlite.SetSizeLimit.$Shape; changeAccess?: null; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "changeAccess"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess: quorumlite.ChangeAccess.$Shape; groupCommit?: null; raiseClusterVersion?: null }|{ body?: "groupCommit"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit: quorumlite.GroupCommit.$Shape; raiseClusterVersion?: null }|{ body?: "raiseClusterVersion"; commit?: null; openSession?: null; keepSessions?: null; closeSession?: null; notExecuted?: null; createDatabase?: null; dropDatabase?: null; fragment?: null; copyDatabase?: null; setSizeLimit?: null; changeAccess?: null; groupCommit?: null; raiseClusterVersion: quorumlite.RaiseClusterVersion.$Shape })
         );
     }
 
@@ -5334,6 +6037,9 @@ export namespace quorumlite {
         /** OpenSession replacesUnused. */
         replacesUnused: boolean;
 
+        /** OpenSession owner. */
+        owner: number;
+
         /**
          * Encodes the specified OpenSession message. Does not implicitly {@link quorumlite.OpenSession.verify|verify} messages.
          * @param message OpenSession message or plain object to encode
@@ -5366,6 +6072,9 @@ export namespace quorumlite {
 
             /** OpenSession replacesUnused */
             replacesUnused?: (boolean|null|undefined);
+
+            /** OpenSession owner */
+            owner?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5847,6 +6556,73 @@ export namespace quorumlite {
     }
 
     /**
+     * Properties of a ChangeAccess.
+     * @deprecated Use quorumlite.ChangeAccess.$Properties instead.
+     */
+    interface IChangeAccess extends quorumlite.ChangeAccess.$Properties {
+    }
+
+    /** Represents a ChangeAccess. */
+    class ChangeAccess {
+
+        /**
+         * Constructs a new ChangeAccess.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.ChangeAccess.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** ChangeAccess change. */
+        change?: (quorumlite.AccessChange.$Properties|null|undefined);
+
+        /** ChangeAccess request. */
+        request?: (quorumlite.RequestKey.$Properties|null|undefined);
+
+        /**
+         * Encodes the specified ChangeAccess message. Does not implicitly {@link quorumlite.ChangeAccess.verify|verify} messages.
+         * @param message ChangeAccess message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.ChangeAccess.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a ChangeAccess message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.ChangeAccess & quorumlite.ChangeAccess.$Shape} ChangeAccess
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ChangeAccess & quorumlite.ChangeAccess.$Shape;
+    }
+
+    namespace ChangeAccess {
+
+        /** Properties of a ChangeAccess. */
+        interface $Properties {
+
+            /** ChangeAccess change */
+            change?: (quorumlite.AccessChange.$Properties|null|undefined);
+
+            /** ChangeAccess request */
+            request?: (quorumlite.RequestKey.$Properties|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a ChangeAccess. */
+        type $Shape = {
+          change?: quorumlite.AccessChange.$Shape|null;
+          request?: quorumlite.RequestKey.$Shape|null;
+          $unknowns?: Uint8Array[];
+        };
+    }
+
+    /**
      * Properties of a Member.
      * @deprecated Use quorumlite.Member.$Properties instead.
      */
@@ -6144,6 +6920,9 @@ export namespace quorumlite {
         /** SessionState peer. */
         peer: string;
 
+        /** SessionState owner. */
+        owner: number;
+
         /**
          * Encodes the specified SessionState message. Does not implicitly {@link quorumlite.SessionState.verify|verify} messages.
          * @param message SessionState message or plain object to encode
@@ -6185,6 +6964,9 @@ export namespace quorumlite {
 
             /** SessionState peer */
             peer?: (string|null|undefined);
+
+            /** SessionState owner */
+            owner?: (number|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6303,6 +7085,12 @@ export namespace quorumlite {
         /** ReplicatedState sessions. */
         sessions: quorumlite.SessionState.$Properties[];
 
+        /** ReplicatedState principals. */
+        principals: quorumlite.PrincipalState.$Properties[];
+
+        /** ReplicatedState tokens. */
+        tokens: quorumlite.TokenState.$Properties[];
+
         /** ReplicatedState members. */
         members: quorumlite.Member.$Properties[];
 
@@ -6371,6 +7159,12 @@ export namespace quorumlite {
 
             /** ReplicatedState sessions */
             sessions?: (readonly quorumlite.SessionState.$Properties[]|null|undefined);
+
+            /** ReplicatedState principals */
+            principals?: (readonly quorumlite.PrincipalState.$Properties[]|null|undefined);
+
+            /** ReplicatedState tokens */
+            tokens?: (readonly quorumlite.TokenState.$Properties[]|null|undefined);
 
             /** ReplicatedState members */
             members?: (readonly quorumlite.Member.$Properties[]|null|undefined);

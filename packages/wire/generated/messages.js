@@ -25,6 +25,1002 @@ export const quorumlite = $root.quorumlite = (() => {
 
     const quorumlite = {};
 
+    quorumlite.Grant = (function() {
+
+        const Grant = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Grant.prototype.database = "";
+        Grant.prototype.role = "";
+
+        Grant.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.database != null && $Object.hasOwnProperty.call(message, "database") && message.database !== "")
+                writer.uint32(10).string(message.database);
+            if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== "")
+                writer.uint32(18).string(message.role);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Grant.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.Grant();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.database = value;
+                        else
+                            delete message.database;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.role = value;
+                        else
+                            delete message.role;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return Grant;
+    })();
+
+    quorumlite.PrincipalState = (function() {
+
+        const PrincipalState = function (properties) {
+            this.grants = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        PrincipalState.prototype.id = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PrincipalState.prototype.name = "";
+        PrincipalState.prototype.grants = $util.emptyArray;
+
+        PrincipalState.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && (typeof message.id === "object" ? message.id.low || message.id.high : message.id !== 0))
+                writer.uint32(8).uint64(message.id);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(18).string(message.name);
+            if (message.grants != null && message.grants.length)
+                for (let i = 0; i < message.grants.length; ++i)
+                    $root.quorumlite.Grant.encode(message.grants[i], writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        PrincipalState.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.PrincipalState();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.id = value;
+                        else
+                            delete message.id;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.grants && message.grants.length))
+                            message.grants = [];
+                        message.grants.push($root.quorumlite.Grant.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return PrincipalState;
+    })();
+
+    quorumlite.TokenState = (function() {
+
+        const TokenState = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        TokenState.prototype.id = "";
+        TokenState.prototype.principal = "";
+        TokenState.prototype.createdAtMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        TokenState.prototype.expiresAtMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        TokenState.prototype.storedKey = $util.newBuffer([]);
+        TokenState.prototype.serverKey = $util.newBuffer([]);
+
+        TokenState.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== "")
+                writer.uint32(10).string(message.id);
+            if (message.principal != null && $Object.hasOwnProperty.call(message, "principal") && message.principal !== "")
+                writer.uint32(18).string(message.principal);
+            if (message.createdAtMs != null && $Object.hasOwnProperty.call(message, "createdAtMs") && (typeof message.createdAtMs === "object" ? message.createdAtMs.low || message.createdAtMs.high : message.createdAtMs !== 0))
+                writer.uint32(24).uint64(message.createdAtMs);
+            if (message.expiresAtMs != null && $Object.hasOwnProperty.call(message, "expiresAtMs") && (typeof message.expiresAtMs === "object" ? message.expiresAtMs.low || message.expiresAtMs.high : message.expiresAtMs !== 0))
+                writer.uint32(32).uint64(message.expiresAtMs);
+            if (message.storedKey != null && $Object.hasOwnProperty.call(message, "storedKey") && message.storedKey.length)
+                writer.uint32(42).bytes(message.storedKey);
+            if (message.serverKey != null && $Object.hasOwnProperty.call(message, "serverKey") && message.serverKey.length)
+                writer.uint32(50).bytes(message.serverKey);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        TokenState.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.TokenState();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.id = value;
+                        else
+                            delete message.id;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.principal = value;
+                        else
+                            delete message.principal;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.createdAtMs = value;
+                        else
+                            delete message.createdAtMs;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.expiresAtMs = value;
+                        else
+                            delete message.expiresAtMs;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.storedKey = value;
+                        else
+                            delete message.storedKey;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.serverKey = value;
+                        else
+                            delete message.serverKey;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return TokenState;
+    })();
+
+    quorumlite.AccessChange = (function() {
+
+        const AccessChange = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        AccessChange.prototype.grant = null;
+        AccessChange.prototype.revokeGrant = null;
+        AccessChange.prototype.removePrincipal = null;
+        AccessChange.prototype.createToken = null;
+        AccessChange.prototype.revokeToken = null;
+
+        let $oneOfFields;
+
+        $Object.defineProperty(AccessChange.prototype, "change", {
+            get: $oneOfGetter($oneOfFields = ["grant", "revokeGrant", "removePrincipal", "createToken", "revokeToken"]),
+            set: $oneOfSetter($oneOfFields)
+        });
+
+        AccessChange.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.grant != null && $Object.hasOwnProperty.call(message, "grant"))
+                $root.quorumlite.GrantRole.encode(message.grant, writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.revokeGrant != null && $Object.hasOwnProperty.call(message, "revokeGrant"))
+                $root.quorumlite.RevokeGrant.encode(message.revokeGrant, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.removePrincipal != null && $Object.hasOwnProperty.call(message, "removePrincipal"))
+                $root.quorumlite.RemovePrincipal.encode(message.removePrincipal, writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.createToken != null && $Object.hasOwnProperty.call(message, "createToken"))
+                $root.quorumlite.TokenState.encode(message.createToken, writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.revokeToken != null && $Object.hasOwnProperty.call(message, "revokeToken"))
+                $root.quorumlite.RevokeToken.encode(message.revokeToken, writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        AccessChange.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.AccessChange();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        message.grant = $root.quorumlite.GrantRole.decode(reader, reader.size(), $undefined, _depth + 1, message.grant);
+                        message.change = "grant";
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.revokeGrant = $root.quorumlite.RevokeGrant.decode(reader, reader.size(), $undefined, _depth + 1, message.revokeGrant);
+                        message.change = "revokeGrant";
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        message.removePrincipal = $root.quorumlite.RemovePrincipal.decode(reader, reader.size(), $undefined, _depth + 1, message.removePrincipal);
+                        message.change = "removePrincipal";
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.createToken = $root.quorumlite.TokenState.decode(reader, reader.size(), $undefined, _depth + 1, message.createToken);
+                        message.change = "createToken";
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.revokeToken = $root.quorumlite.RevokeToken.decode(reader, reader.size(), $undefined, _depth + 1, message.revokeToken);
+                        message.change = "revokeToken";
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return AccessChange;
+    })();
+
+    quorumlite.GrantRole = (function() {
+
+        const GrantRole = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        GrantRole.prototype.principal = "";
+        GrantRole.prototype.database = "";
+        GrantRole.prototype.role = "";
+
+        GrantRole.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.principal != null && $Object.hasOwnProperty.call(message, "principal") && message.principal !== "")
+                writer.uint32(10).string(message.principal);
+            if (message.database != null && $Object.hasOwnProperty.call(message, "database") && message.database !== "")
+                writer.uint32(18).string(message.database);
+            if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== "")
+                writer.uint32(26).string(message.role);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        GrantRole.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.GrantRole();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.principal = value;
+                        else
+                            delete message.principal;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.database = value;
+                        else
+                            delete message.database;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.role = value;
+                        else
+                            delete message.role;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return GrantRole;
+    })();
+
+    quorumlite.RevokeGrant = (function() {
+
+        const RevokeGrant = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RevokeGrant.prototype.principal = "";
+        RevokeGrant.prototype.database = "";
+
+        RevokeGrant.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.principal != null && $Object.hasOwnProperty.call(message, "principal") && message.principal !== "")
+                writer.uint32(10).string(message.principal);
+            if (message.database != null && $Object.hasOwnProperty.call(message, "database") && message.database !== "")
+                writer.uint32(18).string(message.database);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RevokeGrant.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RevokeGrant();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.principal = value;
+                        else
+                            delete message.principal;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.database = value;
+                        else
+                            delete message.database;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RevokeGrant;
+    })();
+
+    quorumlite.RemovePrincipal = (function() {
+
+        const RemovePrincipal = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RemovePrincipal.prototype.principal = "";
+
+        RemovePrincipal.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.principal != null && $Object.hasOwnProperty.call(message, "principal") && message.principal !== "")
+                writer.uint32(10).string(message.principal);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RemovePrincipal.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RemovePrincipal();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.principal = value;
+                        else
+                            delete message.principal;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RemovePrincipal;
+    })();
+
+    quorumlite.RevokeToken = (function() {
+
+        const RevokeToken = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RevokeToken.prototype.id = "";
+
+        RevokeToken.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== "")
+                writer.uint32(10).string(message.id);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RevokeToken.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RevokeToken();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.id = value;
+                        else
+                            delete message.id;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RevokeToken;
+    })();
+
+    quorumlite.ListAccessRequest = (function() {
+
+        const ListAccessRequest = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        ListAccessRequest.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        ListAccessRequest.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.ListAccessRequest();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                reader.skipType(tag & 7, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return ListAccessRequest;
+    })();
+
+    quorumlite.AccessList = (function() {
+
+        const AccessList = function (properties) {
+            this.principals = [];
+            this.tokens = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        AccessList.prototype.principals = $util.emptyArray;
+        AccessList.prototype.tokens = $util.emptyArray;
+
+        AccessList.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.principals != null && message.principals.length)
+                for (let i = 0; i < message.principals.length; ++i)
+                    $root.quorumlite.PrincipalState.encode(message.principals[i], writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.tokens != null && message.tokens.length)
+                for (let i = 0; i < message.tokens.length; ++i)
+                    $root.quorumlite.TokenState.encode(message.tokens[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        AccessList.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.AccessList();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.principals && message.principals.length))
+                            message.principals = [];
+                        message.principals.push($root.quorumlite.PrincipalState.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.tokens && message.tokens.length))
+                            message.tokens = [];
+                        message.tokens.push($root.quorumlite.TokenState.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return AccessList;
+    })();
+
     quorumlite.LogPosition = (function() {
 
         const LogPosition = function (properties) {
@@ -353,6 +1349,7 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientRequest.prototype.outcome = null;
         ClientRequest.prototype.cancel = null;
         ClientRequest.prototype.listDatabases = null;
+        ClientRequest.prototype.listAccess = null;
         ClientRequest.prototype.status = null;
         ClientRequest.prototype.metrics = null;
         ClientRequest.prototype.join = null;
@@ -367,7 +1364,7 @@ export const quorumlite = $root.quorumlite = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(ClientRequest.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit"]),
+            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "listAccess", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -426,6 +1423,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.ExportRequest.encode(message["export"], writer.uint32(234).fork(), _depth + 1).ldelim();
             if (message.grantCredit != null && $Object.hasOwnProperty.call(message, "grantCredit"))
                 $root.quorumlite.GrantCreditRequest.encode(message.grantCredit, writer.uint32(242).fork(), _depth + 1).ldelim();
+            if (message.listAccess != null && $Object.hasOwnProperty.call(message, "listAccess"))
+                $root.quorumlite.ListAccessRequest.encode(message.listAccess, writer.uint32(402).fork(), _depth + 1).ldelim();
             if (message.metrics != null && $Object.hasOwnProperty.call(message, "metrics"))
                 $root.quorumlite.MetricsRequest.encode(message.metrics, writer.uint32(722).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -572,6 +1571,13 @@ export const quorumlite = $root.quorumlite = (() => {
                         message.body = "listDatabases";
                         continue;
                     }
+                case 50: {
+                        if (wireType !== 2)
+                            break;
+                        message.listAccess = $root.quorumlite.ListAccessRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.listAccess);
+                        message.body = "listAccess";
+                        continue;
+                    }
                 case 22: {
                         if (wireType !== 2)
                             break;
@@ -680,11 +1686,12 @@ export const quorumlite = $root.quorumlite = (() => {
         WriteRequest.prototype.executeUploaded = null;
         WriteRequest.prototype.setSizeLimit = null;
         WriteRequest.prototype.coalescedWrites = null;
+        WriteRequest.prototype.changeAccess = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(WriteRequest.prototype, "operation", {
-            get: $oneOfGetter($oneOfFields = ["execute", "createDatabase", "dropDatabase", "import", "copyDatabase", "executeUploaded", "setSizeLimit", "coalescedWrites"]),
+            get: $oneOfGetter($oneOfFields = ["execute", "createDatabase", "dropDatabase", "import", "copyDatabase", "executeUploaded", "setSizeLimit", "coalescedWrites", "changeAccess"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -713,6 +1720,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.SetSizeLimitRequest.encode(message.setSizeLimit, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.coalescedWrites != null && $Object.hasOwnProperty.call(message, "coalescedWrites"))
                 $root.quorumlite.CoalescedWrites.encode(message.coalescedWrites, writer.uint32(74).fork(), _depth + 1).ldelim();
+            if (message.changeAccess != null && $Object.hasOwnProperty.call(message, "changeAccess"))
+                $root.quorumlite.AccessChange.encode(message.changeAccess, writer.uint32(402).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -806,6 +1815,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.coalescedWrites = $root.quorumlite.CoalescedWrites.decode(reader, reader.size(), $undefined, _depth + 1, message.coalescedWrites);
                         message.operation = "coalescedWrites";
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 2)
+                            break;
+                        message.changeAccess = $root.quorumlite.AccessChange.decode(reader, reader.size(), $undefined, _depth + 1, message.changeAccess);
+                        message.operation = "changeAccess";
                         continue;
                     }
                 }
@@ -3359,6 +4375,7 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientResponse.prototype.begun = null;
         ClientResponse.prototype.stepResult = null;
         ClientResponse.prototype.databases = null;
+        ClientResponse.prototype.access = null;
         ClientResponse.prototype.status = null;
         ClientResponse.prototype.metrics = null;
         ClientResponse.prototype.joined = null;
@@ -3367,7 +4384,7 @@ export const quorumlite = $root.quorumlite = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(ClientResponse.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["failure", "sessionOpened", "done", "writeResult", "rows", "begun", "stepResult", "databases", "status", "metrics", "joined", "exportChunk"]),
+            get: $oneOfGetter($oneOfFields = ["failure", "sessionOpened", "done", "writeResult", "rows", "begun", "stepResult", "databases", "access", "status", "metrics", "joined", "exportChunk"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -3402,6 +4419,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Joined.encode(message.joined, writer.uint32(154).fork(), _depth + 1).ldelim();
             if (message.exportChunk != null && $Object.hasOwnProperty.call(message, "exportChunk"))
                 $root.quorumlite.ExportChunk.encode(message.exportChunk, writer.uint32(162).fork(), _depth + 1).ldelim();
+            if (message.access != null && $Object.hasOwnProperty.call(message, "access"))
+                $root.quorumlite.AccessList.encode(message.access, writer.uint32(402).fork(), _depth + 1).ldelim();
             if (message.metrics != null && $Object.hasOwnProperty.call(message, "metrics"))
                 $root.quorumlite.NodeMetrics.encode(message.metrics, writer.uint32(722).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -3500,6 +4519,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.databases = $root.quorumlite.DatabaseList.decode(reader, reader.size(), $undefined, _depth + 1, message.databases);
                         message.body = "databases";
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 2)
+                            break;
+                        message.access = $root.quorumlite.AccessList.decode(reader, reader.size(), $undefined, _depth + 1, message.access);
+                        message.body = "access";
                         continue;
                     }
                 case 18: {
@@ -7285,13 +8311,14 @@ export const quorumlite = $root.quorumlite = (() => {
         EntryPayload.prototype.fragment = null;
         EntryPayload.prototype.copyDatabase = null;
         EntryPayload.prototype.setSizeLimit = null;
+        EntryPayload.prototype.changeAccess = null;
         EntryPayload.prototype.groupCommit = null;
         EntryPayload.prototype.raiseClusterVersion = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(EntryPayload.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["commit", "openSession", "keepSessions", "closeSession", "notExecuted", "createDatabase", "dropDatabase", "fragment", "copyDatabase", "setSizeLimit", "groupCommit", "raiseClusterVersion"]),
+            get: $oneOfGetter($oneOfFields = ["commit", "openSession", "keepSessions", "closeSession", "notExecuted", "createDatabase", "dropDatabase", "fragment", "copyDatabase", "setSizeLimit", "changeAccess", "groupCommit", "raiseClusterVersion"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -7326,6 +8353,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.SetSizeLimit.encode(message.setSizeLimit, writer.uint32(90).fork(), _depth + 1).ldelim();
             if (message.groupCommit != null && $Object.hasOwnProperty.call(message, "groupCommit"))
                 $root.quorumlite.GroupCommit.encode(message.groupCommit, writer.uint32(98).fork(), _depth + 1).ldelim();
+            if (message.changeAccess != null && $Object.hasOwnProperty.call(message, "changeAccess"))
+                $root.quorumlite.ChangeAccess.encode(message.changeAccess, writer.uint32(402).fork(), _depth + 1).ldelim();
             if (message.raiseClusterVersion != null && $Object.hasOwnProperty.call(message, "raiseClusterVersion"))
                 $root.quorumlite.RaiseClusterVersion.encode(message.raiseClusterVersion, writer.uint32(802).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -7438,6 +8467,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.setSizeLimit = $root.quorumlite.SetSizeLimit.decode(reader, reader.size(), $undefined, _depth + 1, message.setSizeLimit);
                         message.body = "setSizeLimit";
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 2)
+                            break;
+                        message.changeAccess = $root.quorumlite.ChangeAccess.decode(reader, reader.size(), $undefined, _depth + 1, message.changeAccess);
+                        message.body = "changeAccess";
                         continue;
                     }
                 case 12: {
@@ -8174,6 +9210,7 @@ export const quorumlite = $root.quorumlite = (() => {
         OpenSession.prototype.ttlMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         OpenSession.prototype.peer = "";
         OpenSession.prototype.replacesUnused = false;
+        OpenSession.prototype.owner = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         OpenSession.encode = function (message, writer, _depth) {
             if (!writer)
@@ -8188,6 +9225,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(18).string(message.peer);
             if (message.replacesUnused != null && $Object.hasOwnProperty.call(message, "replacesUnused") && message.replacesUnused !== false)
                 writer.uint32(24).bool(message.replacesUnused);
+            if (message.owner != null && $Object.hasOwnProperty.call(message, "owner") && (typeof message.owner === "object" ? message.owner.low || message.owner.high : message.owner !== 0))
+                writer.uint32(400).uint64(message.owner);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8246,6 +9285,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.replacesUnused = value;
                         else
                             delete message.replacesUnused;
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.owner = value;
+                        else
+                            delete message.owner;
                         continue;
                     }
                 }
@@ -8983,6 +10031,94 @@ export const quorumlite = $root.quorumlite = (() => {
         return SetSizeLimit;
     })();
 
+    quorumlite.ChangeAccess = (function() {
+
+        const ChangeAccess = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        ChangeAccess.prototype.change = null;
+        ChangeAccess.prototype.request = null;
+
+        ChangeAccess.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.change != null && $Object.hasOwnProperty.call(message, "change"))
+                $root.quorumlite.AccessChange.encode(message.change, writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.request != null && $Object.hasOwnProperty.call(message, "request"))
+                $root.quorumlite.RequestKey.encode(message.request, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        ChangeAccess.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.ChangeAccess();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        message.change = $root.quorumlite.AccessChange.decode(reader, reader.size(), $undefined, _depth + 1, message.change);
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.request = $root.quorumlite.RequestKey.decode(reader, reader.size(), $undefined, _depth + 1, message.request);
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return ChangeAccess;
+    })();
+
     quorumlite.Member = (function() {
 
         const Member = function (properties) {
@@ -9423,6 +10559,7 @@ export const quorumlite = $root.quorumlite = (() => {
         SessionState.prototype.lowWatermark = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         SessionState.prototype.records = $util.emptyArray;
         SessionState.prototype.peer = "";
+        SessionState.prototype.owner = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         SessionState.encode = function (message, writer, _depth) {
             if (!writer)
@@ -9444,6 +10581,8 @@ export const quorumlite = $root.quorumlite = (() => {
                     $root.quorumlite.SessionRecord.encode(message.records[i], writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== "")
                 writer.uint32(50).string(message.peer);
+            if (message.owner != null && $Object.hasOwnProperty.call(message, "owner") && (typeof message.owner === "object" ? message.owner.low || message.owner.high : message.owner !== 0))
+                writer.uint32(400).uint64(message.owner);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9528,6 +10667,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.peer = value;
                         else
                             delete message.peer;
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.owner = value;
+                        else
+                            delete message.owner;
                         continue;
                     }
                 }
@@ -9661,6 +10809,8 @@ export const quorumlite = $root.quorumlite = (() => {
         const ReplicatedState = function (properties) {
             this.databases = [];
             this.sessions = [];
+            this.principals = [];
+            this.tokens = [];
             this.members = [];
             this.removedNodes = [];
             if (properties)
@@ -9676,6 +10826,8 @@ export const quorumlite = $root.quorumlite = (() => {
         ReplicatedState.prototype.logClockMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         ReplicatedState.prototype.databases = $util.emptyArray;
         ReplicatedState.prototype.sessions = $util.emptyArray;
+        ReplicatedState.prototype.principals = $util.emptyArray;
+        ReplicatedState.prototype.tokens = $util.emptyArray;
         ReplicatedState.prototype.members = $util.emptyArray;
         ReplicatedState.prototype.nextDatabaseId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         ReplicatedState.prototype.nextNodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
@@ -9725,6 +10877,12 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(112).uint64(message.databasePagesMax);
             if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
                 writer.uint32(160).uint32(message.voterTarget);
+            if (message.principals != null && message.principals.length)
+                for (let i = 0; i < message.principals.length; ++i)
+                    $root.quorumlite.PrincipalState.encode(message.principals[i], writer.uint32(402).fork(), _depth + 1).ldelim();
+            if (message.tokens != null && message.tokens.length)
+                for (let i = 0; i < message.tokens.length; ++i)
+                    $root.quorumlite.TokenState.encode(message.tokens[i], writer.uint32(410).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -9814,6 +10972,22 @@ export const quorumlite = $root.quorumlite = (() => {
                         if (!(message.sessions && message.sessions.length))
                             message.sessions = [];
                         message.sessions.push($root.quorumlite.SessionState.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.principals && message.principals.length))
+                            message.principals = [];
+                        message.principals.push($root.quorumlite.PrincipalState.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 51: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.tokens && message.tokens.length))
+                            message.tokens = [];
+                        message.tokens.push($root.quorumlite.TokenState.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 case 8: {

@@ -84,6 +84,28 @@ export const ERROR_CODES = {
     hint: 'This key was used with another data directory: delete it and join again with a new one.',
   },
 
+  // Access control.
+  PERMISSION_DENIED: {
+    retryable: false,
+    hint: 'Use a token of another principal, or ask an administrator for the role: `quorumlite principals grant`.',
+  },
+  PRINCIPAL_NOT_FOUND: {
+    retryable: false,
+    hint: 'Correct the name. A principal is created by its first grant.',
+  },
+  GRANT_NOT_FOUND: {
+    retryable: false,
+    hint: 'List the grants with `quorumlite principals`. One for all databases is revoked with "*".',
+  },
+  TOKEN_NOT_FOUND: {
+    retryable: false,
+    hint: 'Correct the id, unless the token was revoked before. `quorumlite tokens` lists the tokens.',
+  },
+  TOO_MANY_ACCESS_RECORDS: {
+    retryable: false,
+    hint: 'Remove principals and revoke tokens that are no longer needed.',
+  },
+
   // Statements and their values.
   SQL_ERROR: {
     retryable: false,

@@ -1,5 +1,6 @@
 // Everything that quorumlite processes send to each other: messages, frames, SQL values, errors, limits.
 
+export * from './access/messages.ts'
 export type * from './messages/client-request.ts'
 export type * from './messages/client-response.ts'
 export type * from './messages/handshake-frame.ts'
@@ -69,7 +70,7 @@ export * from './limits.ts'
 export type * from './monitoring/node-metrics.ts'
 export { flattenMetric, toPrometheusText } from './monitoring/prometheus-text.ts'
 export { redactSql } from './monitoring/redact-sql.ts'
-export { checkDatabaseName, isValidDatabaseName } from './names.ts'
+export { checkDatabaseName, checkPrincipalName, isValidDatabaseName } from './names.ts'
 export { SequentialIdMap } from './sequential-id-map.ts'
 export { databaseFull, memoryLow, sizeOf } from './size-errors.ts'
 export * from './value.ts'

@@ -83,6 +83,9 @@ export const SNAPSHOT_FRAME_PAGES_MAX = 64
 export const DATABASE_NAME_CHARS_MAX = 64
 /** Databases of one cluster. Checked when an entry is applied, so it has to be the same on all nodes. */
 export const DATABASES_MAX = 10_000
+
+/** Principals, grants and tokens together. The list of all of them fits into one frame. */
+export const ACCESS_RECORDS_MAX = 100_000
 /** Default size limit of a database. */
 export const DATABASE_PAGES_DEFAULT: number = (2048 * MIB) / PAGE_BYTES
 /** The highest size limit: a node has this much memory for all databases. */

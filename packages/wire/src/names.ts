@@ -22,3 +22,11 @@ export function checkDatabaseName(name: string): void {
         : name
   throw new QuorumliteError('INVALID_NAME', `'${shown}' is not a valid database name`)
 }
+
+/** Principals are named like databases. Throws INVALID_NAME. */
+export function checkPrincipalName(name: string): void {
+  if (isValidDatabaseName(name)) return
+  throw new QuorumliteError('INVALID_NAME', 'the name of the principal is not valid', {
+    hint: `Use 1 to ${DATABASE_NAME_CHARS_MAX} letters, digits, dots, dashes and underscores, and begin with none of ".-".`,
+  })
+}

@@ -67,6 +67,8 @@ describe('handwritten encoders', () => {
     fc.assert(
       fc.property(entryPayload, (payload) => {
         const { logClockMs, body } = payload
+        // It has a nested oneof, and no handwritten encoder.
+        fc.pre(body.kind !== 'changeAccess')
         const expected = generated.EntryPayload.encode({ logClockMs, [body.kind]: body.value })
         expect(Buffer.from(encodeEntryPayload(payload))).toEqual(Buffer.from(expected.finish()))
       }),

@@ -12,7 +12,12 @@ export interface ConnectOptions {
    * The cluster's secret, which `quorumlite secret` has made: its text, the bytes of that text, or its file. Client and node prove
    * to each other that they know it; it is never sent.
    */
-  readonly secret: string | Uint8Array | { readonly file: string }
+  readonly secret?: string | Uint8Array | { readonly file: string } | undefined
+  /**
+   * Instead of `secret`: a token from `quorumlite tokens create`, as text, bytes or file. The client has the roles of its principal.
+   * It is never sent. A file is read again for each connection, so that the token can be replaced while the client runs.
+   */
+  readonly token?: string | Uint8Array | { readonly file: string } | undefined
   /** The default database. Default: `main`. */
   readonly database?: string
   /** The default time limit of an operation, in milliseconds. Default: 10,000. */

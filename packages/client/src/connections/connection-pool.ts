@@ -10,10 +10,10 @@ import {
   requestRelay,
   type Dialer,
   withoutPeer,
-  type SecretRing,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { CredentialSource } from '../credential-source.ts'
 import { CONNECT_ATTEMPT_MS, RELAY_AFTER_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'
@@ -23,7 +23,7 @@ import { TargetErrors } from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
   readonly transport: Dialer
-  readonly key: SecretRing
+  readonly credential: CredentialSource
   readonly topology: ClusterTopology
   readonly clock: Clock
   readonly random: Random
@@ -233,9 +233,7 @@ export class ConnectionPool {
     channel: Channel,
     address: string,
   ): Promise<Pick<NodeConnection, 'nodeId' | 'protocol'>> {
-    const { transport, key, topology, clock, random } = this.#options
-    // The file may have a new secret. If it cannot be read, the known ones may still be accepted.
-    await key.reload().catch(() => undefined)
+    const { transport, credential, topology, clock, random } = this.#options
     const { remote, version } = await initiateHandshake(channel, {
       localPeer: transport.peerId,
       side: {
@@ -246,7 +244,7 @@ export class ConnectionPool {
       },
       clock,
       random,
-      credential: { role: 'client', key },
+      credential: await credential(),
     })
     if (remote.nodeId === 0) {
       discard(channel)

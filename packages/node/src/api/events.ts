@@ -15,6 +15,7 @@ export type NodeEvent =
   | CheckpointEvent
   | DiskSpaceEvent
   | SlowStatementEvent
+  | AuditEvent
   | DamagedEvent
   | ClusterVersionRaisedEvent
   | RepairedEvent
@@ -36,6 +37,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   diskLow: 'error',
   diskRecovered: 'info',
   slowStatement: 'warn',
+  audit: 'info',
   damaged: 'error',
   clusterVersionRaised: 'info',
   repaired: 'warn',
@@ -108,6 +110,25 @@ export interface ClusterVersionRaisedEvent {
   readonly kind: 'clusterVersionRaised'
   readonly version: number
   readonly message: string
+}
+
+/** An administrative act, or a refused request or login. Reported by the node that has answered it; see docs/security.md. */
+export interface AuditEvent {
+  readonly kind: 'audit'
+  readonly message: string
+  /** The name of a principal; `(secret)` for a holder of the cluster secret; `(unknown)` if nothing was proven. */
+  readonly principal: string
+  readonly tokenId?: string
+  /** The peer id of the client. */
+  readonly peer: string
+  /** Such as `createToken`, `dropDatabase`, `removeNode` or `authenticate`. */
+  readonly action: string
+  /** The arguments of the action. Never SQL, rows or keys. */
+  readonly details: Readonly<Record<string, string | number | boolean>>
+  /** `unknown`: the act was interrupted, and may still take effect. The retry of the client is another event. */
+  readonly outcome: 'succeeded' | 'failed' | 'denied' | 'unknown'
+  /** The code of the error, unless the act has succeeded. */
+  readonly code?: string
 }
 
 /** The corrupt pages are repaired. */

@@ -4,11 +4,16 @@ import {
   STREAM_REQUESTS_MAX,
   decodeClientRequest,
   ownFrame,
+  errorToFailure,
   limitExceeded,
   type ClientRequest,
 } from '@quorumlite/wire'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
+import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
+import { isAdministrative, type AuditLog } from './access/audit-log.ts'
+import { authorize } from './access/authorization.ts'
+import { SECRET_HOLDER, type Login } from './access/login.ts'
 import { handleAdminRequest } from './admin-handler.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Uploads } from './quotas/uploads.ts'
@@ -26,6 +31,8 @@ export interface ClientConnectionOptions {
   /** Unique on this node. */
   readonly id: number
   readonly channel: Channel
+  readonly login: Login
+  readonly audit: AuditLog
   readonly replica: Replica
   readonly transactions: TransactionRegistry
   readonly quotas: ClientQuotas
@@ -34,9 +41,11 @@ export interface ClientConnectionOptions {
   readonly isInProcess: boolean
 }
 
-/** A client stream after the handshake: decodes requests and dispatches them to handlers. */
+/** A client stream after the handshake: decodes requests, authorizes them, and dispatches them to handlers. */
 export class ClientConnection {
   readonly #channel: Channel
+  readonly #login: Login
+  readonly #audit: AuditLog
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
   readonly #metrics: RequestMetrics | undefined
@@ -45,10 +54,13 @@ export class ClientConnection {
   readonly #writes: WriteHandler
   readonly #reads: ReadHandler
   readonly #transactions: TransactionHandler
+  #isClosed = false
 
   constructor({
     id,
     channel,
+    login,
+    audit,
     replica,
     transactions,
     quotas,
@@ -56,12 +68,15 @@ export class ClientConnection {
     isInProcess,
   }: ClientConnectionOptions) {
     this.#channel = channel
+    this.#login = login
+    this.#audit = audit
     this.#replica = replica
     this.#quotas = quotas
     this.#metrics = metrics
     this.#responses = new ResponseStream({
       id,
       channel,
+      login,
       isInProcess,
       clock: replica.clock,
       metrics,
@@ -69,7 +84,7 @@ export class ClientConnection {
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
     })
     this.#uploads = new Uploads(quotas.uploads, replica.limits)
-    this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, channel.remotePeer)
+    this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
     this.#reads = new ReadHandler(replica, quotas)
     this.#transactions = new TransactionHandler(
       replica,
@@ -103,9 +118,9 @@ export class ClientConnection {
     this.#metrics?.onRequest(request.body.kind, responder)
     try {
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
-      this.#dispatch(request, responder)
+      this.#authorize(request, responder, this.#replica.writes.term > 0)
     } catch (cause) {
-      responder.fail(cause)
+      this.#refuse(request, responder, cause)
     }
     this.#replica.wake()
   }
@@ -120,8 +135,57 @@ export class ClientConnection {
     responder.whenAnswered(() => requestBytes.release(this.#responses.id, bytes))
   }
 
-  #dispatch({ id, group, timeoutMs, body }: ClientRequest, responder: Responder): void {
+  /** Dispatches the request if it is allowed. `isCurrent`: this node has applied all acknowledged changes of rights. */
+  #authorize(request: ClientRequest, responder: Responder, isCurrent: boolean): void {
+    const { state, raft, reads } = this.#replica
+    const { principal, isRevoked } = this.#login
+    const { body, timeoutMs } = request
     if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
+    if (this.#isClosed || isRevoked) throw new QuorumliteError('CLOSED', 'the stream was closed')
+    const refusal = authorize(principal, body, state.sessions)
+    const isAct = isAdministrative(body)
+    // A follower may lack a grant. A new leader may lack a revocation, and would hold the request and run it after that.
+    const mustCatchUp =
+      !isCurrent &&
+      principal !== SECRET_HOLDER &&
+      (refusal !== undefined || (raft.role === 'leader' && (isAct || body.kind === 'write')))
+    if (mustCatchUp) {
+      const again = (): void => {
+        this.#authorize(request, responder, true)
+        this.#replica.wake()
+      }
+      return reads.wait(LINEARIZABLE, timeoutMs, again, (cause) =>
+        this.#refuse(request, responder, cause),
+      )
+    }
+    if (refusal) throw refusal
+    if (isAct) this.#auditWhenAnswered(body, responder)
+    this.#dispatch(request, responder)
+  }
+
+  #auditWhenAnswered(body: ClientRequest['body'], responder: Responder): void {
+    const wasLeader = this.#replica.raft.role === 'leader'
+    responder.whenAnswered((response) => {
+      const isRedirect =
+        !wasLeader && response?.kind === 'failure' && REDIRECTS.has(response.value.code)
+      if (response && !isRedirect) this.#audit.recordRequest(this.#login, body, response)
+    })
+  }
+
+  #refuse({ body }: ClientRequest, responder: Responder, cause: unknown): void {
+    // The transaction would keep the writer.
+    if (body.kind === 'commit' && (cause as QuorumliteError).code === 'SESSION_EXPIRED')
+      this.#transactions.abandon(body.value.transaction)
+    if ((cause as QuorumliteError).code === 'PERMISSION_DENIED') {
+      this.#audit.recordRequest(this.#login, body, {
+        kind: 'failure',
+        value: errorToFailure(cause),
+      })
+    }
+    responder.fail(cause)
+  }
+
+  #dispatch({ id, group, timeoutMs, body }: ClientRequest, responder: Responder): void {
     if (group !== this.#replica.group) throw unknownGroup(group)
     const { outOfService } = this.#replica
     if (outOfService && !NEEDS_NO_PAGES.has(body.kind)) throw outOfService
@@ -139,6 +203,7 @@ export class ClientConnection {
       case 'export':
       case 'waitFor':
       case 'listDatabases':
+      case 'listAccess':
         return this.#reads.handle(id, body, timeoutMs, responder)
       case 'begin':
       case 'step':
@@ -169,11 +234,14 @@ export class ClientConnection {
   }
 
   #onClosed(): void {
+    this.#isClosed = true
     this.#reads.close()
     this.#transactions.close()
     this.#uploads.close()
   }
 }
+
+const REDIRECTS: ReadonlySet<string> = new Set(['NOT_LEADER', 'NO_LEADER'])
 
 /** Requests that a node answers also while its pages are repaired. */
 const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([

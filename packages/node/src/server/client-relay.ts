@@ -10,6 +10,7 @@ import {
 import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
+import { SECRET_HOLDER, type Login } from './access/login.ts'
 
 /** Forwards the streams of clients that cannot reach another member, and accepts those that other members forward. */
 export class ClientRelay {
@@ -26,18 +27,19 @@ export class ClientRelay {
   }
 
   /** Handles an authenticated relay stream. */
-  accept(channel: Channel): void {
+  accept(channel: Channel, login: Login): void {
     const accepted = acceptRelay(channel, this.#replica.clock, async ({ nodeId, clientPeer }) => {
-      if (nodeId === this.#replica.nodeId) this.#receive(channel, clientPeer)
+      if (nodeId === this.#replica.nodeId) this.#receive(channel, login, clientPeer)
       else await this.#forward(channel, nodeId)
     })
     // `acceptRelay` has sent the reason and closed the stream.
     accepted.catch(() => undefined)
   }
 
-  #receive(relay: Channel, clientPeer: string): void {
+  #receive(relay: Channel, { principal, peer }: Login, clientPeer: string): void {
     // Otherwise a client could claim any peer id.
-    if (!this.#replica.state.members.all().some(({ peerId }) => peerId === relay.remotePeer)) {
+    const isMember = this.#replica.state.members.all().some(({ peerId }) => peerId === peer)
+    if (!isMember || principal !== SECRET_HOLDER) {
       throw new QuorumliteError('NOT_A_MEMBER', 'only members may forward clients')
     }
     this.#acceptClient(createRelayedChannel(relay, clientPeer))

@@ -1,11 +1,14 @@
 import { SequentialIdMap, type ClientRequest, type GrantCreditRequest } from '@quorumlite/wire'
+import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { QuerySlots } from './quotas/query-slots.ts'
 import type { Responder } from './responder.ts'
 import { ResultStream, type StreamedRead } from './result-stream.ts'
 
-type Body = StreamedRead | Extract<ClientRequest['body'], { kind: 'waitFor' | 'listDatabases' }>
+type Body =
+  | StreamedRead
+  | Extract<ClientRequest['body'], { kind: 'waitFor' | 'listDatabases' | 'listAccess' }>
 
 /** Reads of one client stream. */
 export class ReadHandler {
@@ -32,10 +35,13 @@ export class ReadHandler {
         const done = (): void => responder.send({ kind: 'done', value: { position } })
         return reads.waitForPosition(position, timeoutMs, done, fail)
       }
-      case 'listDatabases': {
-        const requirement = { consistency: 'linearizable' as const, stalenessMaxMs: 0 }
-        return reads.wait(requirement, timeoutMs, () => this.#listDatabases(responder), fail)
+      case 'listAccess': {
+        const list = (): void =>
+          responder.send({ kind: 'access', value: this.#replica.state.access.list() })
+        return reads.wait(LINEARIZABLE, timeoutMs, list, fail)
       }
+      case 'listDatabases':
+        return reads.wait(LINEARIZABLE, timeoutMs, () => this.#listDatabases(responder), fail)
     }
   }
 

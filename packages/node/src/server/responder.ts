@@ -10,10 +10,15 @@ import {
 import { assert, type Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
+import type { Login } from './access/login.ts'
+import { redact } from './access/redaction.ts'
 import type { Quota } from './quotas/quota.ts'
 
 export type ResponseBody = ClientResponse['body']
 export type ChunkBody = Extract<ResponseBody, { kind: 'rows' | 'exportChunk' }>
+
+/** Gets the last response, unless that was sent before the listener was added. */
+type AnswerListener = (response?: ResponseBody) => void
 
 /** Responds to one request, or to coalesced writes, whose ids are consecutive. */
 export class Responder {
@@ -48,7 +53,7 @@ export class Responder {
   }
 
   /** Calls `then` after the last response, also if the stream is closed by then. */
-  whenAnswered(then: () => void): void {
+  whenAnswered(then: AnswerListener): void {
     this.stream.whenAnswered(this.#id + this.count - 1, then)
   }
 
@@ -62,6 +67,7 @@ export interface ResponseStreamOptions {
   /** Unique on this node. */
   readonly id: number
   readonly channel: Channel
+  readonly login: Login
   readonly isInProcess: boolean
   readonly clock: Clock
   /** Undefined if requests are not measured. */
@@ -70,7 +76,7 @@ export interface ResponseStreamOptions {
   readonly unreadTimeoutMs: number
 }
 
-const NO_LISTENERS: readonly (() => void)[] = []
+const NO_LISTENERS: readonly AnswerListener[] = []
 
 /** The responses on one client stream. */
 export class ResponseStream implements WriteOrigin {
@@ -78,7 +84,7 @@ export class ResponseStream implements WriteOrigin {
   readonly isInProcess: boolean
   readonly #options: ResponseStreamOptions
   /** Requests without their last response, and what is called after it. */
-  readonly #inFlight = new SequentialIdMap<readonly (() => void)[]>()
+  readonly #inFlight = new SequentialIdMap<readonly AnswerListener[]>()
   #drained: Promise<void> | undefined
   /** Sent since the channel is above its high-water mark. */
   #unreadBytes = 0
@@ -87,6 +93,10 @@ export class ResponseStream implements WriteOrigin {
     this.id = options.id
     this.isInProcess = options.isInProcess
     this.#options = options
+  }
+
+  get isRevoked(): boolean {
+    return this.#options.login.isRevoked
   }
 
   get requestsInFlight(): number {
@@ -106,17 +116,17 @@ export class ResponseStream implements WriteOrigin {
   send(id: number, count: number, body: ResponseBody, isLast: boolean): Promise<void> | undefined {
     if (!this.#inFlight.has(id)) assert(false, `request ${id} has one last response`)
     this.#options.metrics?.onResponse(body)
-    const frame = encodeClientResponse({ id, body })
+    const frame = encodeClientResponse({ id, body: redact(body, this.#options.login.principal) })
     if (!this.#options.channel.send(frame)) {
       this.#unreadBytes += frame.length
       this.#options.unreadBytes.add(this.id, frame.length)
       this.#drained ??= this.#waitUntilDrained()
     }
-    if (isLast) for (let next = id; next < id + count; next++) this.#end(next)
+    if (isLast) for (let next = id; next < id + count; next++) this.#end(next, body)
     return this.#drained
   }
 
-  whenAnswered(id: number, then: () => void): void {
+  whenAnswered(id: number, then: AnswerListener): void {
     const listeners = this.#inFlight.get(id)
     if (listeners) this.#inFlight.set(id, [...listeners, then])
     else then()
@@ -127,10 +137,10 @@ export class ResponseStream implements WriteOrigin {
     else then()
   }
 
-  #end(id: number): void {
+  #end(id: number, response: ResponseBody): void {
     const listeners = this.#inFlight.get(id) ?? NO_LISTENERS
     this.#inFlight.delete(id)
-    for (const listener of listeners) listener()
+    for (const listener of listeners) listener(response)
   }
 
   async #waitUntilDrained(): Promise<void> {

@@ -9,6 +9,10 @@ import { failureToError } from '@quorumlite/wire'
 import { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { AuditLog } from './access/audit-log.ts'
+import { Authenticator } from './access/authenticator.ts'
+import type { Login } from './access/login.ts'
+import type { Logins } from './access/logins.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
@@ -18,6 +22,8 @@ export interface StreamListenerOptions {
   readonly transport: Transport
   readonly network: PeerNetwork
   readonly replica: Replica
+  readonly logins: Logins
+  readonly audit: AuditLog
 }
 
 /** Accepts the streams that clients and other nodes open to this node. */
@@ -25,6 +31,7 @@ export class StreamListener {
   readonly transactions: TransactionRegistry = new TransactionRegistry()
   readonly quotas: ClientQuotas
   readonly #options: StreamListenerOptions
+  readonly #authenticator: Authenticator
   readonly #connections = new Set<ClientConnection>()
   readonly #metrics: RequestMetrics | undefined
   #nextStreamId = 1
@@ -32,7 +39,9 @@ export class StreamListener {
 
   constructor(options: StreamListenerOptions) {
     this.#options = options
-    const { sql, metrics, clock } = options.replica
+    const { replica, network, logins, audit } = options
+    const { sql, metrics, clock } = replica
+    this.#authenticator = new Authenticator(replica, network, logins, audit)
     this.quotas = new ClientQuotas(options.replica)
     this.#metrics = metrics.isEnabled ? new RequestMetrics(metrics, clock) : undefined
     metrics.gauge('client_streams', 'Connected clients.', () => this.#connections.size)
@@ -47,26 +56,31 @@ export class StreamListener {
 
   async listen(): Promise<void> {
     const { transport, network, replica } = this.#options
-    const acceptClient = (channel: Channel): void =>
-      this.#admit(channel, () => this.serve(channel, false))
+    const acceptClient = (channel: Channel): void => void this.serve(channel, false)
     const relay = new ClientRelay(replica, network, acceptClient)
     await transport.handle(CLIENT_PROTOCOL, acceptClient)
-    await transport.handle(RELAY_PROTOCOL, (channel) =>
-      this.#admit(channel, () => relay.accept(channel)),
+    await transport.handle(
+      RELAY_PROTOCOL,
+      (channel) => void this.#admit(channel, (login) => relay.accept(channel, login)),
     )
     await transport.handle(SNAPSHOT_PROTOCOL, (channel) =>
-      this.#admit(channel, () => replica.snapshots.accept(channel)),
+      this.#admitMember(channel, () => replica.snapshots.accept(channel)),
     )
   }
 
-  /** Serves a client stream that is authenticated or comes from this process. */
-  serve(channel: Channel, isInProcess: boolean): void {
-    if (this.#closed) return channel.abort(this.#closed)
-    const { replica } = this.#options
+  /** Authenticates a client stream, and serves it. */
+  serve(channel: Channel, isInProcess: boolean): Promise<void> {
+    return this.#admit(channel, (login) => this.#open(channel, login, isInProcess))
+  }
+
+  #open(channel: Channel, login: Login, isInProcess: boolean): void {
+    const { replica, audit } = this.#options
     const { transactions, quotas } = this
     const options = {
       id: this.#nextStreamId++,
       channel,
+      login,
+      audit,
       replica,
       transactions,
       quotas,
@@ -84,7 +98,14 @@ export class StreamListener {
     this.#connections.clear()
   }
 
-  #admit(channel: Channel, accept: () => void): void {
+  async #admit(channel: Channel, accept: (login: Login) => void): Promise<void> {
+    const login = await this.#authenticator.admit(channel)
+    if (this.#closed) channel.abort(this.#closed)
+    else if (login) accept(login)
+  }
+
+  /** Accepts only the cluster secret. */
+  #admitMember(channel: Channel, accept: () => void): void {
     this.#options.network.admit(channel).then(
       () => (this.#closed ? channel.abort(this.#closed) : accept()),
       // `admit` has sent the reason and closed the stream.

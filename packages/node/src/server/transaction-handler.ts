@@ -89,10 +89,14 @@ export class TransactionHandler {
 
   close(): void {
     this.#closed = true
-    for (const transaction of this.#open.keys()) {
-      this.#forget(transaction)
-      this.#replica.sql.ask({ kind: 'rollback', transaction }, () => undefined)
-    }
+    for (const transaction of this.#open.keys()) this.abandon(transaction)
+  }
+
+  /** Rolls a transaction back without a response, if it is open on this stream. */
+  abandon(transaction: number): void {
+    if (!this.#open.has(transaction)) return
+    this.#forget(transaction)
+    this.#replica.sql.ask({ kind: 'rollback', transaction }, () => undefined)
   }
 
   #begin(request: BeginRequest, timeoutMs: number, responder: Responder): void {

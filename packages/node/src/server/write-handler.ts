@@ -2,15 +2,20 @@ import {
   QuorumliteError,
   checkDatabaseName,
   decodeBatch,
+  requireClusterVersion,
   type ClientRequest,
   type EntryPayload,
   type KeepSessions,
   type RequestKey,
   type WriteRequest,
 } from '@quorumlite/wire'
+import { notLeader } from '../replica/raft/not-leader.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Respond } from '../replica/writes/pending-writes.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import { checkedAccessChange } from './access/access-changes.ts'
+import { authorizeWrite } from './access/authorization.ts'
+import type { Login } from './access/login.ts'
 import type { SessionQuota } from './quotas/session-quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
@@ -32,14 +37,13 @@ export class WriteHandler {
   readonly #replica: Replica
   readonly #uploads: Uploads
   readonly #sessions: SessionQuota
-  readonly #peer: string
+  readonly #login: Login
 
-  /** `peer`: the peer id of the client. */
-  constructor(replica: Replica, uploads: Uploads, sessions: SessionQuota, peer: string) {
+  constructor(replica: Replica, uploads: Uploads, sessions: SessionQuota, login: Login) {
     this.#replica = replica
     this.#uploads = uploads
     this.#sessions = sessions
-    this.#peer = peer
+    this.#login = login
   }
 
   handle(body: Body, responder: Responder): void {
@@ -82,7 +86,10 @@ export class WriteHandler {
         return { kind: 'execute', writes: operation.value, origin }
       case 'executeUploaded': {
         const batch = this.#uploads.take(operation.value.upload, responder)
-        return { kind: 'execute', writes: decodeBatch(batch), origin, upload: batch.buffer }
+        const writes = decodeBatch(batch)
+        const refusal = authorizeWrite(this.#login.principal, { kind: 'execute', value: writes })
+        if (refusal) throw refusal
+        return { kind: 'execute', writes, origin, upload: batch.buffer }
       }
       case 'createDatabase': {
         const { name, ifNotExists } = operation.value
@@ -95,6 +102,16 @@ export class WriteHandler {
         return { kind: 'copyDatabase', ...operation.value }
       case 'setSizeLimit':
         return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value) }
+      case 'changeAccess': {
+        const { raft, state, writes, clock } = this.#replica
+        // The cluster version of any other node may be outdated.
+        if (writes.term === 0) throw notLeader(raft, state)
+        requireClusterVersion(state, 2, 'principals and tokens')
+        return {
+          kind: 'changeAccess',
+          change: checkedAccessChange(operation.value, clock.wallMs()),
+        }
+      }
       case 'dropDatabase':
         checkDatabaseName(operation.value.name)
         return { kind: 'dropDatabase', ...operation.value }
@@ -115,7 +132,7 @@ export class WriteHandler {
     const { reads } = this.#replica
     const wanted = requestedTtlMs === 0 ? SESSION_TTL_MS_DEFAULT : requestedTtlMs
     const ttlMs = Math.min(SESSION_TTL_MS_MAX, Math.max(SESSION_TTL_MS_MIN, wanted))
-    this.#sessions.open(this.#peer, ttlMs).then(
+    this.#sessions.open(this.#login.peer, this.#login.principal.id, ttlMs).then(
       (session) => {
         const position = reads.positionAt(session)
         responder.send({ kind: 'sessionOpened', value: { session, ttlMs, position } })

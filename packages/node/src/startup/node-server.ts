@@ -15,6 +15,8 @@ import { measureReports } from '../monitoring/report-metrics.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { AuditLog } from '../server/access/audit-log.ts'
+import { Logins } from '../server/access/logins.ts'
 import { StreamListener } from '../server/stream-listener.ts'
 import {
   adoptTimeline,
@@ -120,10 +122,11 @@ export class NodeServer implements AsyncDisposable {
     for (const member of identity.members) network.locate(member)
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
+    const logins = new Logins(clock)
     let replica: Replica | undefined
     try {
       replica = await openReplica({
-        ...replicaOptions(resources, events),
+        ...replicaOptions(resources, events, logins),
         nodeId: identity.nodeId,
         clusterId: self.clusterId,
         sqlPort,
@@ -135,7 +138,8 @@ export class NodeServer implements AsyncDisposable {
           clock.close()
         },
       })
-      const listener = new StreamListener({ transport, network, replica })
+      const audit = new AuditLog(clock, replica.metrics, onEvent)
+      const listener = new StreamListener({ transport, network, replica, logins, audit })
       replica.beforeClose((reason) => listener.close(reason))
       await listener.listen()
       new AddressTracker({ caller, self, discovery, network, replica, onEvent }).start()
@@ -159,8 +163,7 @@ export class NodeServer implements AsyncDisposable {
 
   /** Serves a client of this process, which proves the cluster secret like any other. */
   async serveLocal(channel: Channel): Promise<void> {
-    await this.#network.admit(channel)
-    this.listener.serve(channel, true)
+    await this.listener.serve(channel, true)
   }
 
   stop(): Promise<void> {
@@ -184,6 +187,7 @@ export class NodeServer implements AsyncDisposable {
 function replicaOptions(
   { options, platform, clock, storage, metrics }: PlatformResources,
   { onProgress, onApplied, onEvent, onHealth }: NodeServerEvents,
+  logins: Logins,
 ): Omit<
   Parameters<typeof openReplica>[0],
   'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'onFailure'
@@ -206,6 +210,7 @@ function replicaOptions(
     storageFailure: () => storage.failed,
     onProgress,
     onApplied: (state) => {
+      logins.refresh(state.access)
       onApplied?.(state)
       if (state.clusterVersion <= storedVersion) return
       storedVersion = state.clusterVersion

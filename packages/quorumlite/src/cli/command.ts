@@ -39,6 +39,7 @@ export interface Command {
 /** The options of all commands that connect to a cluster. */
 export const CONNECT_OPTIONS: Options = {
   connect: { type: 'string', short: 'c', multiple: true },
+  token: { type: 'string' },
   secret: { type: 'string', short: 's' },
   'timeout-ms': { type: 'string' },
   json: { type: 'boolean' },
@@ -46,6 +47,7 @@ export const CONNECT_OPTIONS: Options = {
 }
 
 export const CONNECT_HELP: string = `  -c, --connect ADDRESS    host:port of a node; repeatable (one node that answers is enough)
+      --token FILE         a token, instead of the secret (default: $QUORUMLITE_TOKEN_FILE, or the text in $QUORUMLITE_TOKEN)
   -s, --secret FILE        the cluster's secret (default: $QUORUMLITE_SECRET_FILE)
       --timeout-ms N       how long to wait for an answer (default: 10000)
       --json               one line of JSON on standard output
@@ -106,6 +108,23 @@ export function choice<Choice extends string>(
   const found = choices.find((known) => known === value)
   if (found === value) return found
   throw usage(`--${name} must be one of ${choices.join(', ')}, not '${value}'`, command)
+}
+
+/**
+ * Splits the arguments of a command with actions. `counts` has the number of arguments of each action; the default is `list`.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT
+ */
+export function parseAction<Action extends string>(
+  [name = 'list', ...args]: readonly string[],
+  counts: Readonly<Record<Action, number>>,
+  command: string,
+): [Action, ...string[]] {
+  const actions = Object.keys(counts) as Action[]
+  const action = actions.find((known) => known === name)
+  if (!action) throw usage(`the action must be one of ${actions.join(', ')}`, command)
+  if (args.length === counts[action]) return [action, ...args]
+  throw usage(`'${action}' takes ${counts[action]} arguments, not ${args.length}`, command)
 }
 
 export const CONSISTENCY_LEVELS: readonly ConsistencyLevel[] = ['linearizable', 'session', 'stale']

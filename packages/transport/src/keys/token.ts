@@ -7,7 +7,7 @@ import { generateKey, type KeyKind, type KeySource, loadKey } from './generated-
 const TOKEN: KeyKind = {
   prefix: 'qlt_',
   name: 'token',
-  hint: 'A token begins with qlt_. An administrator creates one with `quorumlite token create`.',
+  hint: 'A token begins with qlt_. An administrator creates one with `quorumlite tokens create`.',
 }
 
 /** Returns a new token, which no cluster knows yet. */

@@ -1,5 +1,6 @@
 // Encoding of log entries.
 
+import { readAccessChange, writeAccessChange } from '../access/access-codec.ts'
 import {
   decodeCommitPayload,
   encodeCommitPayload,
@@ -24,6 +25,7 @@ import {
   readNumber,
   readOneOf,
   readPlainList,
+  readRequired,
   readText,
 } from '../protobuf/fields.ts'
 import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
@@ -35,7 +37,11 @@ export function encodeEntryPayload(payload: EntryPayload): Uint8Array {
   if (body.kind === 'groupCommit') {
     return encodeGroupCommitPayload(logClockMs, body.value)
   }
-  return encodeMessage(pb.EntryPayload, { logClockMs, [body.kind]: body.value }, bodyCapacity(body))
+  const value =
+    body.kind === 'changeAccess'
+      ? { ...body.value, change: writeAccessChange(body.value.change) }
+      : body.value
+  return encodeMessage(pb.EntryPayload, { logClockMs, [body.kind]: value }, bodyCapacity(body))
 }
 
 /** Byte fields are views of `bytes`. Throws MALFORMED, and FORMAT_VERSION for a kind of a newer version. */
@@ -72,6 +78,7 @@ const readOpenSession = (value: pb.OpenSession.$Properties): OpenSession => ({
   ttlMs: readNumber(value.ttlMs),
   peer: readText(value.peer),
   replacesUnused: readFlag(value.replacesUnused),
+  ...(value.owner && { owner: value.owner }),
 })
 export const readKeepSessions = (value: pb.KeepSessions.$Properties): KeepSessions => ({
   sessions: readPlainList(value.sessions),
@@ -138,6 +145,10 @@ const BODIES: {
     name: readText(value.name),
     request: readRequestKey(value.request),
     ifNotExists: readFlag(value.ifNotExists),
+  }),
+  changeAccess: (value) => ({
+    change: readRequired(value.change, readAccessChange, 'a change of access'),
+    request: readRequestKey(value.request),
   }),
   setSizeLimit: (value) => ({
     database: readText(value.database),

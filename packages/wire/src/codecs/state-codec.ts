@@ -1,6 +1,7 @@
 // Encoding of the replicated state, for checkpoints and snapshots, and of its parts.
 
 import { checksumFromHex, checksumToHex } from '../checksum.ts'
+import { readPrincipalState, readTokenState } from '../access/access-codec.ts'
 import { readConfState } from './raft-codec.ts'
 import { malformed } from '../errors.ts'
 import type {
@@ -50,6 +51,8 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
     logClockMs: readNumber(state.logClockMs),
     databases: readList(state.databases, readDatabaseState),
     sessions: readList(state.sessions, readSessionState),
+    principals: readList(state.principals, readPrincipalState),
+    tokens: readList(state.tokens, readTokenState),
     members: readList(state.members, readMember),
     nextDatabaseId: readNumber(state.nextDatabaseId),
     nextNodeId: readNumber(state.nextNodeId),
@@ -107,6 +110,7 @@ function readSessionState(state: pb.SessionState.$Properties): SessionState {
   return {
     id: readNumber(state.id),
     peer: readText(state.peer),
+    ...(state.owner && { owner: state.owner }),
     ttlMs: readNumber(state.ttlMs),
     lastActiveMs: readNumber(state.lastActiveMs),
     lowWatermark: readNumber(state.lowWatermark),

@@ -1,5 +1,6 @@
 // Requests of clients.
 
+import type { AccessChange } from '../access/messages.ts'
 import type { CloseSession, KeepSessions, OpenSession, RequestKey } from './log-entry.ts'
 import type { Empty, OneOf } from './one-of.ts'
 import type { EncodedWrites } from './statement.ts'
@@ -35,6 +36,7 @@ export interface ClientRequestBodies {
   readonly outcome: OutcomeRequest
   readonly cancel: CancelRequest
   readonly listDatabases: Empty
+  readonly listAccess: Empty
   readonly status: StatusRequest
   readonly metrics: Empty
   readonly join: JoinRequest
@@ -63,6 +65,7 @@ export interface WriteOperations {
   readonly import: ImportRequest
   readonly executeUploaded: UploadedBatch
   readonly setSizeLimit: SetSizeLimitRequest
+  readonly changeAccess: AccessChange
 }
 
 /** An encoded ExecuteBatch that was uploaded on this stream, because it is too large for one request. */

@@ -2,6 +2,7 @@
 
 import type { Failure } from '../failure.ts'
 import type { NodeMetrics } from '../monitoring/node-metrics.ts'
+import type { AccessList } from '../access/messages.ts'
 import type { LogPosition } from './client-request.ts'
 import type { NodeStatus } from './node-status.ts'
 import type { OneOf } from './one-of.ts'
@@ -25,6 +26,7 @@ export interface ClientResponseBodies {
   /** An encoded StatementResult. */
   readonly stepResult: Uint8Array
   readonly databases: DatabaseList
+  readonly access: AccessList
   readonly status: NodeStatus
   readonly metrics: NodeMetrics
   readonly joined: Joined

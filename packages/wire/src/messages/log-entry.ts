@@ -1,5 +1,6 @@
 // Entries of the replicated log.
 
+import type { AccessChange } from '../access/messages.ts'
 import type { OneOf } from './one-of.ts'
 
 export interface EntryPayload {
@@ -22,6 +23,7 @@ export interface EntryBodies {
   readonly dropDatabase: DropDatabase
   readonly copyDatabase: CopyDatabase
   readonly setSizeLimit: SetSizeLimit
+  readonly changeAccess: ChangeAccess
   readonly fragment: Fragment
 }
 
@@ -88,6 +90,8 @@ export interface OpenSession {
   readonly peer: string
   /** Ends the oldest session that has never written, if there is one. */
   readonly replacesUnused: boolean
+  /** The id of the principal that may use the session. Undefined for the cluster secret. */
+  readonly owner?: number
 }
 
 export interface KeepSessions {
@@ -101,6 +105,11 @@ export interface CloseSession {
 }
 
 export interface NotExecuted {
+  readonly request: RequestKey
+}
+
+export interface ChangeAccess {
+  readonly change: AccessChange
   readonly request: RequestKey
 }
 

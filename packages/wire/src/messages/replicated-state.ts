@@ -1,6 +1,8 @@
 // The replicated state, as checkpoints and snapshots hold it.
 
 import type { ConfState } from '@quorumlite/raft'
+import type { PrincipalState, TokenState } from '../access/messages.ts'
+
 /** The state that results from applying the log, without the pages. */
 export interface ReplicatedState {
   /** Determines the format in which the state is encoded. */
@@ -11,6 +13,8 @@ export interface ReplicatedState {
   readonly logClockMs: number
   readonly databases: readonly DatabaseState[]
   readonly sessions: readonly SessionState[]
+  readonly principals: readonly PrincipalState[]
+  readonly tokens: readonly TokenState[]
   readonly members: readonly Member[]
   /** The number of voters that the leader maintains. With 1, the cluster accepts no members. */
   readonly voterTarget: number
@@ -45,6 +49,8 @@ export interface SessionState {
   readonly id: number
   /** The peer id of the client that opened it. */
   readonly peer: string
+  /** The id of the principal that may use the session. Undefined for the cluster secret. */
+  readonly owner?: number
   readonly ttlMs: number
   readonly lastActiveMs: number
   readonly lowWatermark: number

@@ -58,6 +58,8 @@ function validFields(random: Random, stream: StreamState, i: number): Record<str
     group: 1,
     database: SCRATCH,
     source: SCRATCH,
+    principal: 'fuzzed',
+    expiresAtMs: 0,
     sequenceNumber: 1 + 2 * i,
     lowWatermark: 0,
     requestId: FIRST_ID + 2 * randomInteger(random, 0, i),

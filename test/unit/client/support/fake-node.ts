@@ -216,6 +216,7 @@ export class FakeStream {
       const { database, pagesMax } = operation.value
       return this.record(id, log.execute(request, [`setSizeLimit ${pagesMax} ${database}`]))
     }
+    if (operation.kind === 'changeAccess') throw new Error('the fake node has no principals')
     if (operation.kind !== 'import') {
       return this.record(id, log.execute(request, [`${operation.kind} ${operation.value.name}`]))
     }

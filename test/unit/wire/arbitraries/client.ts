@@ -15,6 +15,7 @@ import type {
 } from '@quorumlite/wire'
 import { encodeWrite } from '@quorumlite/wire'
 import fc, { type Arbitrary } from 'fast-check'
+import { accessChange, accessList } from './access.ts'
 import { bytes, flag, list, natural, oneOf, text, uint32 } from './fields.ts'
 import {
   closeSession,
@@ -51,6 +52,7 @@ const write: Arbitrary<WriteRequest> = fc.record({
     copyDatabase: fc.record({ source: text, name: text, ifNotExists: flag }),
     import: fc.record({ database: text, upload: natural, create: flag }),
     executeUploaded: fc.record({ upload: natural }),
+    changeAccess: accessChange,
     setSizeLimit: fc.record({ database: text, pagesMax: natural }),
   }),
 })
@@ -106,6 +108,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     rollback: fc.record({ transaction: natural }),
     outcome: fc.record({ request }),
     cancel: fc.record({ requestId: natural }),
+    listAccess: fc.constant({}),
     listDatabases: fc.constant({}),
     metrics: fc.constant({}),
     status: fc.record({
@@ -182,6 +185,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     writeResult,
     rows,
     begun: fc.record({ transaction: natural, position: maybePosition, nodeId: natural }),
+    access: accessList,
     stepResult: bytes,
     databases: fc.record({
       databases: list(databaseState),

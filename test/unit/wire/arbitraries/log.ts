@@ -9,6 +9,7 @@ import type {
   RequestKey,
 } from '@quorumlite/wire'
 import fc, { type Arbitrary } from 'fast-check'
+import { accessChange, principalState, sessionOwner, tokenState } from './access.ts'
 import { bytes, bytesOf, flag, list, natural, oneOf, text, uint32 } from './fields.ts'
 
 export const confState: Arbitrary<ConfState> = fc.record({
@@ -85,7 +86,12 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
       ordinal: uint32,
       pages: bytes,
     }),
-    openSession: fc.record({ ttlMs: natural, peer: fc.string(), replacesUnused: fc.boolean() }),
+    openSession: fc.record({
+      ttlMs: natural,
+      owner: sessionOwner,
+      peer: fc.string(),
+      replacesUnused: fc.boolean(),
+    }),
     keepSessions,
     closeSession,
     notExecuted: fc.record({ request }),
@@ -97,6 +103,7 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
       request,
       ifNotExists: flag,
     }),
+    changeAccess: fc.record({ change: accessChange, request }),
     dropDatabase: fc.record({ name: text, request, ifExists: flag }),
     copyDatabase: fc.record({ source: text, name: text, request, ifNotExists: flag }),
     setSizeLimit: fc.record({ database: text, pagesMax: natural, request }),
@@ -126,10 +133,13 @@ export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
   confState,
   logClockMs: natural,
   databases: list(databaseState),
+  principals: list(principalState),
+  tokens: list(tokenState),
   sessions: list(
     fc.record({
       id: natural,
       peer: fc.string(),
+      owner: sessionOwner,
       ttlMs: natural,
       lastActiveMs: natural,
       lowWatermark: natural,

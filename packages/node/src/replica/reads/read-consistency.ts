@@ -14,6 +14,8 @@ export interface ReadRequirement {
   readonly stalenessMaxMs: number
 }
 
+export const LINEARIZABLE: ReadRequirement = { consistency: 'linearizable', stalenessMaxMs: 0 }
+
 export interface ReadConsistencyOptions {
   readonly nodeId: number
   readonly group: number

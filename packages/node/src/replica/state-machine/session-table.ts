@@ -60,6 +60,8 @@ export interface ClientUsage {
 interface Session {
   readonly id: number
   readonly client: ClientUsage
+  /** The id of its principal; 0 for the cluster secret. */
+  readonly owner: number
   readonly ttlMs: number
   lastActiveMs: number
   /** The client has received the results of all requests below this sequence number. */
@@ -110,11 +112,20 @@ export class SessionTable {
     return this.#sessions.get(id)?.client
   }
 
+  /** The id of the principal that opened the session; 0 for the cluster secret. */
+  ownerOf(id: number): number | undefined {
+    return this.#sessions.get(id)?.owner
+  }
+
   /** `id`: the index of the entry that opens the session. */
-  open(id: number, { ttlMs, peer, replacesUnused }: OpenSession, logClockMs: number): void {
+  open(
+    id: number,
+    { ttlMs, peer, owner = 0, replacesUnused }: OpenSession,
+    logClockMs: number,
+  ): void {
     const [replaced] = replacesUnused ? this.#unused : []
     if (replaced !== undefined) this.close(replaced)
-    this.#add({ id, peer, ttlMs, lastActiveMs: logClockMs, lowWatermark: 1, records: [] })
+    this.#add({ id, peer, owner, ttlMs, lastActiveMs: logClockMs, lowWatermark: 1, records: [] })
   }
 
   keep({ sessions, lowWatermarks }: KeepSessions, logClockMs: number): void {
@@ -204,6 +215,7 @@ export class SessionTable {
     return [...this.#sessions.values()].map((session) => ({
       id: session.id,
       peer: session.client.peer,
+      ...(session.owner > 0 && { owner: session.owner }),
       ttlMs: session.ttlMs,
       lastActiveMs: session.lastActiveMs,
       lowWatermark: session.lowWatermark,
@@ -217,12 +229,12 @@ export class SessionTable {
     return sessions
   }
 
-  #add({ id, peer, ttlMs, lastActiveMs, lowWatermark, records }: SessionState): void {
+  #add({ id, peer, owner = 0, ttlMs, lastActiveMs, lowWatermark, records }: SessionState): void {
     const client = this.#clients.get(peer) ?? { peer, sessions: 0, resultBytes: 0 }
     this.#clients.set(peer, client)
     client.sessions++
     const completed = new SequentialIdMap<CompletedRequest | CoalescedResult>()
-    const session = { id, client, ttlMs, lastActiveMs, lowWatermark, completed }
+    const session = { id, client, owner, ttlMs, lastActiveMs, lowWatermark, completed }
     this.#sessions.set(id, session)
     for (const record of records) this.#store(session, record.sequenceNumber, record)
     if (lowWatermark === 1 && records.length === 0) this.#unused.add(id)

@@ -19,6 +19,7 @@ import {
   encodeReplicatedState,
   errorToFailure,
   type RequestOutcome,
+  type ChangeAccess,
   type Commit,
   type CopyDatabase,
   type CreateDatabase,
@@ -29,6 +30,7 @@ import {
   type SetSizeLimit,
   databaseFull,
 } from '@quorumlite/wire'
+import { AccessTable } from './access-table.ts'
 import { DatabaseCatalog, type Database } from './database-catalog.ts'
 import { readCommitHeader } from './commit-header.ts'
 import { MemberTable } from './member-table.ts'
@@ -95,6 +97,7 @@ const NO_MEMBERS: ConfState = {
 export class StateMachine {
   clusterId: Uint8Array
   timelineId: Uint8Array
+  access: AccessTable = new AccessTable()
   sessions: SessionTable = new SessionTable()
   databases: DatabaseCatalog = new DatabaseCatalog()
   members: MemberTable = new MemberTable()
@@ -124,6 +127,7 @@ export class StateMachine {
     const { databases, nextDatabaseId, databasePagesMax } = state
     this.clusterId = state.clusterId.slice()
     this.timelineId = state.timelineId.slice()
+    this.access = AccessTable.decode(state)
     this.sessions = SessionTable.decode(state.sessions)
     this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax)
     this.members = MemberTable.decode(state)
@@ -144,6 +148,7 @@ export class StateMachine {
       logClockMs: this.logClockMs,
       databases: this.databases.encode(),
       sessions: this.sessions.encode(),
+      ...this.access.encode(),
       members: this.members.all(),
       nextDatabaseId: this.databases.nextId,
       voterTarget: this.members.voterTarget,
@@ -203,6 +208,8 @@ export class StateMachine {
         return this.#completeAsNotExecuted(entry, payload.body.value.request)
       case 'createDatabase':
         return this.#create(entry, payload.body.value)
+      case 'changeAccess':
+        return this.#changeAccess(entry, payload.body.value)
       case 'dropDatabase':
         return this.#drop(entry, payload.body.value)
       case 'copyDatabase':
@@ -314,7 +321,16 @@ export class StateMachine {
     }
     this.#complete(entry, drop.request, EMPTY_RESULT)
     this.fragments.discard(database.id)
+    this.access.onDropped(database.name)
     return { kind: 'dropped', database }
+  }
+
+  #changeAccess(entry: Entry, { change, request }: ChangeAccess): ApplyResult {
+    const reason = this.#whyNotNew(request)
+    if (reason) return { kind: 'rejected', reason }
+    const error = this.access.apply(change, entry.index, this.databases)
+    this.#complete(entry, request, error ? failure(error) : EMPTY_RESULT)
+    return NONE
   }
 
   /** Records the result of a request that changed nothing. */

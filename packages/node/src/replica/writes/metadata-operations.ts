@@ -31,6 +31,8 @@ export function encodeMetadataOperation(
       const { database, pagesMax } = operation
       return { kind: 'setSizeLimit', value: { database, pagesMax, request } }
     }
+    case 'changeAccess':
+      return { kind: 'changeAccess', value: { change: operation.change, request } }
     case 'outcome':
       return { kind: 'notExecuted', value: { request } }
   }

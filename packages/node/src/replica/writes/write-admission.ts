@@ -32,6 +32,8 @@ export class WriteAdmission {
 
   /** Why this write is not accepted now; undefined if it is. */
   capacityRefusal({ operation, bytes }: PendingWrite): QuorumliteError | undefined {
+    // A client that fills the disk or the queue must not prevent its own revocation.
+    if (operation.kind === 'changeAccess') return undefined
     return this.diskRefusal(operation.kind) ?? this.#queueRefusal(bytes)
   }
 

@@ -1,9 +1,11 @@
-import type { EncodedWrites } from '@quorumlite/wire'
+import type { AccessChange, EncodedWrites } from '@quorumlite/wire'
 
 /** The client stream on which a write arrived. Streams take turns at the writer of a database. */
 export interface WriteOrigin {
   /** Unique on this node. */
   readonly id: number
+  /** The stream was closed because its client has lost a right. */
+  readonly isRevoked?: boolean
   /** Calls `then` when the stream accepts more responses, or is closed. */
   whenDrained(then: () => void): void
 }
@@ -30,6 +32,7 @@ export type WriteOperation =
     }
   /** Of one database, or with an empty name of all that have no limit of their own. 0 removes the limit. */
   | { readonly kind: 'setSizeLimit'; readonly database: string; readonly pagesMax: number }
+  | { readonly kind: 'changeAccess'; readonly change: AccessChange }
   /** COMMIT of an interactive transaction. It cannot run again: if its speculative commit is lost, so is the transaction. */
   | { readonly kind: 'commit'; readonly transaction: number; readonly database: number }
   /** Asks for the outcome of the sequence number. If there is none, records that the request was not executed. */

@@ -196,7 +196,7 @@ export class WriteService {
   #runUnlessRecorded(write: PendingWrite): void {
     const { state, pending } = this.#options
     const { session, sequenceNumber } = write.request
-    const refusal = this.#sequenceRefusal(write.request)
+    const refusal = this.#sequenceRefusal(write.request) ?? revocationRefusal(write.operation)
     if (state.sessions.lookup(session, sequenceNumber).kind === 'completed') pending.complete(write)
     else if (refusal) pending.fail(write, refusal)
     else this.#run(write)
@@ -293,6 +293,12 @@ export class WriteService {
   #notLeader(): QuorumliteError {
     return notLeader(this.#options.raft, this.#options.state)
   }
+}
+
+/** The name of the database may stand for another one by now. The driver sends the write again, and it is authorized again. */
+function revocationRefusal(operation: WriteOperation): QuorumliteError | undefined {
+  if (!('origin' in operation) || !operation.origin?.isRevoked) return undefined
+  return new QuorumliteError('UNAVAILABLE', 'the rights of the client have changed')
 }
 
 function transactionLost(): QuorumliteError {

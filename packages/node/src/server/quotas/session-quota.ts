@@ -20,7 +20,7 @@ export class SessionQuota {
    *
    * @throws QuorumliteError TOO_MANY_REQUESTS, NOT_LEADER, NO_LEADER
    */
-  async open(peer: string, ttlMs: number): Promise<number> {
+  async open(peer: string, owner: number, ttlMs: number): Promise<number> {
     const { state, limits, writes } = this.#replica
     // Any other node has to answer NOT_LEADER: its table may be outdated.
     const refusal = writes.isOpen ? this.#refusal(peer) : undefined
@@ -33,7 +33,7 @@ export class SessionQuota {
     try {
       return await writes.proposeInternal({
         kind: 'openSession',
-        value: { ttlMs, peer, replacesUnused },
+        value: { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) },
       })
     } finally {
       this.#addOpening(peer, -1)

@@ -5,6 +5,7 @@ import {
   decodeFrequentRequest,
   encodeFrequentRequest,
 } from './frequent-requests-codec.ts'
+import { readAccessChange, writeAccessChange } from '../../access/access-codec.ts'
 import { readCloseSession, readKeepSessions, readRequestKey } from '../entry-codec.ts'
 import { readPosition } from '../position-codec.ts'
 import { decodeBatch } from '../statement-codec.ts'
@@ -67,11 +68,12 @@ const ROLES: readonly Role[] = ['voter', 'learner']
 /** Most bodies have the shape of their message. */
 function writeBody(body: ClientRequestBody): object {
   switch (body.kind) {
-    case 'write':
-      return {
-        request: body.value.request,
-        [body.value.operation.kind]: body.value.operation.value,
-      }
+    case 'write': {
+      const { request, operation } = body.value
+      const value =
+        operation.kind === 'changeAccess' ? writeAccessChange(operation.value) : operation.value
+      return { request, [operation.kind]: value }
+    }
     case 'begin':
     case 'export':
       return { ...body.value, consistency: CONSISTENCIES.indexOf(body.value.consistency) }
@@ -120,6 +122,7 @@ const OPERATIONS: {
   ) => WriteOperations[Kind]
 } = {
   execute: decodeBatch,
+  changeAccess: readAccessChange,
   createDatabase: (value) => ({
     name: readText(value.name),
     ifNotExists: readFlag(value.ifNotExists),
@@ -182,6 +185,7 @@ const BODIES: {
   cancel: (value) => ({ requestId: readNumber(value.requestId) }),
   listDatabases: readEmpty,
   metrics: readEmpty,
+  listAccess: readEmpty,
   status: (value) => ({
     withoutDatabases: readFlag(value.withoutDatabases),
     waitForLeaderMs: readNumber(value.waitForLeaderMs),

@@ -3,6 +3,7 @@
 import { decodeWriteResult, encodeWriteResult } from './write-result-codec.ts'
 import { readNodeMetrics, writeNodeMetrics } from './metrics-codec.ts'
 import { decodeRowsResponse, encodeRows } from './rows-codec.ts'
+import { readAccessList } from '../../access/access-codec.ts'
 import { readPosition } from '../position-codec.ts'
 import { readConfState } from '../raft-codec.ts'
 import { readFailure } from '../result-codec.ts'
@@ -106,6 +107,7 @@ const BODIES: {
     nodeId: readNumber(value.nodeId),
   }),
   stepResult: readBytes,
+  access: readAccessList,
   databases: (value) => ({
     databases: readList(value.databases, readDatabaseState),
     databasePagesMax: readNumber(value.databasePagesMax),

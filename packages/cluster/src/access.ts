@@ -1,0 +1,146 @@
+import { accessRequestsOf, type Client, type OperationOptions } from '@quorumlite/client'
+import { generateToken, loadToken, looksLikeKey } from '@quorumlite/transport'
+import {
+  ACCESS_ROLES,
+  ALL_DATABASES,
+  checkDatabaseName,
+  checkPrincipalName,
+  QuorumliteError,
+  type AccessChange,
+  type AccessRole,
+  type Grant,
+} from '@quorumlite/wire'
+
+export interface PrincipalInfo {
+  readonly name: string
+  readonly grants: readonly Grant[]
+}
+
+export interface TokenInfo {
+  /** 16 hex digits. Not confidential: audit events name it. */
+  readonly id: string
+  readonly principal: string
+  readonly createdAt: Date
+  /** null: never. */
+  readonly expiresAt: Date | null
+}
+
+export interface CreatedToken extends Omit<TokenInfo, 'createdAt'> {
+  /** For `connect`. The cluster cannot show it again. Not enumerable, so that logging this object does not reveal it. */
+  readonly token: string
+}
+
+export interface CreateTokenOptions extends OperationOptions {
+  /** Each node compares it with its own clock. Default: never. */
+  readonly expiresAt?: Date
+}
+
+/**
+ * Principals and their tokens. Changes are executed exactly once, like writes. All methods throw PERMISSION_DENIED without the
+ * cluster secret or the role `admin` for all databases. Changes throw UPGRADE_REQUIRED before cluster version 2.
+ *
+ * @example
+ * await cluster.access.grant('shop-api', 'write', 'shop')
+ * const { token } = await cluster.access.createToken('shop-api')
+ * const db = await connect({ addresses, token, database: 'shop' })
+ */
+export interface ClusterAccess {
+  /**
+   * Sets the role of a principal for a database, or with `*` for all. Creates the principal if it does not exist. Dropping a
+   * database deletes its grants.
+   *
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, INVALID_ARGUMENT, TOO_MANY_ACCESS_RECORDS
+   */
+  grant(
+    principal: string,
+    role: AccessRole,
+    database: string,
+    options?: OperationOptions,
+  ): Promise<void>
+  /** Removes the grant for a database, or for `*`. @throws QuorumliteError PRINCIPAL_NOT_FOUND, GRANT_NOT_FOUND */
+  revokeGrant(principal: string, database: string, options?: OperationOptions): Promise<void>
+  /** Also revokes its tokens. @throws QuorumliteError PRINCIPAL_NOT_FOUND */
+  removePrincipal(principal: string, options?: OperationOptions): Promise<void>
+  /** In the order of their creation. */
+  principals(options?: OperationOptions): Promise<readonly PrincipalInfo[]>
+
+  /**
+   * Generates a token in this process, and sends only its verifier to the cluster. It can be used at once, on any node.
+   *
+   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an expiry in the past
+   */
+  createToken(principal: string, options?: CreateTokenOptions): Promise<CreatedToken>
+  /**
+   * Ends a token, and the connections and transactions that use it.
+   *
+   * @param id its id, or the token itself, which is not sent
+   * @throws QuorumliteError TOKEN_NOT_FOUND, INVALID_ARGUMENT
+   */
+  revokeToken(id: string, options?: OperationOptions): Promise<void>
+  /** In the order of their creation. Expired ones are listed for at least a day. */
+  tokens(options?: OperationOptions): Promise<readonly TokenInfo[]>
+}
+
+export function accessOf(client: Client): ClusterAccess {
+  const change = (request: AccessChange, options?: OperationOptions): Promise<void> => {
+    const { value } = request
+    if ('principal' in value) checkPrincipalName(value.principal)
+    if ('database' in value && value.database !== ALL_DATABASES) checkDatabaseName(value.database)
+    return accessRequestsOf(client).changeAccess(request, options)
+  }
+  return {
+    async grant(principal, role, database, options) {
+      if (!ACCESS_ROLES.includes(role))
+        throw invalid(`the role must be one of ${ACCESS_ROLES.join(', ')}`)
+      await change({ kind: 'grant', value: { principal, role, database } }, options)
+    },
+    async revokeGrant(principal, database, options) {
+      await change({ kind: 'revokeGrant', value: { principal, database } }, options)
+    },
+    async removePrincipal(principal, options) {
+      await change({ kind: 'removePrincipal', value: { principal } }, options)
+    },
+    async principals(options) {
+      const { principals } = await accessRequestsOf(client).listAccess(options)
+      return principals.map(({ name, grants }) => ({ name, grants }))
+    },
+    async createToken(principal, { expiresAt, ...options } = {}) {
+      const expiresAtMs = expiresAt === undefined ? 0 : toMs(expiresAt)
+      const token = generateToken()
+      const { id, verifier } = await loadToken(token)
+      await change(
+        { kind: 'createToken', value: { id, principal, createdAtMs: 0, expiresAtMs, ...verifier } },
+        options,
+      )
+      return Object.defineProperty(
+        { id, principal, expiresAt: expiresAt ?? null, token },
+        'token',
+        { enumerable: false },
+      )
+    },
+    async revokeToken(given, options) {
+      if (typeof given !== 'string') throw invalid('the id of a token must be text')
+      const id = looksLikeKey(given) ? (await loadToken(given)).id : given
+      await change({ kind: 'revokeToken', value: { id } }, options)
+    },
+    async tokens(options) {
+      const { tokens } = await accessRequestsOf(client).listAccess(options)
+      return tokens.map(({ id, principal, createdAtMs, expiresAtMs }) => ({
+        id,
+        principal,
+        createdAt: new Date(createdAtMs),
+        expiresAt: expiresAtMs > 0 ? new Date(expiresAtMs) : null,
+      }))
+    },
+  }
+}
+
+function toMs(expiresAt: Date): number {
+  const ms = expiresAt?.getTime?.()
+  if (ms > 0) return ms
+  throw invalid('expiresAt must be a Date in the future')
+}
+
+function invalid(message: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', message)
+}

@@ -1,0 +1,183 @@
+import {
+  ACCESS_RECORDS_MAX,
+  ALL_DATABASES,
+  limitExceeded,
+  QuorumliteError,
+  type AccessChange,
+  type AccessChanges,
+  type AccessList,
+  type AccessRole,
+  type ReplicatedState,
+  type TokenState,
+} from '@quorumlite/wire'
+import type { DatabaseCatalog } from './database-catalog.ts'
+
+/** Immutable: a change of its grants replaces the object, so that open streams can compare the two. */
+export interface Principal {
+  /** Log index of the entry that created it. Unlike a name, it is never used again. */
+  readonly id: number
+  readonly name: string
+  /** By the name of a database, or `ALL_DATABASES`. */
+  readonly grants: ReadonlyMap<string, AccessRole>
+}
+
+type AccessState = Pick<ReplicatedState, 'principals' | 'tokens'>
+
+/** Principals with their grants, and the verifiers of their tokens. Changes only when entries are applied. */
+export class AccessTable {
+  readonly #principals = new Map<string, Principal>()
+  readonly #tokens = new Map<string, TokenState>()
+  #grantCount = 0
+  #revision = {}
+
+  /** Another object after each change, and for each table. */
+  get revision(): object {
+    return this.#revision
+  }
+
+  principal(name: string): Principal | undefined {
+    return this.#principals.get(name)
+  }
+
+  /** It may be expired. */
+  token(id: string): TokenState | undefined {
+    return this.#tokens.get(id)
+  }
+
+  /** Returns an error if the change was not made. `index` is that of its entry. */
+  apply(
+    { kind, value }: AccessChange,
+    index: number,
+    databases: DatabaseCatalog,
+  ): QuorumliteError | undefined {
+    this.#revision = {}
+    if (kind === 'grant') return this.#grant(value, index, databases)
+    if (kind === 'revokeToken') {
+      if (this.#tokens.delete(value.id)) return undefined
+      return new QuorumliteError('TOKEN_NOT_FOUND', `there is no token ${value.id}`)
+    }
+    const principal = this.#principals.get(value.principal)
+    if (!principal)
+      return new QuorumliteError(
+        'PRINCIPAL_NOT_FOUND',
+        `there is no principal '${value.principal}'`,
+      )
+    switch (kind) {
+      case 'createToken':
+        return this.#addToken(value)
+      case 'revokeGrant':
+        if (this.#deleteGrant(principal, value.database)) return undefined
+        return new QuorumliteError(
+          'GRANT_NOT_FOUND',
+          `principal '${principal.name}' has no grant for '${value.database}'`,
+        )
+      case 'removePrincipal':
+        this.#principals.delete(principal.name)
+        this.#grantCount -= principal.grants.size
+        this.#deleteTokens((token) => token.principal === principal.name)
+        return undefined
+    }
+  }
+
+  /** Deletes the grants for a dropped database: the next one of this name may belong to another tenant. */
+  onDropped(database: string): void {
+    this.#revision = {}
+    for (const principal of this.#principals.values()) this.#deleteGrant(principal, database)
+  }
+
+  /** Without the verifiers. */
+  list(): AccessList {
+    const { principals, tokens } = this.encode()
+    return {
+      principals,
+      tokens: tokens.map(({ id, principal, createdAtMs, expiresAtMs }) => ({
+        id,
+        principal,
+        createdAtMs,
+        expiresAtMs,
+      })),
+    }
+  }
+
+  encode(): AccessState {
+    const principals = [...this.#principals.values()].map(({ id, name, grants }) => ({
+      id,
+      name,
+      grants: [...grants].map(([database, role]) => ({ database, role })),
+    }))
+    return { principals, tokens: [...this.#tokens.values()] }
+  }
+
+  static decode({ principals, tokens }: AccessState): AccessTable {
+    const table = new AccessTable()
+    for (const { id, name, grants } of principals) {
+      table.#put({
+        id,
+        name,
+        grants: new Map(grants.map(({ database, role }) => [database, role])),
+      })
+    }
+    for (const token of tokens) table.#tokens.set(token.id, token)
+    return table
+  }
+
+  #grant(
+    { principal: name, database, role }: AccessChanges['grant'],
+    index: number,
+    databases: DatabaseCatalog,
+  ): QuorumliteError | undefined {
+    if (database !== ALL_DATABASES && !databases.find(database)) {
+      return new QuorumliteError('DATABASE_NOT_FOUND', `there is no database '${database}'`)
+    }
+    const old = this.#principals.get(name)
+    // A role can be lowered also in a full table.
+    const refusal = old?.grants.has(database) ? undefined : this.#capacityRefusal(old ? 1 : 2)
+    if (!refusal)
+      this.#put({ id: old?.id ?? index, name, grants: new Map(old?.grants).set(database, role) })
+    return refusal
+  }
+
+  #deleteGrant(principal: Principal, database: string): boolean {
+    if (!principal.grants.has(database)) return false
+    const grants = new Map(principal.grants)
+    grants.delete(database)
+    this.#put({ ...principal, grants })
+    return true
+  }
+
+  #put(principal: Principal): void {
+    const { name, grants } = principal
+    this.#grantCount += grants.size - (this.#principals.get(name)?.grants.size ?? 0)
+    this.#principals.set(name, principal)
+  }
+
+  /** Also deletes tokens that had expired a day before, so that short-lived ones do not fill the table. */
+  #addToken(token: TokenState): QuorumliteError | undefined {
+    if (this.#tokens.has(token.id))
+      return new QuorumliteError('INVALID_ARGUMENT', `token ${token.id} exists already`)
+    this.#deleteTokens((other) => isExpired(other, token.createdAtMs - EXPIRED_RETENTION_MS))
+    const refusal = this.#capacityRefusal(1)
+    if (!refusal) this.#tokens.set(token.id, token)
+    return refusal
+  }
+
+  #deleteTokens(matches: (token: TokenState) => boolean): void {
+    for (const token of this.#tokens.values()) if (matches(token)) this.#tokens.delete(token.id)
+  }
+
+  #capacityRefusal(added: number): QuorumliteError | undefined {
+    const count = this.#principals.size + this.#grantCount + this.#tokens.size
+    if (count + added <= ACCESS_RECORDS_MAX) return undefined
+    return limitExceeded(
+      'TOO_MANY_ACCESS_RECORDS',
+      'accessRecordsMax',
+      `the cluster has ${count} principals, grants and tokens`,
+    )
+  }
+}
+
+const EXPIRED_RETENTION_MS = 24 * 3_600_000
+
+export function isExpired({ expiresAtMs }: TokenState, wallMs: number): boolean {
+  return expiresAtMs > 0 && expiresAtMs <= wallMs
+}

@@ -1,0 +1,34 @@
+import { looksLikeKey, tokenIdOf } from '@quorumlite/transport'
+import {
+  ALL_DATABASES,
+  checkDatabaseName,
+  checkPrincipalName,
+  QuorumliteError,
+  type AccessChange,
+} from '@quorumlite/wire'
+import { isExpired } from '../../replica/state-machine/access-table.ts'
+
+/** The end of the range of a `Date`. */
+const TIME_MS_MAX = 8.64e15
+
+/** The change as it enters the log. @throws QuorumliteError INVALID_ARGUMENT, INVALID_NAME */
+export function checkedAccessChange(change: AccessChange, wallMs: number): AccessChange {
+  const { kind, value } = change
+  if (kind === 'revokeToken') {
+    if (/^[0-9a-f]{16}$/.test(value.id)) return change
+    throw invalid('the id of a token has 16 hex digits')
+  }
+  checkPrincipalName(value.principal)
+  if (looksLikeKey(value.principal))
+    throw invalid('a token or secret was given instead of the name of a principal')
+  if ('database' in value && value.database !== ALL_DATABASES) checkDatabaseName(value.database)
+  if (kind !== 'createToken') return change
+  if (value.expiresAtMs > TIME_MS_MAX) throw invalid('the expiry is not a valid time')
+  if (isExpired(value, wallMs))
+    throw invalid('the expiry is in the past, by the clock of the leader')
+  return { kind, value: { ...value, id: tokenIdOf(value), createdAtMs: Math.floor(wallMs) } }
+}
+
+function invalid(message: string): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', message)
+}

@@ -1,0 +1,187 @@
+import type { Clock } from '@quorumlite/runtime'
+import { looksLikeKey, tokenIdOf } from '@quorumlite/transport'
+import {
+  decodeRecordedResult,
+  type ClientRequestBody,
+  type ClientResponseBody,
+  type WriteOperation,
+} from '@quorumlite/wire'
+import type { AuditEvent, NodeEventListener } from '../../api/events.ts'
+import type { Counter, MetricFamily, MetricRegistry } from '../../monitoring/metrics.ts'
+import type { Login } from './login.ts'
+
+const LOGIN_FAILURES = [
+  'wrong_secret',
+  'unknown_token',
+  'wrong_proof',
+  'expired_token',
+  'incomplete',
+] as const
+
+/** Why a handshake has failed. Only the operator learns it. */
+export interface LoginFailure {
+  readonly reason: (typeof LOGIN_FAILURES)[number]
+  readonly tokenId?: string
+  readonly principal?: string
+}
+
+type Act = Pick<AuditEvent, 'action' | 'details'>
+type Outcome = Pick<AuditEvent, 'outcome' | 'code'>
+
+/** Refusals of one principal that become events in a period. Further ones are only counted, so that they cannot fill a log. */
+const REFUSAL_EVENTS_MAX = 10
+const REFUSAL_PERIOD_MS = 10_000
+const DETAIL_CHARS_MAX = 128
+
+/** Requests that are reported only if they are refused. Every other kind is an administrative act, also a new one. */
+const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
+  'execute',
+  'executeUploaded',
+  'query',
+  'begin',
+  'step',
+  'commit',
+  'rollback',
+  'openSession',
+  'keepSessions',
+  'closeSession',
+  'outcome',
+  'cancel',
+  'importChunk',
+  'waitFor',
+  'status',
+  'metrics',
+  'listDatabases',
+  'listAccess',
+])
+
+/** Fields that describe how a request is transferred, not what it does. */
+const TRANSFER_FIELDS = new Set([
+  'window',
+  'upload',
+  'count',
+  'consistency',
+  'stalenessMaxMs',
+  'createdAtMs',
+])
+
+export function isAdministrative({ kind, value }: ClientRequestBody): boolean {
+  return !ROUTINE.has(kind === 'write' ? value.operation.kind : kind)
+}
+
+/** Emits all audit events of a node, and counts refusals. */
+export class AuditLog {
+  readonly #clock: Clock
+  readonly #onEvent: NodeEventListener
+  readonly #loginFailures: MetricFamily<Counter>
+  readonly #denials: Counter
+  /** In the current period, by principal. */
+  readonly #refusals = new Map<string, number>()
+  #periodEndMs = -Infinity
+
+  constructor(clock: Clock, metrics: MetricRegistry, onEvent: NodeEventListener) {
+    this.#clock = clock
+    this.#onEvent = onEvent
+    this.#loginFailures = metrics.counter(
+      'authentication_failures_total',
+      'Handshakes of client streams that failed, by reason.',
+    )
+    for (const reason of LOGIN_FAILURES) this.#loginFailures.with({ reason })
+    this.#denials = metrics
+      .counter('denied_requests_total', 'Requests that were refused for lack of a role.')
+      .with()
+  }
+
+  /** Records a request with its last response. */
+  recordRequest(
+    { principal, tokenId, peer }: Login,
+    request: ClientRequestBody,
+    response: ClientResponseBody,
+  ): void {
+    const outcome = outcomeOf(response)
+    if (outcome.outcome === 'denied') this.#denials.add()
+    this.record({
+      principal: principal.name,
+      ...(tokenId && { tokenId }),
+      peer,
+      ...describe(request),
+      ...outcome,
+    })
+  }
+
+  recordLoginFailure(
+    peer: string,
+    { reason, tokenId, principal = '(unknown)' }: LoginFailure,
+  ): void {
+    this.#loginFailures.with({ reason }).add()
+    if (reason === 'incomplete') return
+    this.record({
+      principal,
+      ...(tokenId && { tokenId: printable(tokenId) }),
+      peer,
+      action: 'authenticate',
+      details: { reason },
+      outcome: 'denied',
+      code: 'AUTHENTICATION_FAILED',
+    })
+  }
+
+  record(event: Omit<AuditEvent, 'kind' | 'message'>): void {
+    const { principal, action, details, outcome, code } = event
+    if (outcome === 'denied' && !this.#admitsRefusal(principal)) return
+    const act = [
+      action,
+      ...Object.entries(details).map(([name, value]) => `${name}=${JSON.stringify(value)}`),
+    ].join(' ')
+    const message = `${act} by ${principal}: ${outcome}${code ? ` (${code})` : ''}`
+    this.#onEvent({ kind: 'audit', message, ...event })
+  }
+
+  #admitsRefusal(principal: string): boolean {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs >= this.#periodEndMs) {
+      this.#refusals.clear()
+      this.#periodEndMs = nowMs + REFUSAL_PERIOD_MS
+    }
+    const count = (this.#refusals.get(principal) ?? 0) + 1
+    this.#refusals.set(principal, count)
+    return count <= REFUSAL_EVENTS_MAX
+  }
+}
+
+/** Takes the texts, numbers and flags of a request. Statements and keys are bytes, and so are left out. */
+function describe(request: ClientRequestBody): Act {
+  const operation = request.kind === 'write' ? request.value.operation : request
+  const act = operation.kind === 'changeAccess' ? operation.value : operation
+  const details: Record<string, string | number | boolean> = {}
+  for (const [name, value] of Object.entries(act.value)) {
+    if (TRANSFER_FIELDS.has(name)) continue
+    if (typeof value === 'string') details[name] = printable(value)
+    else if (typeof value === 'number' || typeof value === 'boolean') details[name] = value
+  }
+  // The request may claim another id.
+  if (act.kind === 'createToken') details['id'] = tokenIdOf(act.value)
+  return { action: act.kind, details }
+}
+
+function outcomeOf(response: ClientResponseBody): Outcome {
+  if (response.kind === 'failure') {
+    const { code, retryable } = response.value
+    if (code === 'PERMISSION_DENIED') return { outcome: 'denied', code }
+    return {
+      outcome: retryable || code === 'CLOSED' || code === 'REMOVED' ? 'unknown' : 'failed',
+      code,
+    }
+  }
+  const result =
+    response.kind === 'writeResult' ? decodeRecordedResult(response.value.result) : undefined
+  if (result?.kind === 'failure') return { outcome: 'failed', code: result.value.code }
+  if (result?.kind === 'notExecuted') return { outcome: 'failed', code: 'NOT_EXECUTED' }
+  return { outcome: 'succeeded' }
+}
+
+/** A text from a client must not forge lines of a log, or put a token there by mistake. */
+function printable(text: string): string {
+  const start = text.slice(0, DETAIL_CHARS_MAX)
+  return looksLikeKey(start) ? '(hidden)' : start.replaceAll(/[^ -~]/g, '?')
+}

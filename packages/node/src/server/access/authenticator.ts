@@ -1,0 +1,79 @@
+import { HANDSHAKE_TIMEOUT_MS, type Channel, type FindToken } from '@quorumlite/transport'
+import { MAC_BYTES, QuorumliteError, type TokenVerifier } from '@quorumlite/wire'
+import type { PeerNetwork } from '../../replica/raft/peer-network.ts'
+import { LINEARIZABLE } from '../../replica/reads/read-consistency.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { isExpired } from '../../replica/state-machine/access-table.ts'
+import type { AuditLog, LoginFailure } from './audit-log.ts'
+import { SECRET_HOLDER, type Login } from './login.ts'
+import type { Logins } from './logins.ts'
+
+/** Checked in place of an unknown token, so that the refusal takes the same time. */
+const DECOY: TokenVerifier = {
+  storedKey: new Uint8Array(MAC_BYTES),
+  serverKey: new Uint8Array(MAC_BYTES),
+}
+
+/** Runs the handshake of client and relay streams, the only ones that accept the tokens of clients. */
+export class Authenticator {
+  readonly #replica: Replica
+  readonly #network: PeerNetwork
+  readonly #logins: Logins
+  readonly #audit: AuditLog
+
+  constructor(replica: Replica, network: PeerNetwork, logins: Logins, audit: AuditLog) {
+    this.#replica = replica
+    this.#network = network
+    this.#logins = logins
+    this.#audit = audit
+  }
+
+  /** Resolves with undefined if the stream was refused and closed. */
+  async admit(channel: Channel): Promise<Login | undefined> {
+    const peer = channel.remotePeer
+    let failure: LoginFailure = { reason: 'wrong_secret' }
+    const findToken: FindToken = async (id, isProven) => {
+      let result = this.#verify(id, isProven)
+      // The token may be newer than the state of this node. All refusals wait, so that they cannot be told apart.
+      if ('reason' in result) {
+        await this.#catchUp()
+        result = this.#verify(id, isProven)
+      }
+      if (!('reason' in result)) return result
+      failure = result
+      return undefined
+    }
+    try {
+      const { tokenId } = await this.#network.admit(channel, findToken)
+      if (tokenId === undefined) return { peer, principal: SECRET_HOLDER, isRevoked: false }
+      return this.#logins.open(channel, tokenId, this.#replica.state.access)
+    } catch (error) {
+      const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'
+      this.#audit.recordLoginFailure(peer, isRefused ? failure : { reason: 'incomplete' })
+      return undefined
+    }
+  }
+
+  #verify(
+    id: string,
+    isProven: (verifier: TokenVerifier) => boolean,
+  ): TokenVerifier | LoginFailure {
+    const { state, clock } = this.#replica
+    const token = state.access.token(id)
+    const isValid = isProven(token ?? DECOY)
+    if (!token) return { reason: 'unknown_token', tokenId: id }
+    if (!isValid) return { reason: 'wrong_proof', tokenId: id }
+    if (!isExpired(token, clock.wallMs())) return token
+    return { reason: 'expired_token', tokenId: id, principal: token.principal }
+  }
+
+  /** Resolves when this node has applied all acknowledged changes. Its error is for strangers, and so has no details. */
+  #catchUp(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const fail = (): void =>
+        reject(new QuorumliteError('UNAVAILABLE', 'the node cannot verify the token now'))
+      this.#replica.reads.wait(LINEARIZABLE, HANDSHAKE_TIMEOUT_MS, resolve, fail)
+      this.#replica.wake()
+    })
+  }
+}

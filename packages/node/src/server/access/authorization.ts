@@ -1,0 +1,130 @@
+// What each request requires. The switches are exhaustive: a new kind of request does not compile without its rule.
+
+import {
+  ALL_DATABASES,
+  isValidDatabaseName,
+  QuorumliteError,
+  type AccessRole,
+  type ClientRequestBody,
+  type WriteOperation,
+} from '@quorumlite/wire'
+import type { Principal } from '../../replica/state-machine/access-table.ts'
+import type { SessionTable } from '../../replica/state-machine/session-table.ts'
+import { hasRole, SECRET_HOLDER } from './login.ts'
+
+/** Undefined: the request is allowed. */
+type Refusal = QuorumliteError | undefined
+
+/** A refusal does not depend on whether a database or session exists. */
+export function authorize(
+  principal: Principal,
+  { kind, value }: ClientRequestBody,
+  sessions: SessionTable,
+): Refusal {
+  if (principal === SECRET_HOLDER) return undefined
+  switch (kind) {
+    case 'query':
+      return needsRole(principal, 'read', value.database)
+    // The free space of a file contains deleted rows.
+    case 'export':
+      return needsRole(principal, 'admin', value.database)
+    case 'begin':
+      return needsRole(principal, value.readOnly ? 'read' : 'write', value.database)
+    case 'write':
+      return (
+        authorizeWrite(principal, value.operation) ??
+        needsSession(principal, value.request.session, sessions)
+      )
+    case 'openSession':
+      return needsWriter(principal)
+    case 'commit':
+      // A read-only transaction has no session.
+      return value.request.session === 0
+        ? undefined
+        : needsSession(principal, value.request.session, sessions)
+    case 'outcome':
+      return needsSession(principal, value.request.session, sessions)
+    case 'closeSession':
+      return needsSession(principal, value.session, sessions)
+    case 'keepSessions':
+      for (const session of value.sessions) {
+        const refusal = needsSession(principal, session, sessions)
+        if (refusal) return refusal
+      }
+      return value.sessions.length > 0 ? undefined : needsWriter(principal)
+    // These are part of another request of the same stream, which is authorized.
+    case 'step':
+    case 'rollback':
+    case 'cancel':
+    case 'grantCredit':
+    case 'importChunk':
+      return undefined
+    // `redact` removes other databases from the response.
+    case 'status':
+    case 'listDatabases':
+    case 'waitFor':
+      return undefined
+    case 'metrics':
+      return needsRole(principal, 'read', ALL_DATABASES)
+    case 'listAccess':
+    case 'changeRole':
+    case 'removeNode':
+    case 'transferLeadership':
+      return needsRole(principal, 'admin', ALL_DATABASES)
+    case 'join':
+      return new QuorumliteError('PERMISSION_DENIED', `'${kind}' needs the cluster secret`, {
+        hint: 'No token of a client allows this request.',
+      })
+  }
+}
+
+export function authorizeWrite(principal: Principal, { kind, value }: WriteOperation): Refusal {
+  switch (kind) {
+    case 'execute':
+      return needsRole(principal, 'write', value.database)
+    // The database is named in the upload. When that is decoded, it is authorized as an `execute`.
+    case 'executeUploaded':
+      return needsWriter(principal)
+    case 'import':
+      return needsRole(principal, 'admin', value.database)
+    case 'dropDatabase':
+      return needsRole(principal, 'admin', value.name)
+    // These would give the administrator of one database more memory or more rights.
+    case 'createDatabase':
+    case 'copyDatabase':
+    case 'setSizeLimit':
+    case 'changeAccess':
+      return needsRole(principal, 'admin', ALL_DATABASES)
+  }
+}
+
+function needsRole(principal: Principal, role: AccessRole, database: string): Refusal {
+  if (hasRole(principal, role, database)) return undefined
+  return denied(
+    principal,
+    role,
+    isValidDatabaseName(database) ? `database '${database}'` : 'all databases',
+  )
+}
+
+function needsWriter(principal: Principal): Refusal {
+  for (const role of principal.grants.values()) if (role !== 'read') return undefined
+  return denied(principal, 'write', 'any database')
+}
+
+/** Session ids can be guessed, also before they exist. So an unknown session is refused like one of another principal. */
+function needsSession(principal: Principal, session: number, sessions: SessionTable): Refusal {
+  if (sessions.ownerOf(session) === principal.id || hasRole(principal, 'admin', ALL_DATABASES))
+    return undefined
+  return new QuorumliteError(
+    'SESSION_EXPIRED',
+    `principal '${principal.name}' has no session ${session}`,
+  )
+}
+
+function denied({ name }: Principal, role: AccessRole, scope: string): QuorumliteError {
+  return new QuorumliteError(
+    'PERMISSION_DENIED',
+    `principal '${name}' does not have the role '${role}' for ${scope}`,
+  )
+}

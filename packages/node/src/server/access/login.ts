@@ -1,0 +1,29 @@
+import { ACCESS_ROLES, ALL_DATABASES, type AccessRole } from '@quorumlite/wire'
+import type { Principal } from '../../replica/state-machine/access-table.ts'
+
+/** Who is at the other end of a stream. `Logins` keeps it up to date. */
+export interface Login {
+  /** The peer id that the connection has proven. */
+  readonly peer: string
+  /** Undefined for the cluster secret. */
+  readonly tokenId?: string
+  readonly principal: Principal
+  /** The stream was closed, because the token is no longer valid or the principal has lost a right. */
+  readonly isRevoked: boolean
+}
+
+/** Stands for all holders of the cluster secret. No other principal can have this id or name. */
+export const SECRET_HOLDER: Principal = {
+  id: 0,
+  name: '(secret)',
+  grants: new Map([[ALL_DATABASES, 'admin']]),
+}
+
+/** Whether the principal has at least this role for a database, or with `ALL_DATABASES` for all of them. */
+export function hasRole({ grants }: Principal, role: AccessRole, database: string): boolean {
+  return includes(grants.get(ALL_DATABASES), role) || includes(grants.get(database), role)
+}
+
+function includes(granted: AccessRole | undefined, role: AccessRole): boolean {
+  return granted !== undefined && ACCESS_ROLES.indexOf(granted) >= ACCESS_ROLES.indexOf(role)
+}

@@ -1,0 +1,91 @@
+import type { Clock, Timer } from '@quorumlite/runtime'
+import type { Channel } from '@quorumlite/transport'
+import { QuorumliteError, type TokenState } from '@quorumlite/wire'
+import {
+  isExpired,
+  type AccessTable,
+  type Principal,
+} from '../../replica/state-machine/access-table.ts'
+import { hasRole, type Login } from './login.ts'
+
+/** The wall clock may jump, so a timer does not wait for an expiry in one step. */
+const EXPIRY_CHECK_MS = 10_000
+
+/**
+ * The open streams of token holders. A stream is closed when its token ends or its principal loses a right. That ends its
+ * transactions, queries and exports, so a right is checked only when such work begins.
+ */
+export class Logins {
+  readonly #clock: Clock
+  readonly #open = new Set<TokenLogin>()
+  #revision: object | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Returns undefined, having closed the stream, if the token has ended during the handshake. */
+  open(channel: Channel, tokenId: string, access: AccessTable): Login | undefined {
+    const token = access.token(tokenId)
+    const principal = token && access.principal(token.principal)
+    if (!principal) {
+      channel.abort(revoked())
+      return undefined
+    }
+    const login = new TokenLogin(channel, token, principal, this.#clock)
+    this.#open.add(login)
+    void channel.closed.then(() => this.#open.delete(login))
+    return login.isRevoked ? undefined : login
+  }
+
+  /** Called before applied entries are published, so that a stream cannot read what was written after its revocation. */
+  refresh(access: AccessTable): void {
+    if (access.revision === this.#revision) return
+    this.#revision = access.revision
+    for (const login of this.#open) login.refresh(access)
+  }
+}
+
+class TokenLogin implements Login {
+  readonly peer: string
+  readonly tokenId: string
+  principal: Principal
+  isRevoked = false
+  readonly #channel: Channel
+  #expiry: Timer | undefined
+
+  constructor(channel: Channel, token: TokenState, principal: Principal, clock: Clock) {
+    this.peer = channel.remotePeer
+    this.tokenId = token.id
+    this.principal = principal
+    this.#channel = channel
+    if (token.expiresAtMs > 0) this.#watchExpiry(token, clock)
+    void channel.closed.then(() => this.#expiry?.cancel())
+  }
+
+  refresh(access: AccessTable): void {
+    const current = access.token(this.tokenId) && access.principal(this.principal.name)
+    if (current === this.principal) return
+    const keepsRights =
+      current?.id === this.principal.id &&
+      [...this.principal.grants].every(([database, role]) => hasRole(current, role, database))
+    if (keepsRights) this.principal = current
+    else this.#revoke()
+  }
+
+  #watchExpiry(token: TokenState, clock: Clock): void {
+    const wallMs = clock.wallMs()
+    if (isExpired(token, wallMs)) return this.#revoke()
+    const delayMs = Math.min(Math.ceil(token.expiresAtMs - wallMs), EXPIRY_CHECK_MS)
+    this.#expiry = clock.setTimer(delayMs, () => this.#watchExpiry(token, clock))
+  }
+
+  #revoke(): void {
+    this.isRevoked = true
+    this.#channel.abort(revoked())
+  }
+}
+
+function revoked(): QuorumliteError {
+  return new QuorumliteError('CLOSED', 'the rights of the client have changed')
+}

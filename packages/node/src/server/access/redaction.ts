@@ -1,0 +1,57 @@
+import {
+  ALL_DATABASES,
+  errorToFailure,
+  QuorumliteError,
+  type ClientResponseBody,
+  type DatabaseState,
+  type ErrorCode,
+  type NodeStatus,
+} from '@quorumlite/wire'
+import type { Principal } from '../../replica/state-machine/access-table.ts'
+import { hasRole } from './login.ts'
+
+/** Their messages describe the node, and may name any database. */
+const NODE_ERRORS: readonly ErrorCode[] = ['DIVERGED', 'NODE_FAILED', 'STORAGE_DAMAGED']
+const OUT_OF_SERVICE = 'the node is out of service'
+
+/** Removes from a response what it says about databases that the principal may not read. */
+export function redact(body: ClientResponseBody, principal: Principal): ClientResponseBody {
+  if (principal.grants.has(ALL_DATABASES)) return body
+  const { kind, value } = body
+  switch (kind) {
+    case 'databases':
+      return { kind, value: { ...value, databases: readable(value.databases, principal) } }
+    case 'status':
+      return { kind, value: redactStatus(value, principal) }
+    case 'failure': {
+      const code = NODE_ERRORS.find((each) => each === value.code)
+      if (!code) return body
+      return {
+        kind,
+        value: errorToFailure(
+          new QuorumliteError(code, OUT_OF_SERVICE, { retryable: value.retryable }),
+        ),
+      }
+    }
+    default:
+      return body
+  }
+}
+
+function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
+  const { evictedDatabases, failure, integrity } = status
+  const databases = readable(status.databases, principal)
+  const ids = new Set(databases.map(({ id }) => id))
+  return {
+    ...status,
+    databases,
+    evictedDatabases: evictedDatabases.filter((id) => ids.has(id)),
+    limits: [],
+    failure: failure && OUT_OF_SERVICE,
+    integrity: { ...integrity, outOfService: integrity.outOfService && OUT_OF_SERVICE },
+  }
+}
+
+function readable(databases: readonly DatabaseState[], principal: Principal): DatabaseState[] {
+  return databases.filter(({ name }) => hasRole(principal, 'read', name))
+}
