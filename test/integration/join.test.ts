@@ -66,7 +66,7 @@ test('a node that was killed before its promotion votes after a restart, also wi
   await cluster.until(() => state.confState.voters.length === 2, 'two voters', 5_000)
 })
 
-test('a demoted node remains a learner when it starts again with the same options', async () => {
+test('a demoted node remains a standby when it starts again with the same options', async () => {
   cluster = await InlineCluster.start({ seed: 1, nodes: 2 })
   const client = await cluster.connect()
   await cluster.run(clusterOf(client).transferLeadership(1))

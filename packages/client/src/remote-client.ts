@@ -261,7 +261,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
 /** A request that changes the cluster itself. The leader answers when the change is complete. */
 export type AdminRequest = Extract<
   ClientRequestBody,
-  { kind: 'changeRole' | 'removeNode' | 'transferLeadership' }
+  { kind: 'changeRole' | 'setPolicy' | 'removeNode' | 'transferLeadership' }
 >
 
 /**

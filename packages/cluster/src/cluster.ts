@@ -6,12 +6,14 @@ import {
   type OperationOptions,
   type SizeLimitOptions,
 } from '@quorumlite/client'
-import { type Member, QuorumliteError } from '@quorumlite/wire'
+import { type Member, QuorumliteError, type Role } from '@quorumlite/wire'
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
+import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
 const STATUS_TIMEOUT_MS = 2000
+const ROLES = ['voter', 'standby', 'spare', 'auto']
 
 export interface StatusOptions {
   /** The time limit for each member. All are asked at the same time. Default: 2000 ms. */
@@ -28,6 +30,7 @@ export interface RemovalOptions extends OperationOptions {
 }
 
 export interface NodeInfo extends Member {
+  readonly role: Role
   readonly voter: boolean
   readonly leader: boolean
 }
@@ -60,23 +63,34 @@ export interface Cluster {
   /** The members with their roles. */
   nodes(options?: StatusOptions): Promise<readonly NodeInfo[]>
 
+  /** The policy, as the leader has it. */
+  policy(options?: OperationOptions): Promise<RolePolicy>
   /**
-   * Makes a learner a voter after it has caught up. The leader does this by itself while a voter is missing, except for nodes that
-   * were started as learners. From the fifth voter on, the leader maintains five.
+   * Changes the given settings of the policy. Surplus voters are demoted at once; all other roles change in the background.
    *
-   * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS
+   * @throws QuorumliteError INVALID_ARGUMENT, UPGRADE_REQUIRED; LOWER_AVAILABILITY if fewer voters are up than are to remain
+   * @example
+   * await cluster.setPolicy({ voters: 5, standbys: 2 })
    */
+  setPolicy(changes: Partial<RolePolicy>, options?: OperationOptions): Promise<void>
+
+  /**
+   * `standby` and `spare` become the fixed role of a node; a voter first hands its vote over, if another member can take it. `auto`
+   * leaves the role to the policy again. `voter` also adds the node to the voters, after it has caught up; from the fifth voter
+   * on, the policy maintains five.
+   *
+   * @throws QuorumliteError as `removeNode`; INVALID_ARGUMENT, UPGRADE_REQUIRED
+   */
+  setRole(node: NodeReference, role: Role | 'auto', options?: RemovalOptions): Promise<void>
+  /** The same as `setRole` with `voter`. */
   promote(node: NodeReference, options?: OperationOptions): Promise<void>
   /** The same as `promote`. */
   addNode(node: NodeReference, options?: OperationOptions): Promise<void>
-  /**
-   * Makes a voter a learner, which replicates the log but does not count for majorities.
-   *
-   * @throws QuorumliteError as `removeNode`
-   */
+  /** The same as `setRole` with `standby`. */
   demote(node: NodeReference, options?: RemovalOptions): Promise<void>
   /**
-   * Removes a node permanently: its id is never used again. After this its machine can be shut down.
+   * Removes a node permanently: its id is never used again. A voter first hands its vote over, if another member can take it. After
+   * this its machine can be shut down.
    *
    * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS; LOWER_AVAILABILITY if other voters are down, so that the cluster
    *   would stop or tolerate fewer failures than before; TIMEOUT also if the remaining nodes have no majority
@@ -156,26 +170,45 @@ class ClientCluster implements Cluster {
 
   async nodes(options: StatusOptions = {}): Promise<readonly NodeInfo[]> {
     const { nodes, leaderId } = await this.status(options)
-    return nodes.map(({ member, voter }) => ({
+    return nodes.map(({ member, role, voter }) => ({
       ...member,
+      role,
       voter,
       leader: member.nodeId === leaderId,
     }))
   }
 
-  async promote(node: NodeReference, options?: OperationOptions): Promise<void> {
-    const value = { nodeId: nodeIdOf(this.#client, node), role: 'voter', force: false } as const
+  async policy(options?: OperationOptions): Promise<RolePolicy> {
+    return policyOf(await this.#client.status(await this.waitForLeader(options), options))
+  }
+
+  async setPolicy(changes: Partial<RolePolicy>, options?: OperationOptions): Promise<void> {
+    await administer(this.#client, { kind: 'setPolicy', value: toPolicyRequest(changes) }, options)
+  }
+
+  async setRole(
+    node: NodeReference,
+    role: Role | 'auto',
+    options: RemovalOptions = {},
+  ): Promise<void> {
+    if (!ROLES.includes(role)) {
+      const message = `a role is one of ${ROLES.join(', ')}, not '${role}'`
+      throw new QuorumliteError('INVALID_ARGUMENT', message)
+    }
+    const value = { nodeId: nodeIdOf(this.#client, node), role, force: options.force ?? false }
     await administer(this.#client, { kind: 'changeRole', value }, options)
+  }
+
+  promote(node: NodeReference, options?: OperationOptions): Promise<void> {
+    return this.setRole(node, 'voter', options)
   }
 
   addNode(node: NodeReference, options?: OperationOptions): Promise<void> {
     return this.promote(node, options)
   }
 
-  async demote(node: NodeReference, options: RemovalOptions = {}): Promise<void> {
-    const { force = false } = options
-    const value = { nodeId: nodeIdOf(this.#client, node), role: 'learner', force } as const
-    await administer(this.#client, { kind: 'changeRole', value }, options)
+  demote(node: NodeReference, options?: RemovalOptions): Promise<void> {
+    return this.setRole(node, 'standby', options)
   }
 
   async removeNode(node: NodeReference, options: RemovalOptions = {}): Promise<void> {

@@ -17,5 +17,7 @@ export {
   type RemovalOptions,
   type StatusOptions,
 } from './cluster.ts'
+export type { FaultTolerance } from './fault-tolerance.ts'
+export type { RolePolicy } from './role-policy.ts'
 export type { ClusterStatus, NodeReport } from './status.ts'
 export type { MemberMetrics } from './metrics.ts'

@@ -1,10 +1,24 @@
-import type { Member, NodeStatus, QuorumliteError } from '@quorumlite/wire'
+import {
+  type Member,
+  type NodeStatus,
+  type QuorumliteError,
+  fixedRoleOf,
+  roleOf,
+  type FixedRole,
+  type Role,
+  type RoleChange,
+} from '@quorumlite/wire'
 import { clusterVersionOf, upgradeProblems } from './upgrade-status.ts'
+import { assessFaultTolerance, type FaultTolerance } from './fault-tolerance.ts'
+import { policyOf, type RolePolicy } from './role-policy.ts'
 
 /** One member with its status, or the error why it has not answered. */
 export interface NodeReport {
   readonly member: Member
-  /** False for a learner. From the most recent configuration that any member has reported. */
+  /** From the most recent configuration that any member has reported. */
+  readonly role: Role
+  /** Set if the policy does not change its role. */
+  readonly fixedRole?: FixedRole
   readonly voter: boolean
   readonly status?: NodeStatus
   readonly error?: QuorumliteError
@@ -22,6 +36,12 @@ export interface ClusterStatus {
   readonly clusterVersion: number
   /** In the order of their ids. */
   readonly nodes: readonly NodeReport[]
+  /** Which losses the cluster would survive now. */
+  readonly tolerates: FaultTolerance
+  /** Absent if only spares answer. */
+  readonly policy?: RolePolicy
+  /** The last 64 changes of roles, with their reasons; the oldest first. */
+  readonly roleChanges: readonly RoleChange[]
 }
 
 export type Answer =
@@ -31,10 +51,20 @@ export type Answer =
 export function summarize(answers: readonly Answer[]): ClusterStatus {
   const statuses = answers.flatMap((answer) => ('status' in answer ? [answer.status] : []))
   const term = Math.max(0, ...statuses.map((status) => status.term))
-  const voters = new Set(latest(statuses)?.confState.voters)
+  const known = latest(statuses)
   const nodes = answers
-    .map((answer): NodeReport => ({ ...answer, voter: voters.has(answer.member.nodeId) }))
+    .map((answer) => toReport(answer, known))
     .toSorted((a, b) => a.member.nodeId - b.member.nodeId)
+  const conditions = nodes.map(({ member: { nodeId, failureDomain = '' }, status }) => ({
+    nodeId,
+    failureDomain,
+    isUp: status?.failure === '',
+  }))
+  const tolerates = assessFaultTolerance(
+    conditions,
+    known?.confState ?? { voters: [], votersOutgoing: [] },
+  )
+  const hasPolicy = known && nodes.some(({ role, status }) => status && role !== 'spare')
   const leaders = statuses.filter((status) => status.role === 'leader' && status.term === term)
   const conflicts = [
     ...leadersInOneTerm(leaders, term),
@@ -56,12 +86,25 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...upgradeProblems(nodes, leader),
       ...nearLimits(statuses),
       ...lowRedundancy(nodes),
+      ...criticalDomains(tolerates),
     ],
     ...(leader && { leaderId: leader.nodeId }),
     term,
     clusterVersion: clusterVersionOf(nodes),
     nodes,
+    tolerates,
+    ...(hasPolicy && { policy: policyOf(known) }),
+    roleChanges: known?.roleChanges ?? [],
   }
+}
+
+function toReport(answer: Answer, known: NodeStatus | undefined): NodeReport {
+  // The client's record is from before the answers.
+  const member =
+    known?.members.find(({ nodeId }) => nodeId === answer.member.nodeId) ?? answer.member
+  const role = roleOf(member, known?.confState.voters ?? [])
+  const fixedRole = fixedRoleOf(member)
+  return { ...answer, member, role, ...(fixedRole && { fixedRole }), voter: role === 'voter' }
 }
 
 /** The status of the node with the highest applied index, which has the most recent configuration. */
@@ -116,15 +159,14 @@ function failures(nodes: readonly NodeReport[]): string[] {
   })
 }
 
-/** Learners that the leader will make voters, with what they wait for. */
+/** Standbys that the leader will make voters, with what they wait for. */
 function joining(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
   if (!leader) return []
   const { members, confState, peers, lastIndex } = leader
-  const learners = members.filter(({ nodeId }) => !confState.voters.includes(nodeId))
-  return learners.flatMap(({ nodeId, staysLearner, provisional }) => {
-    // A learner that has caught up waits as a spare while no voter is missing.
-    const isSpare = !provisional && confState.voters.length >= leader.voterTarget
-    if (staysLearner || isSpare) return []
+  const standbys = members.filter((member) => roleOf(member, confState.voters) === 'standby')
+  return standbys.flatMap(({ nodeId, staysLearner, provisional }) => {
+    const isAwaited = provisional || confState.voters.length < leader.voterTarget
+    if (staysLearner || !isAwaited) return []
     const peer = peers.find((each) => each.nodeId === nodeId)
     const node = nodes.find(({ member }) => member.nodeId === nodeId)
     const snapshot = node?.status?.receiving ?? peer?.snapshot
@@ -205,6 +247,15 @@ function lowRedundancy(nodes: readonly NodeReport[]): string[] {
   if (up < majority) return [`${counted}, and ${majority} are needed to write`]
   if (up === majority) return [`${counted}: the loss of one more stops all writes`]
   return []
+}
+
+/** If even the loss of one node stops the cluster, `lowRedundancy` says so. */
+function criticalDomains(tolerates: FaultTolerance): string[] {
+  if (tolerates.nodes < 1) return []
+  return tolerates.criticalDomains.map((domain) => {
+    const what = domain === '' ? 'the nodes without a failure domain' : `failure domain '${domain}'`
+    return `the loss of ${what} stops all writes`
+  })
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

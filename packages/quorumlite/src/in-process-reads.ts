@@ -5,7 +5,7 @@ import {
   type Rows,
   type StatementInput,
 } from '@quorumlite/client'
-import type { LocalDatabases, NodeInfo } from '@quorumlite/node'
+import type { LocalDatabases, MonitoredNode } from '@quorumlite/node'
 import { systemClock } from '@quorumlite/runtime'
 import type { SqlParameters } from '@quorumlite/wire'
 
@@ -19,12 +19,12 @@ const TIME_SLICE_MS = 1
  * threads.
  */
 export class InProcessReads {
-  readonly #node: NodeInfo
+  readonly #node: MonitoredNode
   readonly #databases: LocalDatabases
   readonly #client: Client
   #sliceEndsMs: number | undefined
 
-  constructor(node: NodeInfo, databases: LocalDatabases, client: Client) {
+  constructor(node: MonitoredNode, databases: LocalDatabases, client: Client) {
     this.#node = node
     this.#databases = databases
     this.#client = client
@@ -42,13 +42,14 @@ export class InProcessReads {
       const rows = this.#databases.pointRead(database, encoded)
       if (!rows) return undefined
       const { columns, rowCount, cells, place } = rows
-      return { columns, rowCount, cells, position: place, nodeId: this.#node.nodeId }
+      return { columns, rowCount, cells, position: place, nodeId: this.#node.info.nodeId }
     })
   }
 
   #isLocal({ consistency, maxStalenessMs = Infinity, readFrom, signal }: QueryOptions): boolean {
     if (consistency !== 'stale' || maxStalenessMs !== Infinity || signal?.aborted) return false
-    const { nodeId } = this.#node
+    if (this.#node.health().role === 'spare') return false
+    const { nodeId } = this.#node.info
     if (readFrom === undefined || readFrom === 'leader') return this.#client.leaderId === nodeId
     return readFrom === nodeId || readFrom === 'any'
   }

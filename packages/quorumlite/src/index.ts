@@ -54,6 +54,9 @@ export {
   type CreateTokenOptions,
   type PrincipalInfo,
   type TokenInfo,
+  type ClusterStatus,
+  type FaultTolerance,
+  type RolePolicy,
   openCluster,
 } from '@quorumlite/cluster'
 export type {
@@ -84,6 +87,8 @@ export {
   type SlowStatement,
   toPrometheusText,
   QuorumliteError,
+  type Role,
+  type RoleChange,
   type SqlValue,
 } from '@quorumlite/wire'
 export { freeAddresses } from './free-addresses.ts'

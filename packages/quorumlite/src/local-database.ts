@@ -73,6 +73,8 @@ export interface LocalDatabaseOptions {
   readonly databases: LocalDatabases
   readonly integers?: IntegerMode | undefined
   readonly waitFor: LocalDatabase['waitFor']
+  /** Throws if the copy of this node must not be read. */
+  readonly assertReadable?: () => void
 }
 
 export function createLocalDatabase(options: LocalDatabaseOptions): LocalDatabase {
@@ -85,10 +87,13 @@ class NodeLocalDatabase implements LocalDatabase {
   readonly #name: string
   readonly #databases: LocalDatabases
   readonly #cursors: LocalCursors
+  readonly #assertReadable: () => void
   #connection: Connection | undefined
   #isInSnapshot = false
 
-  constructor({ name, databases, integers = 'number', waitFor }: LocalDatabaseOptions) {
+  constructor(options: LocalDatabaseOptions) {
+    const { name, databases, integers = 'number', waitFor } = options
+    this.#assertReadable = options.assertReadable ?? (() => undefined)
     this.#name = name
     this.#databases = databases
     this.integers = { integers }
@@ -139,7 +144,7 @@ class NodeLocalDatabase implements LocalDatabase {
   }
 
   waSqlite(): Promise<WaSqlite> {
-    return openWaSqlite(this.#databases, this.#name)
+    return openWaSqlite(this.#databases, this.#name, this.#assertReadable)
   }
 
   /** Reads from the open snapshot; without one, from a snapshot of its own. */
@@ -158,6 +163,7 @@ class NodeLocalDatabase implements LocalDatabase {
 
   /** Tries again with a new connection if the database was evicted or replaced since the last read. */
   #retryReplaced<T>(sql: string, attempt: () => T): T {
+    this.#assertReadable()
     try {
       return attempt()
     } catch (error) {

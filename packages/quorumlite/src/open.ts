@@ -20,7 +20,7 @@ import {
   SECRET_FILE,
 } from '@quorumlite/node'
 import { createIdentity, type Dialer } from '@quorumlite/transport'
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { QuorumliteError, type SqlParameters, spareRefusal } from '@quorumlite/wire'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
@@ -167,7 +167,7 @@ class EmbeddedNode implements Quorumlite {
   ) {
     this.#node = node
     this.#localDatabases = localDatabases
-    this.#inProcessReads = new InProcessReads(node.info, localDatabases, client)
+    this.#inProcessReads = new InProcessReads(node, localDatabases, client)
     this.#options = options
     this.#closeNetwork = closeNetwork
     this.client = client
@@ -218,6 +218,9 @@ class EmbeddedNode implements Quorumlite {
       name,
       databases: this.#localDatabases,
       integers: this.#options.client?.integers,
+      assertReadable: () => {
+        if (this.health().role === 'spare') throw spareRefusal(this.node.nodeId)
+      },
       waitFor: async (position = client.position, options = {}) => {
         if (!position) return
         const readFrom = this.node.nodeId

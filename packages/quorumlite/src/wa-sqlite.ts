@@ -71,7 +71,12 @@ export interface WaSqliteConstants {
   readonly SQLITE_DETERMINISTIC: 0x800
 }
 
-export async function openWaSqlite(databases: LocalDatabases, name: string): Promise<WaSqlite> {
+export async function openWaSqlite(
+  databases: LocalDatabases,
+  name: string,
+  assertReadable: () => void,
+): Promise<WaSqlite> {
+  assertReadable()
   const SQLite = await import('wa-sqlite')
   let module: WaSqliteModule | undefined
   const toError = (error: unknown): unknown => {
@@ -81,6 +86,11 @@ export async function openWaSqlite(databases: LocalDatabases, name: string): Pro
   }
   module = createWaSqliteModule(connector(databases, name), { toError })
   const sqlite3 = SQLite.Factory(module)
+  const step = sqlite3.step.bind(sqlite3)
+  sqlite3.step = async (statement) => {
+    assertReadable()
+    return step(statement)
+  }
   const db = await sqlite3.open_v2(name)
   const close = (): void => module[Symbol.dispose]()
   return { sqlite3: sqlite3 as unknown as WaSqliteApi, db, SQLite, close, [Symbol.dispose]: close }

@@ -92,6 +92,12 @@ export interface RaftConfig {
    * Without the call, followers learn of the last commit with the next heartbeat. Recommended: true, with a timer that calls `shareCommit()`; default, which needs none: false.
    */
   readonly deferCommits?: boolean
+
+  /**
+   * Whether a learner is a spare at the moment. The leader sends it heartbeats, which have `reject` set, but neither entries nor
+   * snapshots. Never called for voters. Default: there are no spares.
+   */
+  readonly isSpare?: (id: NodeId) => boolean
 }
 
 /** The validated options with all defaults. */
@@ -117,6 +123,7 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     maxCommittedBytesPerReady: config.maxCommittedBytesPerReady ?? 4 * MIB,
     maxAppendsInFlight: config.maxAppendsInFlight ?? 1,
     deferCommits: config.deferCommits ?? false,
+    isSpare: config.isSpare ?? (() => false),
   }
   check(resolved)
   return resolved

@@ -28,7 +28,7 @@ export const MessageType = {
    * commit index of the follower.
    */
   appendResponse: 6,
-  /** Leader to peers. `context`: the heartbeat round, which the response repeats. */
+  /** Leader to peers. `context`: the heartbeat round, which the response repeats. `reject`: the peer is a spare. */
   heartbeat: 7,
   heartbeatResponse: 8,
   /** Leader to a peer whose next entry is compacted. */

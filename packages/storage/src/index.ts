@@ -3,6 +3,7 @@
 export type {
   Checkpoint,
   GroupStorage,
+  KnownMember,
   NodeIdentity,
   NodeStorage,
   PageWrite,

@@ -976,8 +976,11 @@ export namespace quorumlite {
         /** ClientRequest grantCredit. */
         grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
+        /** ClientRequest setPolicy. */
+        setPolicy?: (quorumlite.SetPolicyRequest.$Properties|null|undefined);
+
         /** ClientRequest body. */
-        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"listAccess"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
+        body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"listAccess"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit"|"setPolicy");
 
         /**
          * Encodes the specified ClientRequest message. Does not implicitly {@link quorumlite.ClientRequest.verify|verify} messages.
@@ -1081,8 +1084,11 @@ export namespace quorumlite {
             /** ClientRequest grantCredit */
             grantCredit?: (quorumlite.GrantCreditRequest.$Properties|null|undefined);
 
+            /** ClientRequest setPolicy */
+            setPolicy?: (quorumlite.SetPolicyRequest.$Properties|null|undefined);
+
             /** ClientRequest body */
-            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"listAccess"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit");
+            body?: ("openSession"|"keepSessions"|"closeSession"|"write"|"query"|"begin"|"step"|"commit"|"rollback"|"outcome"|"cancel"|"listDatabases"|"listAccess"|"status"|"metrics"|"join"|"changeRole"|"removeNode"|"transferLeadership"|"importChunk"|"waitFor"|"export"|"grantCredit"|"setPolicy");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1116,9 +1122,10 @@ export namespace quorumlite {
           waitFor?: quorumlite.WaitForRequest.$Shape|null;
           "export"?: quorumlite.ExportRequest.$Shape|null;
           grantCredit?: quorumlite.GrantCreditRequest.$Shape|null;
+          setPolicy?: quorumlite.SetPolicyRequest.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "listAccess"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess: quorumlite.ListAccessRequest.$Shape; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status: quorumlite.StatusRequest.$Shape; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "metrics"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics: quorumlite.MetricsRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape })
+          ({ body?: undefined; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "openSession"; openSession: quorumlite.OpenSession.$Shape; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "keepSessions"; openSession?: null; keepSessions: quorumlite.KeepSessions.$Shape; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "closeSession"; openSession?: null; keepSessions?: null; closeSession: quorumlite.CloseSession.$Shape; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "write"; openSession?: null; keepSessions?: null; closeSession?: null; write: quorumlite.WriteRequest.$Shape; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "query"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query: quorumlite.QueryRequest.$Shape; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "begin"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin: quorumlite.BeginRequest.$Shape; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "step"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step: quorumlite.StepRequest.$Shape; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "commit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit: quorumlite.CommitRequest.$Shape; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "rollback"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback: quorumlite.RollbackRequest.$Shape; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "outcome"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome: quorumlite.OutcomeRequest.$Shape; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "cancel"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel: quorumlite.CancelRequest.$Shape; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "listDatabases"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases: quorumlite.ListDatabasesRequest.$Shape; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "listAccess"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess: quorumlite.ListAccessRequest.$Shape; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "status"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status: quorumlite.StatusRequest.$Shape; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "metrics"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics: quorumlite.MetricsRequest.$Shape; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "join"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join: quorumlite.JoinRequest.$Shape; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "changeRole"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole: quorumlite.ChangeRoleRequest.$Shape; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "removeNode"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode: quorumlite.RemoveNodeRequest.$Shape; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "transferLeadership"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership: quorumlite.TransferLeadershipRequest.$Shape; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "importChunk"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk: quorumlite.ImportChunk.$Shape; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "waitFor"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor: quorumlite.WaitForRequest.$Shape; "export"?: null; grantCredit?: null; setPolicy?: null }|{ body?: "export"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export": quorumlite.ExportRequest.$Shape; grantCredit?: null; setPolicy?: null }|{ body?: "grantCredit"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit: quorumlite.GrantCreditRequest.$Shape; setPolicy?: null }|{ body?: "setPolicy"; openSession?: null; keepSessions?: null; closeSession?: null; write?: null; query?: null; begin?: null; step?: null; commit?: null; rollback?: null; outcome?: null; cancel?: null; listDatabases?: null; listAccess?: null; status?: null; metrics?: null; join?: null; changeRole?: null; removeNode?: null; transferLeadership?: null; importChunk?: null; waitFor?: null; "export"?: null; grantCredit?: null; setPolicy: quorumlite.SetPolicyRequest.$Shape })
         );
     }
 
@@ -2689,6 +2696,12 @@ export namespace quorumlite {
         /** JoinRequest entry. */
         entry: string;
 
+        /** JoinRequest staysSpare. */
+        staysSpare: boolean;
+
+        /** JoinRequest failureDomain. */
+        failureDomain: string;
+
         /**
          * Encodes the specified JoinRequest message. Does not implicitly {@link quorumlite.JoinRequest.verify|verify} messages.
          * @param message JoinRequest message or plain object to encode
@@ -2728,6 +2741,12 @@ export namespace quorumlite {
             /** JoinRequest entry */
             entry?: (string|null|undefined);
 
+            /** JoinRequest staysSpare */
+            staysSpare?: (boolean|null|undefined);
+
+            /** JoinRequest failureDomain */
+            failureDomain?: (string|null|undefined);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -2742,8 +2761,83 @@ export namespace quorumlite {
         /** VOTER value */
         VOTER = 0,
 
-        /** LEARNER value */
-        LEARNER = 1
+        /** STANDBY value */
+        STANDBY = 1,
+
+        /** SPARE value */
+        SPARE = 2,
+
+        /** AUTO value */
+        AUTO = 3
+    }
+
+    /**
+     * Properties of a SetPolicyRequest.
+     * @deprecated Use quorumlite.SetPolicyRequest.$Properties instead.
+     */
+    interface ISetPolicyRequest extends quorumlite.SetPolicyRequest.$Properties {
+    }
+
+    /** Represents a SetPolicyRequest. */
+    class SetPolicyRequest {
+
+        /**
+         * Constructs a new SetPolicyRequest.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.SetPolicyRequest.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** SetPolicyRequest voters. */
+        voters?: (number|null|undefined);
+
+        /** SetPolicyRequest standbys. */
+        standbys?: (number|null|undefined);
+
+        /** SetPolicyRequest replaceAfterMs. */
+        replaceAfterMs?: (number|null|undefined);
+
+        /**
+         * Encodes the specified SetPolicyRequest message. Does not implicitly {@link quorumlite.SetPolicyRequest.verify|verify} messages.
+         * @param message SetPolicyRequest message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.SetPolicyRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a SetPolicyRequest message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.SetPolicyRequest & quorumlite.SetPolicyRequest.$Shape} SetPolicyRequest
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.SetPolicyRequest & quorumlite.SetPolicyRequest.$Shape;
+    }
+
+    namespace SetPolicyRequest {
+
+        /** Properties of a SetPolicyRequest. */
+        interface $Properties {
+
+            /** SetPolicyRequest voters */
+            voters?: (number|null|undefined);
+
+            /** SetPolicyRequest standbys */
+            standbys?: (number|null|undefined);
+
+            /** SetPolicyRequest replaceAfterMs */
+            replaceAfterMs?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a SetPolicyRequest. */
+        type $Shape = quorumlite.SetPolicyRequest.$Properties;
     }
 
     /**
@@ -4177,6 +4271,12 @@ export namespace quorumlite {
         /** NodeStatus voterTarget. */
         voterTarget: number;
 
+        /** NodeStatus roleSettings. */
+        roleSettings?: (quorumlite.RoleSettings.$Properties|null|undefined);
+
+        /** NodeStatus roleChanges. */
+        roleChanges: quorumlite.RoleChange.$Properties[];
+
         /** NodeStatus limits. */
         limits: quorumlite.LimitUsage.$Properties[];
 
@@ -4290,6 +4390,12 @@ export namespace quorumlite {
 
             /** NodeStatus voterTarget */
             voterTarget?: (number|null|undefined);
+
+            /** NodeStatus roleSettings */
+            roleSettings?: (quorumlite.RoleSettings.$Properties|null|undefined);
+
+            /** NodeStatus roleChanges */
+            roleChanges?: (readonly quorumlite.RoleChange.$Properties[]|null|undefined);
 
             /** NodeStatus limits */
             limits?: (readonly quorumlite.LimitUsage.$Properties[]|null|undefined);
@@ -6665,6 +6771,15 @@ export namespace quorumlite {
         /** Member provisional. */
         provisional: boolean;
 
+        /** Member staysSpare. */
+        staysSpare: boolean;
+
+        /** Member failureDomain. */
+        failureDomain: string;
+
+        /** Member spare. */
+        spare: boolean;
+
         /**
          * Encodes the specified Member message. Does not implicitly {@link quorumlite.Member.verify|verify} messages.
          * @param message Member message or plain object to encode
@@ -6713,6 +6828,15 @@ export namespace quorumlite {
             /** Member provisional */
             provisional?: (boolean|null|undefined);
 
+            /** Member staysSpare */
+            staysSpare?: (boolean|null|undefined);
+
+            /** Member failureDomain */
+            failureDomain?: (string|null|undefined);
+
+            /** Member spare */
+            spare?: (boolean|null|undefined);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -6746,6 +6870,12 @@ export namespace quorumlite {
         /** MemberChange voterTarget. */
         voterTarget: number;
 
+        /** MemberChange roleSettings. */
+        roleSettings?: (quorumlite.RoleSettings.$Properties|null|undefined);
+
+        /** MemberChange roleChanges. */
+        roleChanges: quorumlite.RoleChange.$Properties[];
+
         /**
          * Encodes the specified MemberChange message. Does not implicitly {@link quorumlite.MemberChange.verify|verify} messages.
          * @param message MemberChange message or plain object to encode
@@ -6775,6 +6905,12 @@ export namespace quorumlite {
 
             /** MemberChange voterTarget */
             voterTarget?: (number|null|undefined);
+
+            /** MemberChange roleSettings */
+            roleSettings?: (quorumlite.RoleSettings.$Properties|null|undefined);
+
+            /** MemberChange roleChanges */
+            roleChanges?: (readonly quorumlite.RoleChange.$Properties[]|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -7115,6 +7251,12 @@ export namespace quorumlite {
         /** ReplicatedState voterTarget. */
         voterTarget: number;
 
+        /** ReplicatedState roleSettings. */
+        roleSettings?: (quorumlite.RoleSettings.$Properties|null|undefined);
+
+        /** ReplicatedState roleChanges. */
+        roleChanges: quorumlite.RoleChange.$Properties[];
+
         /**
          * Encodes the specified ReplicatedState message. Does not implicitly {@link quorumlite.ReplicatedState.verify|verify} messages.
          * @param message ReplicatedState message or plain object to encode
@@ -7190,12 +7332,168 @@ export namespace quorumlite {
             /** ReplicatedState voterTarget */
             voterTarget?: (number|null|undefined);
 
+            /** ReplicatedState roleSettings */
+            roleSettings?: (quorumlite.RoleSettings.$Properties|null|undefined);
+
+            /** ReplicatedState roleChanges */
+            roleChanges?: (readonly quorumlite.RoleChange.$Properties[]|null|undefined);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a ReplicatedState. */
         type $Shape = quorumlite.ReplicatedState.$Properties;
+    }
+
+    /**
+     * Properties of a RoleSettings.
+     * @deprecated Use quorumlite.RoleSettings.$Properties instead.
+     */
+    interface IRoleSettings extends quorumlite.RoleSettings.$Properties {
+    }
+
+    /** Represents a RoleSettings. */
+    class RoleSettings {
+
+        /**
+         * Constructs a new RoleSettings.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RoleSettings.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RoleSettings standbys. */
+        standbys: number;
+
+        /** RoleSettings replaceAfterMs. */
+        replaceAfterMs: number;
+
+        /**
+         * Encodes the specified RoleSettings message. Does not implicitly {@link quorumlite.RoleSettings.verify|verify} messages.
+         * @param message RoleSettings message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RoleSettings.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RoleSettings message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RoleSettings & quorumlite.RoleSettings.$Shape} RoleSettings
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RoleSettings & quorumlite.RoleSettings.$Shape;
+    }
+
+    namespace RoleSettings {
+
+        /** Properties of a RoleSettings. */
+        interface $Properties {
+
+            /** RoleSettings standbys */
+            standbys?: (number|null|undefined);
+
+            /** RoleSettings replaceAfterMs */
+            replaceAfterMs?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RoleSettings. */
+        type $Shape = quorumlite.RoleSettings.$Properties;
+    }
+
+    /**
+     * Properties of a RoleChange.
+     * @deprecated Use quorumlite.RoleChange.$Properties instead.
+     */
+    interface IRoleChange extends quorumlite.RoleChange.$Properties {
+    }
+
+    /** Represents a RoleChange. */
+    class RoleChange {
+
+        /**
+         * Constructs a new RoleChange.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.RoleChange.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RoleChange nodeId. */
+        nodeId: number;
+
+        /** RoleChange from. */
+        from: string;
+
+        /** RoleChange to. */
+        to: string;
+
+        /** RoleChange reason. */
+        reason: string;
+
+        /** RoleChange atMs. */
+        atMs: number;
+
+        /** RoleChange index. */
+        index: number;
+
+        /**
+         * Encodes the specified RoleChange message. Does not implicitly {@link quorumlite.RoleChange.verify|verify} messages.
+         * @param message RoleChange message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.RoleChange.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RoleChange message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.RoleChange & quorumlite.RoleChange.$Shape} RoleChange
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.RoleChange & quorumlite.RoleChange.$Shape;
+    }
+
+    namespace RoleChange {
+
+        /** Properties of a RoleChange. */
+        interface $Properties {
+
+            /** RoleChange nodeId */
+            nodeId?: (number|null|undefined);
+
+            /** RoleChange from */
+            from?: (string|null|undefined);
+
+            /** RoleChange to */
+            to?: (string|null|undefined);
+
+            /** RoleChange reason */
+            reason?: (string|null|undefined);
+
+            /** RoleChange atMs */
+            atMs?: (number|null|undefined);
+
+            /** RoleChange index */
+            index?: (number|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RoleChange. */
+        type $Shape = quorumlite.RoleChange.$Properties;
     }
 
     /**

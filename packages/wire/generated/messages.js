@@ -1360,11 +1360,12 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientRequest.prototype.waitFor = null;
         ClientRequest.prototype["export"] = null;
         ClientRequest.prototype.grantCredit = null;
+        ClientRequest.prototype.setPolicy = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(ClientRequest.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "listAccess", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit"]),
+            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "listAccess", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit", "setPolicy"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -1425,6 +1426,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.GrantCreditRequest.encode(message.grantCredit, writer.uint32(242).fork(), _depth + 1).ldelim();
             if (message.listAccess != null && $Object.hasOwnProperty.call(message, "listAccess"))
                 $root.quorumlite.ListAccessRequest.encode(message.listAccess, writer.uint32(402).fork(), _depth + 1).ldelim();
+            if (message.setPolicy != null && $Object.hasOwnProperty.call(message, "setPolicy"))
+                $root.quorumlite.SetPolicyRequest.encode(message.setPolicy, writer.uint32(562).fork(), _depth + 1).ldelim();
             if (message.metrics != null && $Object.hasOwnProperty.call(message, "metrics"))
                 $root.quorumlite.MetricsRequest.encode(message.metrics, writer.uint32(722).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -1646,6 +1649,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.grantCredit = $root.quorumlite.GrantCreditRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.grantCredit);
                         message.body = "grantCredit";
+                        continue;
+                    }
+                case 70: {
+                        if (wireType !== 2)
+                            break;
+                        message.setPolicy = $root.quorumlite.SetPolicyRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.setPolicy);
+                        message.body = "setPolicy";
                         continue;
                     }
                 }
@@ -3952,6 +3962,8 @@ export const quorumlite = $root.quorumlite = (() => {
         JoinRequest.prototype.name = "";
         JoinRequest.prototype.staysLearner = false;
         JoinRequest.prototype.entry = "";
+        JoinRequest.prototype.staysSpare = false;
+        JoinRequest.prototype.failureDomain = "";
 
         JoinRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -3971,6 +3983,10 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(32).bool(message.staysLearner);
             if (message.entry != null && $Object.hasOwnProperty.call(message, "entry") && message.entry !== "")
                 writer.uint32(42).string(message.entry);
+            if (message.staysSpare != null && $Object.hasOwnProperty.call(message, "staysSpare") && message.staysSpare !== false)
+                writer.uint32(560).bool(message.staysSpare);
+            if (message.failureDomain != null && $Object.hasOwnProperty.call(message, "failureDomain") && message.failureDomain !== "")
+                writer.uint32(570).string(message.failureDomain);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4048,6 +4064,24 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.entry;
                         continue;
                     }
+                case 70: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.staysSpare = value;
+                        else
+                            delete message.staysSpare;
+                        continue;
+                    }
+                case 71: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.failureDomain = value;
+                        else
+                            delete message.failureDomain;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -4071,8 +4105,130 @@ export const quorumlite = $root.quorumlite = (() => {
     quorumlite.Role = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
         values[valuesById[0] = "VOTER"] = 0;
-        values[valuesById[1] = "LEARNER"] = 1;
+        values[valuesById[1] = "STANDBY"] = 1;
+        values[valuesById[2] = "SPARE"] = 2;
+        values[valuesById[3] = "AUTO"] = 3;
         return values;
+    })();
+
+    quorumlite.SetPolicyRequest = (function() {
+
+        const SetPolicyRequest = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        SetPolicyRequest.prototype.voters = null;
+        SetPolicyRequest.prototype.standbys = null;
+        SetPolicyRequest.prototype.replaceAfterMs = null;
+
+        let $oneOfFields;
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(SetPolicyRequest.prototype, "_voters", {
+            get: $oneOfGetter($oneOfFields = ["voters"]),
+            set: $oneOfSetter($oneOfFields)
+        });
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(SetPolicyRequest.prototype, "_standbys", {
+            get: $oneOfGetter($oneOfFields = ["standbys"]),
+            set: $oneOfSetter($oneOfFields)
+        });
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(SetPolicyRequest.prototype, "_replaceAfterMs", {
+            get: $oneOfGetter($oneOfFields = ["replaceAfterMs"]),
+            set: $oneOfSetter($oneOfFields)
+        });
+
+        SetPolicyRequest.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.voters != null && $Object.hasOwnProperty.call(message, "voters"))
+                writer.uint32(8).uint32(message.voters);
+            if (message.standbys != null && $Object.hasOwnProperty.call(message, "standbys"))
+                writer.uint32(16).uint32(message.standbys);
+            if (message.replaceAfterMs != null && $Object.hasOwnProperty.call(message, "replaceAfterMs"))
+                writer.uint32(24).uint64(message.replaceAfterMs);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        SetPolicyRequest.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.SetPolicyRequest();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        message.voters = reader.uint32();
+                        message._voters = "voters";
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        message.standbys = reader.uint32();
+                        message._standbys = "standbys";
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        message.replaceAfterMs = reader.uint64();
+                        message._replaceAfterMs = "replaceAfterMs";
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return SetPolicyRequest;
     })();
 
     quorumlite.ChangeRoleRequest = (function() {
@@ -6093,6 +6249,7 @@ export const quorumlite = $root.quorumlite = (() => {
             this.databases = [];
             this.evictedDatabases = [];
             this.peers = [];
+            this.roleChanges = [];
             this.limits = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -6129,6 +6286,8 @@ export const quorumlite = $root.quorumlite = (() => {
         NodeStatus.prototype.memory = null;
         NodeStatus.prototype.integrity = null;
         NodeStatus.prototype.voterTarget = 0;
+        NodeStatus.prototype.roleSettings = null;
+        NodeStatus.prototype.roleChanges = $util.emptyArray;
         NodeStatus.prototype.limits = $util.emptyArray;
 
         NodeStatus.encode = function (message, writer, _depth) {
@@ -6201,6 +6360,11 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.secretFingerprints != null && message.secretFingerprints.length)
                 for (let i = 0; i < message.secretFingerprints.length; ++i)
                     writer.uint32(482).string(message.secretFingerprints[i]);
+            if (message.roleSettings != null && $Object.hasOwnProperty.call(message, "roleSettings"))
+                $root.quorumlite.RoleSettings.encode(message.roleSettings, writer.uint32(562).fork(), _depth + 1).ldelim();
+            if (message.roleChanges != null && message.roleChanges.length)
+                for (let i = 0; i < message.roleChanges.length; ++i)
+                    $root.quorumlite.RoleChange.encode(message.roleChanges[i], writer.uint32(570).fork(), _depth + 1).ldelim();
             if (message.clusterVersion != null && $Object.hasOwnProperty.call(message, "clusterVersion"))
                 $root.quorumlite.ClusterVersions.encode(message.clusterVersion, writer.uint32(802).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -6478,6 +6642,20 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.voterTarget = value;
                         else
                             delete message.voterTarget;
+                        continue;
+                    }
+                case 70: {
+                        if (wireType !== 2)
+                            break;
+                        message.roleSettings = $root.quorumlite.RoleSettings.decode(reader, reader.size(), $undefined, _depth + 1, message.roleSettings);
+                        continue;
+                    }
+                case 71: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.roleChanges && message.roleChanges.length))
+                            message.roleChanges = [];
+                        message.roleChanges.push($root.quorumlite.RoleChange.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 case 34: {
@@ -10137,6 +10315,9 @@ export const quorumlite = $root.quorumlite = (() => {
         Member.prototype.staysLearner = false;
         Member.prototype.entry = "";
         Member.prototype.provisional = false;
+        Member.prototype.staysSpare = false;
+        Member.prototype.failureDomain = "";
+        Member.prototype.spare = false;
 
         Member.encode = function (message, writer, _depth) {
             if (!writer)
@@ -10162,6 +10343,12 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(58).string(message.entry);
             if (message.provisional != null && $Object.hasOwnProperty.call(message, "provisional") && message.provisional !== false)
                 writer.uint32(64).bool(message.provisional);
+            if (message.staysSpare != null && $Object.hasOwnProperty.call(message, "staysSpare") && message.staysSpare !== false)
+                writer.uint32(560).bool(message.staysSpare);
+            if (message.failureDomain != null && $Object.hasOwnProperty.call(message, "failureDomain") && message.failureDomain !== "")
+                writer.uint32(570).string(message.failureDomain);
+            if (message.spare != null && $Object.hasOwnProperty.call(message, "spare") && message.spare !== false)
+                writer.uint32(576).bool(message.spare);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -10266,6 +10453,33 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.provisional;
                         continue;
                     }
+                case 70: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.staysSpare = value;
+                        else
+                            delete message.staysSpare;
+                        continue;
+                    }
+                case 71: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.failureDomain = value;
+                        else
+                            delete message.failureDomain;
+                        continue;
+                    }
+                case 72: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.spare = value;
+                        else
+                            delete message.spare;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -10289,6 +10503,7 @@ export const quorumlite = $root.quorumlite = (() => {
     quorumlite.MemberChange = (function() {
 
         const MemberChange = function (properties) {
+            this.roleChanges = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -10297,6 +10512,8 @@ export const quorumlite = $root.quorumlite = (() => {
 
         MemberChange.prototype.member = null;
         MemberChange.prototype.voterTarget = 0;
+        MemberChange.prototype.roleSettings = null;
+        MemberChange.prototype.roleChanges = $util.emptyArray;
 
         MemberChange.encode = function (message, writer, _depth) {
             if (!writer)
@@ -10309,6 +10526,11 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.Member.encode(message.member, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.voterTarget != null && $Object.hasOwnProperty.call(message, "voterTarget") && message.voterTarget !== 0)
                 writer.uint32(16).uint32(message.voterTarget);
+            if (message.roleSettings != null && $Object.hasOwnProperty.call(message, "roleSettings"))
+                $root.quorumlite.RoleSettings.encode(message.roleSettings, writer.uint32(562).fork(), _depth + 1).ldelim();
+            if (message.roleChanges != null && message.roleChanges.length)
+                for (let i = 0; i < message.roleChanges.length; ++i)
+                    $root.quorumlite.RoleChange.encode(message.roleChanges[i], writer.uint32(570).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -10355,6 +10577,20 @@ export const quorumlite = $root.quorumlite = (() => {
                             message.voterTarget = value;
                         else
                             delete message.voterTarget;
+                        continue;
+                    }
+                case 70: {
+                        if (wireType !== 2)
+                            break;
+                        message.roleSettings = $root.quorumlite.RoleSettings.decode(reader, reader.size(), $undefined, _depth + 1, message.roleSettings);
+                        continue;
+                    }
+                case 71: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.roleChanges && message.roleChanges.length))
+                            message.roleChanges = [];
+                        message.roleChanges.push($root.quorumlite.RoleChange.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 }
@@ -10813,6 +11049,7 @@ export const quorumlite = $root.quorumlite = (() => {
             this.tokens = [];
             this.members = [];
             this.removedNodes = [];
+            this.roleChanges = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -10836,6 +11073,8 @@ export const quorumlite = $root.quorumlite = (() => {
         ReplicatedState.prototype.timelineId = $util.newBuffer([]);
         ReplicatedState.prototype.databasePagesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         ReplicatedState.prototype.voterTarget = 0;
+        ReplicatedState.prototype.roleSettings = null;
+        ReplicatedState.prototype.roleChanges = $util.emptyArray;
 
         ReplicatedState.encode = function (message, writer, _depth) {
             if (!writer)
@@ -10883,6 +11122,11 @@ export const quorumlite = $root.quorumlite = (() => {
             if (message.tokens != null && message.tokens.length)
                 for (let i = 0; i < message.tokens.length; ++i)
                     $root.quorumlite.TokenState.encode(message.tokens[i], writer.uint32(410).fork(), _depth + 1).ldelim();
+            if (message.roleSettings != null && $Object.hasOwnProperty.call(message, "roleSettings"))
+                $root.quorumlite.RoleSettings.encode(message.roleSettings, writer.uint32(562).fork(), _depth + 1).ldelim();
+            if (message.roleChanges != null && message.roleChanges.length)
+                for (let i = 0; i < message.roleChanges.length; ++i)
+                    $root.quorumlite.RoleChange.encode(message.roleChanges[i], writer.uint32(570).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -11066,6 +11310,20 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.voterTarget;
                         continue;
                     }
+                case 70: {
+                        if (wireType !== 2)
+                            break;
+                        message.roleSettings = $root.quorumlite.RoleSettings.decode(reader, reader.size(), $undefined, _depth + 1, message.roleSettings);
+                        continue;
+                    }
+                case 71: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.roleChanges && message.roleChanges.length))
+                            message.roleChanges = [];
+                        message.roleChanges.push($root.quorumlite.RoleChange.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -11084,6 +11342,242 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return ReplicatedState;
+    })();
+
+    quorumlite.RoleSettings = (function() {
+
+        const RoleSettings = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RoleSettings.prototype.standbys = 0;
+        RoleSettings.prototype.replaceAfterMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+        RoleSettings.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.standbys != null && $Object.hasOwnProperty.call(message, "standbys") && message.standbys !== 0)
+                writer.uint32(8).uint32(message.standbys);
+            if (message.replaceAfterMs != null && $Object.hasOwnProperty.call(message, "replaceAfterMs") && (typeof message.replaceAfterMs === "object" ? message.replaceAfterMs.low || message.replaceAfterMs.high : message.replaceAfterMs !== 0))
+                writer.uint32(16).uint64(message.replaceAfterMs);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RoleSettings.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RoleSettings();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.standbys = value;
+                        else
+                            delete message.standbys;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.replaceAfterMs = value;
+                        else
+                            delete message.replaceAfterMs;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RoleSettings;
+    })();
+
+    quorumlite.RoleChange = (function() {
+
+        const RoleChange = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        RoleChange.prototype.nodeId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RoleChange.prototype.from = "";
+        RoleChange.prototype.to = "";
+        RoleChange.prototype.reason = "";
+        RoleChange.prototype.atMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RoleChange.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+        RoleChange.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && (typeof message.nodeId === "object" ? message.nodeId.low || message.nodeId.high : message.nodeId !== 0))
+                writer.uint32(8).uint64(message.nodeId);
+            if (message.from != null && $Object.hasOwnProperty.call(message, "from") && message.from !== "")
+                writer.uint32(18).string(message.from);
+            if (message.to != null && $Object.hasOwnProperty.call(message, "to") && message.to !== "")
+                writer.uint32(26).string(message.to);
+            if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
+                writer.uint32(34).string(message.reason);
+            if (message.atMs != null && $Object.hasOwnProperty.call(message, "atMs") && (typeof message.atMs === "object" ? message.atMs.low || message.atMs.high : message.atMs !== 0))
+                writer.uint32(40).uint64(message.atMs);
+            if (message.index != null && $Object.hasOwnProperty.call(message, "index") && (typeof message.index === "object" ? message.index.low || message.index.high : message.index !== 0))
+                writer.uint32(48).uint64(message.index);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        RoleChange.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.RoleChange();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.nodeId = value;
+                        else
+                            delete message.nodeId;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.from = value;
+                        else
+                            delete message.from;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.to = value;
+                        else
+                            delete message.to;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.reason = value;
+                        else
+                            delete message.reason;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.atMs = value;
+                        else
+                            delete message.atMs;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.index = value;
+                        else
+                            delete message.index;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RoleChange;
     })();
 
     quorumlite.RaftFrame = (function() {

@@ -10,6 +10,7 @@ export type * from './messages/node-description.ts'
 export type * from './messages/node-status.ts'
 export type * from './messages/one-of.ts'
 export type * from './messages/replicated-state.ts'
+export * from './roles/roles.ts'
 export type * from './messages/snapshot-frame.ts'
 export type * from './messages/statement.ts'
 

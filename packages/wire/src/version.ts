@@ -111,7 +111,8 @@ export function requireKnownRequest(
 ): void {
   if (protocol === PROTOCOL_VERSION) return
   const kind = body.kind === 'write' ? body.value.operation.kind : body.kind
-  if (REQUESTS_OF_PROTOCOL_2.has(kind)) return
+  const hasNewRole = body.kind === 'changeRole' && !['voter', 'standby'].includes(body.value.role)
+  if (REQUESTS_OF_PROTOCOL_2.has(kind) && !hasNewRole) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }

@@ -128,7 +128,7 @@ test('a member that is late after a swap is not removed together with the old id
   expect(memberIds()).toEqual([1, 2, 3, 4, 6])
 })
 
-test('a further node is a spare, and gets the vote of a voter that stays silent', async () => {
+test('a further node is a standby, and gets the vote of a voter that stays silent', async () => {
   const [, b] = await start()
   await addUnlisted()
   expect(cluster.voters).toEqual([1, 2, 3])

@@ -13,12 +13,12 @@ export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
   ],
   'a silent voter is never replaced': [
     'node/src/replica/membership/membership-plan.ts',
-    'if (next && lost)',
-    'if (next && lost && voterTarget === 0)',
+    'if (lost) return replace(',
+    'if (lost && policy.voters === 0) return replace(',
   ],
   'a replacement takes two changes': [
     'node/src/replica/membership/membership-changes.ts',
-    '[promotion, demotion]',
-    '[promotion, demotion].slice(1)',
+    '[step, step.replaces]',
+    '[step.replaces]',
   ],
 })

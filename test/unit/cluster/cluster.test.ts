@@ -165,7 +165,7 @@ describe('a change of the cluster', () => {
     expect(received(2, 'changeRole')).toEqual([
       { nodeId: 3, role: 'voter', force: false },
       { nodeId: 3, role: 'voter', force: false },
-      { nodeId: 3, role: 'learner', force: false },
+      { nodeId: 3, role: 'standby', force: false },
     ])
     expect(received(2, 'removeNode')).toEqual([{ nodeId: 1, force: true }])
     expect(received(2, 'transferLeadership')).toEqual([{ nodeId: 3 }, { nodeId: 0 }])

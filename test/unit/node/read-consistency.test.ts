@@ -31,6 +31,7 @@ beforeEach(() => {
     limits: { requestTimeoutMs: 10_000 },
     timing: { electionTimeoutMs: 1000 },
     stalenessMs: () => stalenessMs,
+    refusal: () => undefined,
     outOfService: () => corruption,
     whenLoaded: (run) => run(),
   })

@@ -221,7 +221,7 @@ describe('invalid messages', () => {
       'an unknown role',
       () =>
         decodeClientRequest(
-          generated.ClientRequest.encode({ changeRole: { nodeId: 1, role: 2 as never } }).finish(),
+          generated.ClientRequest.encode({ changeRole: { nodeId: 1, role: 4 as never } }).finish(),
         ),
     ],
     [

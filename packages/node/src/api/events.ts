@@ -1,4 +1,4 @@
-import type { SlowStatement } from '@quorumlite/wire'
+import type { SlowStatement, RoleChange } from '@quorumlite/wire'
 import type { LogLevel } from './logger.ts'
 
 /** A page of a database, by names that an operator knows. */
@@ -22,6 +22,7 @@ export type NodeEvent =
   | RepairFailedEvent
   | SnapshotFailedEvent
   | AddressProblemEvent
+  | RoleChangedEvent
   | SecretsEvent
   | KeyRotationEvent
 
@@ -44,6 +45,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   repairFailed: 'error',
   snapshotFailed: 'warn',
   addressProblem: 'warn',
+  roleChanged: 'info',
   secretsChanged: 'info',
   secretsUnreadable: 'warn',
   keyRotated: 'info',
@@ -179,6 +181,12 @@ export interface KeyRotationEvent {
   readonly message: string
   /** Of the key that the node has now. */
   readonly peerId: string
+}
+
+/** A member has joined, was removed, or has another role. All nodes but spares report it, from cluster version 2 on. */
+export interface RoleChangedEvent extends RoleChange {
+  readonly kind: 'roleChanged'
+  readonly message: string
 }
 
 export type RepairSource = 'disk' | 'memory' | 'peer'

@@ -1,7 +1,7 @@
 import type { Connection } from '@quorumlite/sqlite'
 import type { PointRows } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
-import type { LogPosition, Member, NodeMetrics, Statement } from '@quorumlite/wire'
+import type { LogPosition, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
 
 /** A running node of a cluster. Disposing stops it. */
 export interface Node extends AsyncDisposable {
@@ -55,6 +55,8 @@ export interface NodeHealth {
   /** It knows a leader, has caught up since its start, and accepts requests. */
   readonly ready: boolean
   readonly leader: boolean
+  /** Absent while the node starts, and after its end. A promoted spare reports `spare` until it has caught up. */
+  readonly role?: Role
   /** Why it is not ready. */
   readonly reason?: string
 }

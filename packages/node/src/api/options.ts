@@ -1,3 +1,4 @@
+import type { FixedRole } from '@quorumlite/wire'
 import {
   invalidOption,
   resolveAddressOptions,
@@ -34,8 +35,12 @@ export interface StartProgress {
 export interface NodeOptions extends AddressOptions {
   /** The data directory of this node. Created with mode 0700 if it does not exist. */
   readonly dataDir: string
-  /** For a new node: votes when it has caught up and a voter is missing (default), or stays a learner until `promote`. */
+  /** For a new node: the role that it keeps until `setRole` changes it. Default: the policy of the cluster decides. */
+  readonly fixedRole?: FixedRole
+  /** The earlier name of `fixedRole`: `learner` stands for `standby`. */
   readonly role?: 'voter' | 'learner'
+  /** The zone, rack or host with which this node may fail; at most 128 characters. Voters are spread over failure domains. */
+  readonly failureDomain?: string
   /** Shown in `status`. Default: the host name. */
   readonly name?: string
   /**
@@ -79,7 +84,9 @@ export interface NodeOptions extends AddressOptions {
 /** The options with all defaults, as the workers get them. */
 export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly dataDir: string
-  readonly role: 'voter' | 'learner'
+  readonly fixedRole: FixedRole | undefined
+  /** Empty if the node has none. */
+  readonly failureDomain: string
   readonly name: string
   readonly secret: Uint8Array | string | { readonly file: string } | undefined
   readonly keyGeneration: number
@@ -97,6 +104,7 @@ export const SECRET_FILE = 'cluster.secret'
 export const FIRST_KEY_GENERATION = 1
 
 export const READER_THREADS_MAX = 16
+const FAILURE_DOMAIN_LENGTH_MAX = 128
 
 /** @throws QuorumliteError INVALID_ARGUMENT naming the option. */
 export function resolveNodeOptions(options: NodeOptions, hostname: string): ResolvedNodeOptions {
@@ -119,7 +127,7 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
   return {
     dataDir: options.dataDir,
     ...resolveAddressOptions(options),
-    role: options.role ?? 'voter',
+    ...resolvePlacement(options),
     name: options.name ?? hostname,
     secret: options.secret,
     keyGeneration,
@@ -132,4 +140,23 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
     metrics: options.metrics ?? true,
     pipeline: true,
   }
+}
+
+function resolvePlacement(
+  options: NodeOptions,
+): Pick<ResolvedNodeOptions, 'fixedRole' | 'failureDomain'> {
+  const { role = 'voter', failureDomain = '' } = options
+  if (role !== 'voter' && role !== 'learner')
+    throw invalidOption('role', 'was replaced by fixedRole')
+  const { fixedRole = role === 'learner' ? 'standby' : undefined } = options
+  if (fixedRole !== undefined && fixedRole !== 'standby' && fixedRole !== 'spare') {
+    throw invalidOption('fixedRole', "must be 'standby' or 'spare'")
+  }
+  if (typeof failureDomain !== 'string' || failureDomain.length > FAILURE_DOMAIN_LENGTH_MAX) {
+    throw invalidOption(
+      'failureDomain',
+      `must be a text of at most ${FAILURE_DOMAIN_LENGTH_MAX} characters`,
+    )
+  }
+  return { fixedRole, failureDomain }
 }

@@ -8,7 +8,7 @@ import { timelineNumber } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
-import { isUpToDate } from '../replica/state-machine/member-table.ts'
+import { isUpToDate, toRecordable } from '../replica/state-machine/member-table.ts'
 import type { Discovery, FoundNode } from './discovery.ts'
 import { requestJoin } from './join.ts'
 import { describeFailures, pause, type Caller } from './peer-call.ts'
@@ -92,8 +92,9 @@ export class AddressTracker {
     const { caller, self: side, discovery, network, replica } = this.#options
     const { leader } = replica.raft
     if (leader === 0 || (this.#surveys === 0 && !discovery.isListed)) return false
-    const { self } = discovery
-    const recorded = replica.state.members.get(side.nodeId)
+    const { members, clusterVersion } = replica.spare.view
+    const self = toRecordable(discovery.self, clusterVersion)
+    const recorded = members.get(side.nodeId)
     if (!recorded || isUpToDate(recorded, self)) return false
     if (leader === side.nodeId) {
       // Fails if the leadership is just beginning or ending.

@@ -17,6 +17,7 @@ import {
   type FormationPhase,
   type NodeDescription,
   type QuorumliteError,
+  toPlacement,
 } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
@@ -78,7 +79,7 @@ export class Discovery {
 
   get self(): Applicant {
     const { peerId, addresses: listening } = this.#caller.transport
-    const { advertise, name, role } = this.#options
+    const { advertise, name, fixedRole, failureDomain } = this.#options
     const own = this.#own
     const chosen = own && advertise.length === 0 ? [own.address] : advertise
     const addresses =
@@ -87,7 +88,8 @@ export class Discovery {
         : preferExternal(listening)
     const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
     const { storageId } = this.#storage
-    return { peerId, storageId, addresses, name, entry, staysLearner: role === 'learner' }
+    const placement = { ...toPlacement(fixedRole), ...(failureDomain && { failureDomain }) }
+    return { peerId, storageId, addresses, name, entry, ...placement }
   }
 
   /** See `NodeDescription`. */

@@ -51,7 +51,7 @@ export function planFormation(survey: Survey, self: Applicant, size: number): Fo
   const nodes = distinctNodes(survey)
   if (nodes.length < size) return wait(`peers leads to ${nodes.length} of ${size} nodes`)
   if (nodes.every(({ staysLearner }) => staysLearner))
-    return wait('all listed nodes have the role learner')
+    return wait('all listed nodes have a fixed role, so none can vote')
 
   // A node that is not ready may have a longer list, with a member of a cluster.
   const unready = others.filter(({ phase }) => phase !== 'ready')

@@ -1,9 +1,10 @@
 import type { Random } from '@quorumlite/runtime'
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { FIRST_CLUSTER_VERSION, type Member } from '@quorumlite/wire'
-import { voterTargetFor } from '../replica/membership/membership-plan.ts'
+import { chooseSpread } from '../replica/membership/membership-plan.ts'
+import { voterTargetFor } from '../replica/membership/role-policy.ts'
 import { FIRST_GROUP, FOUNDING_TERM } from '../replica/replica.ts'
-import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
+import { isSameNode, type Applicant, toRecordable } from '../replica/state-machine/member-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 
 const CLUSTER_ID_BYTES = 16
@@ -24,7 +25,14 @@ export function createFounding(
 ): Founding {
   return {
     clusterId: Buffer.from(random.bytes(CLUSTER_ID_BYTES)).toString('hex'),
-    founders: nodes.map((node, i) => ({ ...node, nodeId: i + 1, provisional: false })),
+    founders: nodes
+      .map((node) => toRecordable(node, foundingVersion))
+      .map((node, i) => ({
+        ...node,
+        nodeId: i + 1,
+        provisional: false,
+        ...(node.staysSpare && { spare: true }),
+      })),
     foundingVersion,
   }
 }
@@ -54,9 +62,8 @@ export async function ensureFirstCheckpoint(
   state.clusterVersion = foundingVersion
   for (const founder of founders) state.members.put(founder)
   state.members.voterTarget = voterTargetFor(founders.length)
-  const voters = founders
-    .flatMap(({ nodeId, staysLearner }) => (staysLearner ? [] : [nodeId]))
-    .slice(0, state.members.voterTarget)
+  const candidates = founders.filter(({ staysLearner }) => !staysLearner)
+  const voters = chooseSpread(candidates, state.members.voterTarget).map(({ nodeId }) => nodeId)
   const learners = founders.flatMap(({ nodeId }) => (voters.includes(nodeId) ? [] : [nodeId]))
   const term = FOUNDING_TERM
   state.confState = { ...state.confState, voters, learners }

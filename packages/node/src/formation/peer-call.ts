@@ -3,12 +3,12 @@ import {
   DialError,
   formatAddress,
   initiateHandshake,
-  type Channel,
   type HandshakeSide,
   type Transport,
   type SecretRing,
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
+import { receiveFrame } from '../replica/raft/peer-request.ts'
 
 export interface Caller {
   readonly transport: Transport
@@ -32,8 +32,6 @@ export interface CallFailure {
 
 /** The side of a handshake that nodes of every cluster accept, if they have the same secret. */
 export const ANONYMOUS: HandshakeSide = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
-
-const ANSWER_TIMEOUT_MS = 5_000
 
 /** Opens a stream, proves the cluster secret, and returns the first frame of the other node. */
 export async function callPeer(
@@ -70,22 +68,5 @@ export function describeFailures(failures: readonly CallFailure[]): string {
 export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => {
     clock.setTimer(ms, resolve)
-  })
-}
-
-/** @throws QuorumliteError TIMEOUT, UNAVAILABLE */
-export function receiveFrame(channel: Channel, clock: Clock): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(ANSWER_TIMEOUT_MS, () =>
-      reject(new QuorumliteError('TIMEOUT', 'no answer in time')),
-    )
-    channel.onFrame((frame) => {
-      timer.cancel()
-      resolve(new Uint8Array(frame))
-    })
-    void channel.closed.then((cause) => {
-      timer.cancel()
-      reject(new QuorumliteError('UNAVAILABLE', 'the stream closed before an answer', { cause }))
-    })
   })
 }

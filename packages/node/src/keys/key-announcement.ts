@@ -1,7 +1,8 @@
 import { NODE_KEYS_PROTOCOL, withoutPeer, type Channel } from '@quorumlite/transport'
 import { decodeKeyHistory, encodeKeyHistory, type KeyHistory } from '@quorumlite/wire'
-import { ANONYMOUS, callPeer, receiveFrame, type Caller } from '../formation/peer-call.ts'
+import { ANONYMOUS, callPeer, type Caller } from '../formation/peer-call.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
+import { receiveFrame } from '../replica/raft/peer-request.ts'
 
 /**
  * When a dial between two members fails because of an unexpected key, they send each other the signed history of their own keys.

@@ -21,7 +21,7 @@ export function setOnlyVoter(
 ): void {
   // The node records its name and addresses when it runs.
   const unknown = { name: '', entry: '', addresses: [] }
-  state.members.put({ ...unknown, ...node, staysLearner: false, provisional: false })
+  state.members.put({ ...unknown, ...node, staysLearner: false, spare: false, provisional: false })
   const others = { learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false }
   state.confState = { voters: [node.nodeId], ...others }
 }

@@ -1,16 +1,16 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { formatAddress } from '@quorumlite/transport'
-import type { Member } from '@quorumlite/wire'
+import { type Member, roleOf } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 import type { DatabaseAvailability } from './checkpoint/database-availability.ts'
+import type { SpareMode } from './membership/spare-mode.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
 import type { ReadIndexBatcher } from './reads/read-index-batcher.ts'
-import type { StateMachine } from './state-machine/state-machine.ts'
 
 export interface ReplicaHealthOptions {
   readonly raft: RawNode
-  readonly state: StateMachine
+  readonly spare: SpareMode
   readonly network: PeerNetwork
   readonly readIndexes: ReadIndexBatcher
   readonly published: PublishedIndex
@@ -36,12 +36,22 @@ export class ReplicaHealth {
 
   /** Called at each tick, and when the leader changes. */
   refresh(): void {
-    const { raft, onHealth } = this.#options
+    const { raft, spare, onHealth } = this.#options
+    // `SpareMode` ends only when the node has caught up.
+    if (spare.isActive) this.#catchUp = 'done'
     if (raft.leader !== 0 && this.#catchUp === 'unknown') this.#awaitCatchUp()
     const reason = this.#whyNotReady()
     const leader = raft.role === 'leader'
-    if (this.#last?.leader === leader && this.#last.reason === reason) return
-    this.#last = { live: true, ready: reason === undefined, leader, ...(reason && { reason }) }
+    const role = spare.isActive ? 'spare' : roleOf({ nodeId: raft.id }, spare.view.confState.voters)
+    const last = this.#last
+    if (last?.leader === leader && last.reason === reason && last.role === role) return
+    this.#last = {
+      live: true,
+      ready: reason === undefined,
+      leader,
+      role,
+      ...(reason && { reason }),
+    }
     onHealth(this.#last)
   }
 
@@ -64,6 +74,8 @@ export class ReplicaHealth {
     if (raft.leader === 0) return this.#whyNoLeader()
     if (databases.corruption) return databases.corruption.message
     if (this.#catchUp !== 'done') return 'the node is catching up with the leader'
+    if (this.#options.spare.view.confState.voters.length === 0)
+      return 'the node does not know the voters yet'
     const predecessor = this.#findPredecessor()
     return predecessor && `the node is taking over the vote of node ${predecessor.nodeId}`
   }
@@ -73,20 +85,21 @@ export class ReplicaHealth {
    * the next disk would then leave no majority.
    */
   #findPredecessor(): Member | undefined {
-    const { raft, state, network } = this.#options
-    const { voters, votersOutgoing } = state.confState
+    const { raft, spare, network } = this.#options
+    const { members, confState } = spare.view
+    const { voters, votersOutgoing } = confState
     const oldVoters = votersOutgoing.length > 0 ? votersOutgoing : voters
-    const self = state.members.get(raft.id)
+    const self = members.get(raft.id)
     if (!self || self.staysLearner || oldVoters.includes(raft.id)) return undefined
     return oldVoters
       .filter((nodeId) => !network.isConnected(nodeId))
-      .map((nodeId) => state.members.get(nodeId))
+      .map((nodeId) => members.get(nodeId))
       .find((voter) => voter?.entry === self.entry)
   }
 
   #whyNoLeader(): string {
-    const { raft, state, network } = this.#options
-    const { voters, votersOutgoing } = state.confState
+    const { raft, spare, network } = this.#options
+    const { voters, votersOutgoing } = spare.view.confState
     // A joint configuration needs both majorities.
     for (const group of [voters, votersOutgoing]) {
       const missing = network.peers
@@ -97,7 +110,7 @@ export class ReplicaHealth {
       }
     }
     if (voters.includes(raft.id)) return 'no leader is known yet'
-    // A learner may not know the voters yet. It sends them nothing, so it may not notice that their connections are dead.
+    // A standby may not know the voters yet. It sends them nothing, so it may not notice that their connections are dead.
     return `no leader is known yet. If this lasts, the majority may be down. ${NO_MAJORITY_REMEDY}`
   }
 }

@@ -3,6 +3,7 @@ import type { GroupStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
 import type { NodeLimits } from '../api/limits.ts'
+import type { RaftTiming } from '../api/options.ts'
 import { PRODUCT_VERSION } from '../api/version.ts'
 import type { DiskSpaceMonitor } from '../monitoring/disk-space-monitor.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
@@ -10,6 +11,8 @@ import type { Checkpointer } from './checkpoint/checkpointer.ts'
 import type { EvictedDatabaseLoader } from './checkpoint/evicted-database-loader.ts'
 import type { Repair } from './integrity/repair.ts'
 import type { Scrubber } from './integrity/scrubber.ts'
+import { roleSettingsOf } from './membership/role-policy.ts'
+import type { SpareMode } from './membership/spare-mode.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
 import type { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
 import type { StateMachine } from './state-machine/state-machine.ts'
@@ -23,6 +26,8 @@ export interface StatusSources {
   readonly checkpointer: Checkpointer
   readonly snapshots: SnapshotExchange
   readonly repair: Repair
+  readonly spare: SpareMode
+  readonly timing: RaftTiming
   readonly scrubber: Scrubber
   readonly diskSpace: DiskSpaceMonitor
   readonly memory: MemoryMonitor
@@ -48,9 +53,11 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     appliedIndex: state.appliedIndex,
     firstIndex,
     lastIndex,
-    confState: state.confState,
-    members: state.members.all(),
+    confState: sources.spare.view.confState,
+    members: sources.spare.view.members.all(),
     voterTarget: state.members.voterTarget,
+    roleSettings: roleSettingsOf(state.members, sources.timing),
+    roleChanges: withoutDatabases ? [] : state.members.roleChanges,
     databases: withoutDatabases ? [] : state.databases.encode(),
     databasePagesMax: state.databases.defaultPagesMax,
     evictedDatabases: withoutDatabases ? [] : [...loader.evicted].toSorted((a, b) => a - b),

@@ -8,6 +8,7 @@ import type { MetricRegistry } from '../monitoring/metrics.ts'
 import type { LeaderWaiters } from './leadership/leader-waiters.ts'
 import type { LeadershipTransfer } from './leadership/leadership-transfer.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
+import type { SpareMode } from './membership/spare-mode.ts'
 import type { RaftMessageReceiver } from './raft/message-receiver.ts'
 import type { ReadConsistency } from './reads/read-consistency.ts'
 import type { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
@@ -42,6 +43,7 @@ export interface Replica {
   readonly points: PointReads
   readonly messages: RaftMessageReceiver
   readonly membership: MembershipChanges
+  readonly spare: SpareMode
   readonly leadership: LeadershipTransfer
   readonly leaderWaiters: LeaderWaiters
   readonly snapshots: SnapshotExchange

@@ -5,7 +5,7 @@ import type { Responder } from './responder.ts'
 
 type Body = Extract<
   ClientRequest['body'],
-  { kind: 'status' | 'join' | 'changeRole' | 'removeNode' | 'transferLeadership' }
+  { kind: 'status' | 'join' | 'changeRole' | 'setPolicy' | 'removeNode' | 'transferLeadership' }
 >
 
 /** Reports the status of the cluster, and changes its members. `remotePeer` is the peer id that the connection has proved. */
@@ -48,6 +48,9 @@ async function changeCluster(
     }
     case 'changeRole':
       await membership.changeRole(body.value)
+      break
+    case 'setPolicy':
+      await membership.setPolicy(body.value)
       break
     case 'removeNode':
       await membership.remove(body.value)

@@ -142,6 +142,9 @@ export class ClientConnection {
     const { body, timeoutMs } = request
     if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
     if (this.#isClosed || isRevoked) throw new QuorumliteError('CLOSED', 'the stream was closed')
+    // A spare does not learn of revocations.
+    const spareRefusal = principal !== SECRET_HOLDER && this.#replica.spare.refusal
+    if (spareRefusal) throw spareRefusal
     const refusal = authorize(principal, body, state.sessions)
     const isAct = isAdministrative(body)
     // A follower may lack a grant. A new leader may lack a revocation, and would hold the request and run it after that.
@@ -221,6 +224,7 @@ export class ClientConnection {
       case 'status':
       case 'join':
       case 'changeRole':
+      case 'setPolicy':
       case 'removeNode':
       case 'transferLeadership':
         return handleAdminRequest(
@@ -250,6 +254,7 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'metrics',
   'join',
   'changeRole',
+  'setPolicy',
   'removeNode',
   'transferLeadership',
 ])

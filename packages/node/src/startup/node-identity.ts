@@ -1,12 +1,12 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
-import { decodeReplicatedState, QuorumliteError, timelineOf } from '@quorumlite/wire'
+import { decodeReplicatedState, QuorumliteError, timelineOf, toPlacement } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
 import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
 import { storedClusterVersion } from '../keys/key-rotation.ts'
+import type { ClusterView } from '../replica/membership/spare-mode.ts'
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
-import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { KEY_FILE } from './data-directory.ts'
 
 /** Updates the identity at the first start after a recovery, which writes only the checkpoint in order to be atomic. */
@@ -80,7 +80,7 @@ export function toHandshakeSide(
 /** Stores the members and the cluster version, which this node needs before it has replayed the log. */
 export async function storeMembers(
   storage: NodeStorage,
-  { members, clusterVersion }: StateMachine,
+  { members, clusterVersion }: ClusterView,
 ): Promise<void> {
   const { identity } = storage
   const list = members.all()
@@ -101,7 +101,7 @@ export function withRecordedPort(listen: readonly string[], { identity }: NodeSt
 }
 
 async function foundAlone({ discovery, storage, caller }: FormationOptions): Promise<NodeIdentity> {
-  const self = { ...discovery.self, staysLearner: false }
+  const self = { ...discovery.self, ...toPlacement(undefined) }
   const founding = createFounding([self], discovery.foundingVersion, caller.random)
   const identity = toFounderIdentity(founding, self)
   await storage.writeIdentity(identity)

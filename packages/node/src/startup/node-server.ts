@@ -131,6 +131,11 @@ export class NodeServer implements AsyncDisposable {
         clusterId: self.clusterId,
         sqlPort,
         network,
+        knownMembers: identity.members,
+        onMembersChanged: (view) => {
+          network.setMembers(view.members)
+          void storeMembers(storage, view)
+        },
         onFailure: (cause) => {
           events.onFailure(cause)
           // Closed connections tell peers and clients at once to use other nodes.
@@ -150,7 +155,7 @@ export class NodeServer implements AsyncDisposable {
         peerId: transport.peerId,
         addresses: transport.addresses,
         clusterId: identity.clusterId,
-        members: replica.state.members.all(),
+        members: replica.spare.view.members.all(),
       }
       return new NodeServer(info, replica, listener, resources, network)
     } catch (cause) {
@@ -190,7 +195,7 @@ function replicaOptions(
   logins: Logins,
 ): Omit<
   Parameters<typeof openReplica>[0],
-  'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'onFailure'
+  'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'knownMembers' | 'onMembersChanged' | 'onFailure'
 > {
   const { random, compression, openReader, readFreeBytes, readProcessMemory } = platform
   let storedVersion = storedClusterVersion(storage.identity!)
@@ -216,7 +221,6 @@ function replicaOptions(
       storedVersion = state.clusterVersion
       void storeMembers(storage, state)
     },
-    onMembersChanged: (state) => void storeMembers(storage, state),
     onEvent: (event) => onEvent?.(event),
     onHealth: (health) => onHealth?.(health),
   }

@@ -28,6 +28,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/status.ts')).statusCommand,
   },
   {
+    name: 'health',
+    summary: 'checks whether one node is live, ready or the leader',
+    load: async () => (await import('./commands/node/health.ts')).healthCommand,
+  },
+  {
     name: 'sql',
     summary: 'runs SQL, or opens a shell',
     load: async () => (await import('./commands/data/sql.ts')).sqlCommand,
@@ -53,8 +58,18 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/data/export.ts')).exportCommand,
   },
   {
+    name: 'policy',
+    summary: 'shows or changes the number of voters and standbys',
+    load: async () => (await import('./commands/cluster/policy.ts')).policyCommand,
+  },
+  {
+    name: 'role',
+    summary: 'makes a node a voter, standby or spare',
+    load: async () => (await import('./commands/cluster/role.ts')).roleCommand,
+  },
+  {
     name: 'add',
-    summary: 'makes a learner a voter',
+    summary: 'makes a node a voter',
     load: async () => (await import('./commands/cluster/add.ts')).addCommand,
   },
   {

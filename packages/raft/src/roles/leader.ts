@@ -17,6 +17,7 @@ import type { Progress } from '../membership/progress.ts'
 import {
   handleAppendResponse,
   handleHeartbeatResponse,
+  isSpare,
   maybeFinishTransfer,
   sendDueAppends,
   stepDownIfKnown,
@@ -121,6 +122,7 @@ function startHeartbeatRound(raft: Raft): void {
     // At most the last index that is known to match: later entries may be of an earlier leader.
     message.commit = Math.min(progress.match, raft.log.committed)
     message.context = round
+    message.reject = isSpare(raft, progress)
   }
 }
 

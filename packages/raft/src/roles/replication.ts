@@ -54,7 +54,7 @@ export function shareCommit(raft: Raft): void {
 
 /** Sends one append; without entries only if `evenIfEmpty`. Returns false if nothing was sent. */
 export function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boolean {
-  if (progress.isPaused()) {
+  if (progress.isPaused() || isSpare(raft, progress)) {
     return false
   }
   const { log } = raft
@@ -102,6 +102,10 @@ function sendSnapshot(raft: Raft, progress: Progress): boolean {
   message.snapshot = snapshot
   progress.becomeSnapshot(index)
   return true
+}
+
+export function isSpare(raft: Raft, progress: Progress): boolean {
+  return progress.isLearner && raft.config.isSpare(progress.id)
 }
 
 /** Whether the peer responded in this term and within an election timeout. */

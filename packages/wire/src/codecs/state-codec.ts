@@ -2,6 +2,7 @@
 
 import { checksumFromHex, checksumToHex } from '../checksum.ts'
 import { readPrincipalState, readTokenState } from '../access/access-codec.ts'
+import { readPlacement, readRoleRecords } from '../roles/roles-codec.ts'
 import { readConfState } from './raft-codec.ts'
 import { malformed } from '../errors.ts'
 import type {
@@ -61,6 +62,7 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
     timelineId: readBytes(state.timelineId),
     databasePagesMax: readNumber(state.databasePagesMax),
     voterTarget: readNumber(state.voterTarget),
+    ...readRoleRecords(state),
   }
 }
 
@@ -73,6 +75,7 @@ export function decodeMemberChange(bytes: Uint8Array): MemberChange {
   return {
     member: readRequired(change.member, readMember, 'the member of a change'),
     voterTarget: readNumber(change.voterTarget),
+    ...readRoleRecords(change),
   }
 }
 
@@ -83,9 +86,10 @@ export function readMember(member: pb.Member.$Properties): Member {
     storageId: readText(member.storageId),
     addresses: readPlainList(member.addresses),
     name: readText(member.name),
-    staysLearner: readFlag(member.staysLearner),
+    ...readPlacement(member),
     entry: readText(member.entry),
     provisional: readFlag(member.provisional),
+    ...(member.spare && { spare: true }),
   }
 }
 

@@ -3,6 +3,7 @@
 import type { AccessChange } from '../access/messages.ts'
 import type { CloseSession, KeepSessions, OpenSession, RequestKey } from './log-entry.ts'
 import type { Empty, OneOf } from './one-of.ts'
+import type { Placement, Role } from '../roles/roles.ts'
 import type { EncodedWrites } from './statement.ts'
 
 /** A position in the log of one group and one timeline. */
@@ -41,6 +42,7 @@ export interface ClientRequestBodies {
   readonly metrics: Empty
   readonly join: JoinRequest
   readonly changeRole: ChangeRoleRequest
+  readonly setPolicy: SetPolicyRequest
   readonly removeNode: RemoveNodeRequest
   readonly transferLeadership: TransferLeadershipRequest
   readonly importChunk: ImportChunk
@@ -182,19 +184,24 @@ export interface StatusRequest {
   readonly unreachableLeaderId?: number
 }
 
-export interface JoinRequest {
+export interface JoinRequest extends Placement {
   readonly storageId: string
   readonly addresses: readonly string[]
   readonly name: string
-  readonly staysLearner: boolean
   readonly entry: string
 }
 
-export type Role = 'voter' | 'learner'
+/** Absent fields stay as they are. */
+export interface SetPolicyRequest {
+  readonly voters?: number | undefined
+  readonly standbys?: number | undefined
+  readonly replaceAfterMs?: number | undefined
+}
 
 export interface ChangeRoleRequest {
   readonly nodeId: number
-  readonly role: Role
+  /** `auto`: the policy decides. */
+  readonly role: Role | 'auto'
   /** As for `RemoveNodeRequest`. */
   readonly force: boolean
 }

@@ -2,15 +2,16 @@
 
 import type { ConfState } from '@quorumlite/raft'
 import type { DatabaseState, Member } from './replicated-state.ts'
+import type { RoleRecords } from '../roles/roles.ts'
 
-export interface NodeStatus {
+export interface NodeStatus extends RoleRecords {
   readonly nodeId: number
   readonly peerId: string
   /** Of the cluster secrets that the node accepts, the oldest first. Empty for a node of protocol version 2. */
   readonly secretFingerprints: readonly string[]
   readonly clusterId: Uint8Array
   readonly timelineId: Uint8Array
-  /** 'leader', 'follower', 'candidate', 'pre-candidate' or 'learner'. */
+  /** The role in Raft: 'leader', 'follower', 'candidate' or 'pre-candidate'. */
   readonly role: string
   readonly leaderId: number
   readonly term: number

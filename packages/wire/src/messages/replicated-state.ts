@@ -2,9 +2,10 @@
 
 import type { ConfState } from '@quorumlite/raft'
 import type { PrincipalState, TokenState } from '../access/messages.ts'
+import type { Placement, RoleRecords } from '../roles/roles.ts'
 
 /** The state that results from applying the log, without the pages. */
-export interface ReplicatedState {
+export interface ReplicatedState extends RoleRecords {
   /** Determines the format in which the state is encoded. */
   readonly clusterVersion: number
   readonly appliedIndex: number
@@ -66,15 +67,13 @@ export interface SessionRecord {
 }
 
 /** A member of the cluster. */
-export interface Member {
+export interface Member extends Placement {
   readonly nodeId: number
   readonly peerId: string
   /** Id of the data directory. */
   readonly storageId: string
   readonly addresses: readonly string[]
   readonly name: string
-  /** The node is to remain a learner. Others become voters when they have caught up and a voter is missing. */
-  readonly staysLearner: boolean
   /**
    * Its entry in the list of peers, or `<name> at <address>` if it has none of its own. A machine that has lost its disk returns
    * with the same one.
@@ -82,10 +81,12 @@ export interface Member {
   readonly entry: string
   /** The node has joined, and has never caught up. It is removed if it stays silent. */
   readonly provisional: boolean
+  /** It gets no log entries. Read it with `roleOf`. */
+  readonly spare?: boolean
 }
 
 /** The context of every configuration change that adds or changes a member. */
-export interface MemberChange {
+export interface MemberChange extends RoleRecords {
   readonly member: Member
   readonly voterTarget: number
 }

@@ -25,6 +25,8 @@ import {
   keepSessions,
   member,
   request,
+  placed,
+  roleRecords,
 } from './log.ts'
 
 const FEW = { maxKeys: 3, noNullPrototype: true }
@@ -35,7 +37,8 @@ const maybePosition = fc.option(position, { nil: undefined })
 const parameters = fc.record({ cells: bytes, names: list(text) })
 const statement: Arbitrary<Statement> = fc.record({ sql: text, parameters })
 const consistency = fc.constantFrom('linearizable' as const, 'session' as const, 'stale' as const)
-const role = fc.constantFrom('voter' as const, 'learner' as const)
+const role = fc.constantFrom('voter', 'standby', 'spare', 'auto')
+const setting = fc.option(fc.nat(), { nil: undefined })
 
 export const executeBatch: Arbitrary<ExecuteBatch> = fc.record({
   database: text,
@@ -116,7 +119,8 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       waitForLeaderMs: fc.nat(),
       unreachableLeaderId: natural,
     }),
-    join: fc.record(joining),
+    join: fc.oneof(fc.record(joining), fc.record({ ...joining, ...placed })),
+    setPolicy: fc.record({ voters: setting, standbys: setting, replaceAfterMs: setting }),
     changeRole: fc.record({ nodeId: natural, role, force: flag }),
     removeNode: fc.record({ nodeId: natural, force: flag }),
     transferLeadership: fc.record({ nodeId: natural }),
@@ -210,6 +214,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       databasePagesMax: natural,
       secretFingerprints: list(text),
       voterTarget: fc.nat(),
+      ...roleRecords,
       evictedDatabases: list(natural),
       peers: list(
         fc.record({

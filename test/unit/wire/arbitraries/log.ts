@@ -113,7 +113,25 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
 const labels = { storageId: text, name: text, entry: text }
 export const joining = { ...labels, addresses: list(text), staysLearner: flag }
 const assigned = { nodeId: natural, peerId: text, provisional: flag }
-export const member: Arbitrary<Member> = fc.record({ ...assigned, ...joining })
+export const placed = { staysSpare: fc.constant(true), failureDomain: fc.string({ minLength: 1 }) }
+export const member: Arbitrary<Member> = fc.oneof(
+  fc.record({ ...assigned, ...joining }),
+  fc.record({ ...assigned, ...joining, ...placed, spare: fc.constant(true) }),
+)
+
+const role = fc.constantFrom('voter', 'standby', 'spare', 'none')
+const roleChange = fc.record({
+  nodeId: natural,
+  from: role,
+  to: role,
+  reason: text,
+  atMs: natural,
+  index: natural,
+})
+export const roleRecords = {
+  roleSettings: fc.record({ standbys: fc.nat(), replaceAfterMs: natural }),
+  roleChanges: fc.array(roleChange, { minLength: 1, maxLength: 2 }),
+}
 
 export const databaseState: Arbitrary<DatabaseState> = fc.record({
   id: natural,
@@ -150,6 +168,7 @@ export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
   nextDatabaseId: natural,
   nextNodeId: natural,
   voterTarget: fc.nat(),
+  ...roleRecords,
   removedNodes: list(natural),
   clusterId: bytes,
   timelineId: bytes,

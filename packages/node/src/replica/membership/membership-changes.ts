@@ -1,15 +1,4 @@
-import {
-  ConfChangeRefusedError,
-  ConfChangeTransition,
-  ConfChangeType,
-  NotLeaderError,
-  ProposalDroppedError,
-  type ConfChange,
-  type PeerStatus,
-  type RawNode,
-} from '@quorumlite/raft'
-import type { Clock } from '@quorumlite/runtime'
-import type { PublishedIndex } from '@quorumlite/sql'
+import type { RawNode } from '@quorumlite/raft'
 import {
   MEMBERS_MAX,
   MESSAGE_OVERHEAD_BYTES_MAX,
@@ -19,48 +8,64 @@ import {
   type ChangeRoleRequest,
   type Member,
   type RemoveNodeRequest,
-  type Role,
+  ROLES_VERSION,
+  fixedRoleOf,
+  requireClusterVersion,
+  roleOf,
+  toPlacement,
+  type FixedRole,
+  type SetPolicyRequest,
 } from '@quorumlite/wire'
-import type { NodeLimits } from '../../api/limits.ts'
+import type { RaftTiming } from '../../api/options.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
-import type { Proposals } from '../raft/proposals.ts'
-import type { ReadyLoop } from '../raft/ready-loop.ts'
-import { isSameNode, isUpToDate, type Applicant } from '../state-machine/member-table.ts'
+import {
+  isSameNode,
+  isUpToDate,
+  type Applicant,
+  toRecordable,
+} from '../state-machine/member-table.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
 import type { AdminQueue } from './admin-queue.ts'
-import { VOTER_TARGET_MAX, voterTargetFor, type MembershipStep } from './membership-plan.ts'
+import { WAIT_TIMEOUT_MS, type ConfChangeProposer } from './conf-change-proposer.ts'
+import type { MemberObserver } from './member-observer.ts'
+import {
+  candidatesFor,
+  chooseSpread,
+  type Assignment,
+  type MembershipStep,
+  type ObservedMember,
+} from './membership-plan.ts'
 import { findRemovalRisk } from './removal-risk.ts'
+import { checkPolicy, DEFAULT_VOTERS_MAX, roleSettingsOf, voterTargetFor } from './role-policy.ts'
 
 export interface MembershipChangesOptions {
   readonly raft: RawNode
   readonly state: StateMachine
   readonly queue: AdminQueue
+  readonly proposer: ConfChangeProposer
+  readonly observer: MemberObserver
+  readonly timing: RaftTiming
   readonly writes: WriteService
-  readonly proposals: Proposals
-  readonly published: PublishedIndex
-  readonly loop: ReadyLoop
   readonly network: PeerNetwork
-  readonly clock: Clock
-  readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
   /** The number of nodes according to the options of this one. */
   readonly size: number
 }
 
-/** A learner may lag by this much when it becomes a voter. With more, commits would wait for it. */
-const PROMOTION_LAG_ENTRIES_MAX = 1_024
-/** Shorter than the timeout of a client's request: the client gets the error, and repeats the request. */
-const SPREAD_TIMEOUT_MS = 3_000
 /** A new leader needs some time to hear from all voters. */
 const VOTERS_TIMEOUT_MS = 2_000
+
+const REQUESTED = 'this was requested'
 
 /** Adds, promotes and removes members, on the leader. */
 export class MembershipChanges {
   readonly #options: MembershipChangesOptions
+  readonly #proposer: ConfChangeProposer
 
   constructor(options: MembershipChangesOptions) {
     this.#options = options
+    this.#proposer = options.proposer
   }
 
   /** Makes the step that `plan` returns when the changes that were queued before are done. */
@@ -68,26 +73,22 @@ export class MembershipChanges {
     return this.#run(async () => {
       const step = plan()
       if (!step) return
-      const { nodeId } = step
-      if (step.kind === 'remove') return this.#change([{ type: ConfChangeType.remove, nodeId }])
-      const member = { ...this.#options.state.members.require(nodeId), provisional: false }
-      if (step.kind === 'confirm') return this.#put(ConfChangeType.update, member)
-      if (step.replaces === undefined) return this.#put(ConfChangeType.addVoter, member)
-      const promotion = { type: ConfChangeType.addVoter, nodeId }
-      const demotion = { type: ConfChangeType.addLearner, nodeId: step.replaces }
-      await this.#change([promotion, demotion], this.#encode(member))
+      const member = this.#options.state.members.require(step.nodeId)
+      if (step.kind === 'confirm') return this.#proposer.put({ ...member, provisional: false })
+      await this.#proposer.put(member, step.replaces ? [step, step.replaces] : [step])
     })
   }
 
   /**
-   * Adds a node with an empty directory as a learner, or updates key, name, entry and addresses of a member. A repeated request returns
+   * Adds a node with an empty directory as a standby or spare, or updates the record of a member. A repeated request returns
    * the same id.
    */
-  async join(applicant: Applicant): Promise<Member> {
+  async join(node: Applicant): Promise<Member> {
     const { state, writes, network, size } = this.#options
     if (!writes.isOpen) throw this.#notLeader()
+    const applicant = toRecordable(node, state.clusterVersion)
     // Limits the number of addresses before they are dialled.
-    this.#encode({ ...applicant, nodeId: 0, provisional: true })
+    checkSize({ ...applicant, nodeId: 0, provisional: true })
     const { addresses, protocol } = await network.checkAddresses(applicant)
     return this.#run(async () => {
       const outdated = refuseOutdatedNode(state.clusterVersion, protocol)
@@ -101,14 +102,9 @@ export class MembershipChanges {
       if (known) {
         if (isUpToDate(known, applicant)) return known
         // The role stays: the options of a restarted node do not undo a later promotion or demotion.
-        const moved = {
-          ...known,
-          peerId: applicant.peerId,
-          name: applicant.name,
-          entry: applicant.entry,
-          addresses,
-        }
-        await this.#put(ConfChangeType.update, moved)
+        const { peerId, name, entry, failureDomain = '' } = applicant
+        const moved = { ...known, peerId, name, entry, addresses, failureDomain }
+        await this.#proposer.put(moved)
         return moved
       }
       const voterTarget = members.voterTarget > 1 ? members.voterTarget : voterTargetFor(size)
@@ -118,30 +114,70 @@ export class MembershipChanges {
         throw new QuorumliteError('TOO_MANY_MEMBERS', message)
       }
       const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
-      await this.#put(ConfChangeType.addLearner, member, voterTarget)
+      if (node.staysSpare) requireClusterVersion(state, ROLES_VERSION, 'spares')
+      await this.#proposer.put(member, [this.#firstRole(member)], { voterTarget })
       return member
     })
   }
 
   /** Resolves when the cluster tolerates the loss of any minority of its new voters. */
-  changeRole({ nodeId, role, force }: ChangeRoleRequest): Promise<void> {
+  async changeRole({ nodeId, role, force }: ChangeRoleRequest): Promise<void> {
+    const { state } = this.#options
+    if (role === 'spare') {
+      await this.#run(async () => requireClusterVersion(state, ROLES_VERSION, 'spares'))
+    }
+    const fixedRole = role === 'standby' || role === 'spare' ? role : undefined
+    if (fixedRole && !force) await this.#handOverVote(nodeId, fixedRole)
     return this.#run(async () => {
-      if (role === 'learner' && !force) await this.#assertAvailableWithout(nodeId)
-      await this.#changeRole(nodeId, role)
-      await this.#waitUntilSpread()
+      if (fixedRole && !force) await this.#assertAvailableWithout(nodeId)
+      const known = state.members.require(nodeId)
+      const member = { ...known, ...toPlacement(fixedRole) }
+      if (role === 'auto' || role === roleOf(known, state.confState.voters)) {
+        if (fixedRoleOf(known) !== fixedRole) await this.#proposer.put(member)
+      } else if (role === 'voter') await this.#promote(member)
+      else await this.#proposer.put(member, [{ nodeId, to: role, reason: REQUESTED }])
+      await this.#proposer.waitUntilSpread()
     })
   }
 
   /** Resolves when the machine of the node is not needed any more. */
-  remove({ nodeId, force }: RemoveNodeRequest): Promise<void> {
+  async remove({ nodeId, force }: RemoveNodeRequest): Promise<void> {
+    if (!force) await this.#handOverVote(nodeId, 'standby')
     return this.#run(async () => {
       const { members } = this.#options.state
       if (!members.isRemoved(nodeId)) {
-        members.require(nodeId)
+        const member = members.require(nodeId)
         if (!force) await this.#assertAvailableWithout(nodeId)
-        await this.#change([{ type: ConfChangeType.remove, nodeId }])
+        await this.#proposer.put(member, [{ nodeId, to: 'none', reason: REQUESTED }])
       }
-      await this.#waitUntilSpread()
+      await this.#proposer.waitUntilSpread()
+    })
+  }
+
+  /** Surplus voters become standbys in the same change. `MembershipReconciler` does everything else that the policy asks for. */
+  setPolicy(request: SetPolicyRequest): Promise<void> {
+    return this.#run(async () => {
+      const { raft, state, timing } = this.#options
+      requireClusterVersion(state, ROLES_VERSION, 'a policy for roles')
+      if (state.members.voterTarget === 1) {
+        throw new QuorumliteError(
+          'INVALID_ARGUMENT',
+          'a cluster of one node has no policy: add members first',
+        )
+      }
+      const before = roleSettingsOf(state.members, timing)
+      const voterTarget = request.voters ?? state.members.voterTarget
+      const roleSettings = {
+        standbys: request.standbys ?? before.standbys,
+        replaceAfterMs: request.replaceAfterMs ?? before.replaceAfterMs,
+      }
+      checkPolicy(voterTarget, roleSettings, timing)
+      const demotions = request.voters ? await this.#surplusVoters(voterTarget) : []
+      await this.#proposer.put(state.members.require(raft.id), demotions, {
+        voterTarget,
+        roleSettings,
+      })
+      await this.#proposer.waitUntilSpread()
     })
   }
 
@@ -150,118 +186,97 @@ export class MembershipChanges {
     return queue.run(() => (writes.isOpen ? change() : Promise.reject(this.#notLeader())))
   }
 
-  async #changeRole(nodeId: number, role: Role): Promise<void> {
-    const { state } = this.#options
-    const member = state.members.require(nodeId)
-    const staysLearner = role === 'learner'
-    const isLearner = !state.confState.voters.includes(nodeId)
-    if (isLearner === staysLearner && member.staysLearner === staysLearner) return
-    const changed = { ...member, staysLearner }
-    if (isLearner === staysLearner) return this.#put(ConfChangeType.update, changed)
-    if (role === 'learner') return this.#put(ConfChangeType.addLearner, changed)
-    this.#assertCaughtUp(nodeId)
+  /** Under a limit of standbys, a new node gets no data before the policy needs it. */
+  #firstRole(member: Member): Assignment {
+    const { state, timing } = this.#options
+    const { nodeId } = member
+    const fixedRole = fixedRoleOf(member)
+    if (fixedRole) return { nodeId, to: fixedRole, reason: 'that is its fixed role' }
+    return roleSettingsOf(state.members, timing).standbys < MEMBERS_MAX
+      ? { nodeId, to: 'spare', reason: 'the policy limits the number of standbys' }
+      : { nodeId, to: 'standby', reason: 'it is new' }
+  }
+
+  /** @throws QuorumliteError UNAVAILABLE until the node has caught up */
+  async #promote(member: Member): Promise<void> {
+    const { raft, state, observer } = this.#options
+    const { nodeId } = member
+    if (member.spare)
+      await this.#proposer.put(member, [{ nodeId, to: 'standby', reason: REQUESTED }])
+    if (!observer.observe().some((each) => each.nodeId === nodeId && each.isCurrent)) {
+      const match = raft.status().peers.find(({ id }) => id === nodeId)?.match ?? 0
+      const message = `node ${nodeId} is at ${match} of ${raft.commit} and cannot be a voter before it has caught up`
+      throw new QuorumliteError('UNAVAILABLE', message)
+    }
     // A fourth voter is usually there to replace another. A fifth means that the cluster has grown.
-    const hasGrown = state.confState.voters.length + 1 >= VOTER_TARGET_MAX
-    const voterTarget = hasGrown ? VOTER_TARGET_MAX : state.members.voterTarget
-    await this.#put(ConfChangeType.addVoter, { ...changed, provisional: false }, voterTarget)
+    const hasGrown = state.confState.voters.length + 1 >= DEFAULT_VOTERS_MAX
+    const voterTarget = Math.max(state.members.voterTarget, hasGrown ? DEFAULT_VOTERS_MAX : 0)
+    await this.#proposer.put(member, [{ nodeId, to: 'voter', reason: REQUESTED }], { voterTarget })
   }
 
   /**
-   * Waits until a majority of the voters know that the change is committed. The others still use the old configuration, and
-   * might wait for votes of nodes that are gone.
+   * Has the reconciler swap a voter for another member, if one can take its vote: the cluster then never lacks a voter.
+   * @throws QuorumliteError UNAVAILABLE while that member catches up
    */
-  async #waitUntilSpread(): Promise<void> {
-    const { raft, state, queue } = this.#options
-    const index = state.appliedIndex
-    const isOver = (): boolean => raft.role !== 'leader' || this.#isKnownToMajority(index)
-    const isInTime = await queue.waitUntil(isOver, SPREAD_TIMEOUT_MS)
-    if (raft.role !== 'leader') throw this.#notLeader()
-    if (!isInTime) throw notSpread()
+  async #handOverVote(nodeId: number, fixedRole: FixedRole): Promise<void> {
+    const { state, observer, queue, network, timing } = this.#options
+    const findSuccessor = (): number | undefined => {
+      const { voters } = state.confState
+      if (!voters.includes(nodeId) || voters.length > state.members.voterTarget) return undefined
+      const members = observer.observe()
+      const others = members.filter((each) => each.role === 'voter' && each.nodeId !== nodeId)
+      if (others.some(({ silentMs }) => silentMs > 0)) return undefined
+      return candidatesFor(members, others)[0]?.nodeId
+    }
+    await this.#run(async () => {
+      const member = state.members.get(nodeId)
+      if (!member || member.staysLearner || !state.confState.voters.includes(nodeId)) return
+      // A new leader has not heard from all connected members yet.
+      const isKnown = (each: ObservedMember): boolean =>
+        each.silentMs === 0 || !network.isConnected(each.nodeId)
+      await queue.waitUntil(() => observer.observe().every(isKnown), timing.electionTimeoutMs)
+      if (findSuccessor()) await this.#proposer.put({ ...member, ...toPlacement(fixedRole) })
+    })
+    if (await queue.waitUntil(() => !findSuccessor(), WAIT_TIMEOUT_MS)) return
+    const message = `node ${findSuccessor()} is catching up, to take over the vote of node ${nodeId}`
+    throw new QuorumliteError('UNAVAILABLE', message)
   }
 
-  /** Whether a majority of the voters has a durable commit index of at least `index`. */
-  #isKnownToMajority(index: number): boolean {
-    const { raft, state } = this.#options
+  /** The voters that remain are up, spread over their failure domains, and include the leader. */
+  async #surplusVoters(count: number): Promise<Assignment[]> {
+    const { raft, state, queue } = this.#options
     const { voters } = state.confState
-    const { peers } = raft.status()
-    const informed = peers.filter(({ id, commit }) => commit >= index && voters.includes(id))
-    return informed.length * 2 > voters.length
+    if (voters.length <= count) return []
+    const isUp = await this.#proposer.probe()
+    await queue.waitUntil(() => voters.every(isUp), VOTERS_TIMEOUT_MS)
+    const up = [raft.id, ...voters.filter((id) => id !== raft.id && isUp(id))]
+    if (up.length < count) {
+      throw new QuorumliteError(
+        'LOWER_AVAILABILITY',
+        `${count} voters are to remain, but only ${up.length} are up`,
+        { hint: 'Start the other voters, or remove them.' },
+      )
+    }
+    const kept = chooseSpread(
+      up.map((id) => state.members.require(id)),
+      count,
+    )
+    return voters
+      .filter((id) => !kept.some(({ nodeId }) => nodeId === id))
+      .map((nodeId) => ({ nodeId, to: 'standby', reason: `the policy asks for ${count} voters` }))
   }
 
   /** @throws QuorumliteError LOWER_AVAILABILITY, after it has waited for voters that may just be connecting */
   async #assertAvailableWithout(nodeId: number): Promise<void> {
-    const { raft, state, network, queue } = this.#options
-    if (!state.confState.voters.includes(nodeId)) return
-    // A voter that has just failed still counts as active. Only those that acknowledge a new entry are up.
-    await this.#put(ConfChangeType.update, state.members.require(nodeId))
-    const index = state.appliedIndex
-    const findRisk = (): string | undefined => {
-      if (raft.role !== 'leader') throw this.#notLeader()
-      const up = raft
-        .status()
-        .peers.filter(({ id, match }) => match >= index && network.isConnected(id))
-      const isUp = new Set([raft.id, ...up.map(({ id }) => id)])
-      return findRemovalRisk(nodeId, state.confState.voters, isUp)
-    }
+    const { state, queue } = this.#options
+    const { voters } = state.confState
+    if (!voters.includes(nodeId)) return
+    const isUp = await this.#proposer.probe()
+    const findRisk = (): string | undefined =>
+      findRemovalRisk(nodeId, voters, new Set(voters.filter(isUp)))
     if (await queue.waitUntil(() => findRisk() === undefined, VOTERS_TIMEOUT_MS)) return
     const risk = findRisk()
     if (risk !== undefined) throw new QuorumliteError('LOWER_AVAILABILITY', risk)
-  }
-
-  #assertCaughtUp(nodeId: number): void {
-    const { peers, commit } = this.#options.raft.status()
-    const peer = peers.find(({ id }) => id === nodeId)
-    if (peer && hasCaughtUp(peer, commit)) return
-    throw new QuorumliteError(
-      'UNAVAILABLE',
-      `node ${nodeId} is at ${peer?.match ?? 0} of ${commit} and cannot be a voter before it has caught up`,
-    )
-  }
-
-  #put(type: ConfChangeType, member: Member, voterTarget?: number): Promise<void> {
-    return this.#change([{ type, nodeId: member.nodeId }], this.#encode(member, voterTarget))
-  }
-
-  #encode(member: Member, voterTarget = this.#options.state.members.voterTarget): Uint8Array {
-    const context = encodeMemberChange({ member, voterTarget })
-    if (context.length > MESSAGE_OVERHEAD_BYTES_MAX) throw tooLong(context.length)
-    return context
-  }
-
-  /** Resolves when the change is applied and published here. */
-  async #change(
-    changes: ConfChange['changes'],
-    context: Uint8Array = new Uint8Array(0),
-  ): Promise<void> {
-    const index = await this.#propose({ transition: ConfChangeTransition.auto, changes, context })
-    const { proposals, published, loop } = this.#options
-    await new Promise<void>((resolve, reject) => {
-      const onLost = (): void => reject(this.#notLeader())
-      const timeout = { deadlineMs: Infinity, expire: onLost }
-      proposals.follow(index, {
-        onApplied: () => published.whenPublished(index, resolve, timeout),
-        onLost,
-      })
-      loop.wake()
-    })
-  }
-
-  /** Raft refuses a change until the previous one is applied and its joint configuration has ended: tries again until then. */
-  async #propose(change: ConfChange): Promise<number> {
-    const { raft, queue, clock, limits } = this.#options
-    const deadlineMs = clock.nowMs() + limits.requestTimeoutMs
-    for (;;) {
-      try {
-        return raft.proposeConfChange(change)
-      } catch (cause) {
-        if (cause instanceof NotLeaderError) throw this.#notLeader()
-        const isRetryable =
-          cause instanceof ProposalDroppedError ||
-          (cause instanceof ConfChangeRefusedError && (cause.retryable || cause.reason === 'joint'))
-        if (!isRetryable || clock.nowMs() >= deadlineMs) throw refused(cause)
-      }
-      await queue.pause()
-    }
   }
 
   #notLeader(): QuorumliteError {
@@ -269,22 +284,12 @@ export class MembershipChanges {
   }
 }
 
-export function hasCaughtUp({ state, match }: PeerStatus, commit: number): boolean {
-  return state === 'replicate' && match + PROMOTION_LAG_ENTRIES_MAX >= commit
-}
-
 /** Lists of all members have to fit into a frame. */
-function tooLong(bytes: number): QuorumliteError {
+function checkSize(member: Member): void {
+  const bytes = encodeMemberChange({ member, voterTarget: 0 }).length
+  if (bytes <= MESSAGE_OVERHEAD_BYTES_MAX) return
   const message = `name and addresses of a node take ${bytes} bytes; at most ${MESSAGE_OVERHEAD_BYTES_MAX}`
-  return new QuorumliteError('INVALID_ARGUMENT', message)
-}
-
-function notSpread(): QuorumliteError {
-  return new QuorumliteError(
-    'UNAVAILABLE',
-    'the members are changed, but a majority of the voters has not confirmed it: do not shut down any machine yet',
-    { hint: 'Start the other voters, then repeat the request.' },
-  )
+  throw new QuorumliteError('INVALID_ARGUMENT', message)
 }
 
 /** A node that founds its cluster alone would do so again after the loss of its disk, beside the other members. */
@@ -293,9 +298,4 @@ function singleNode(): QuorumliteError {
     'UNAVAILABLE',
     'it runs as a cluster of one node: start it with the list of all peers instead of bootstrap, so that it accepts members',
   )
-}
-
-function refused(cause: unknown): QuorumliteError {
-  const message = cause instanceof Error ? cause.message : String(cause)
-  return new QuorumliteError('CONFIG_CHANGE_IN_PROGRESS', message, { cause })
 }

@@ -1,86 +1,215 @@
-// Decides which members vote and which are removed. The functions are pure; `MembershipReconciler` executes their decisions.
+// Decides which role each member has, and which members are removed. The functions are pure; `MembershipReconciler` executes their
+// decisions.
 
-import type { Member } from '@quorumlite/wire'
-
-export const VOTER_TARGET_MAX = 5
+import type { FixedRole, Member, Role, RoleSettings } from '@quorumlite/wire'
 
 /** A member as the leader sees it. */
 export interface ObservedMember extends Pick<
   Member,
-  'nodeId' | 'entry' | 'staysLearner' | 'provisional'
+  'nodeId' | 'entry' | 'provisional' | 'failureDomain'
 > {
-  readonly isVoter: boolean
+  readonly role: Role
+  /** A voter that has one is handing its vote over. */
+  readonly fixedRole: FixedRole | undefined
+  readonly isLeader: boolean
   /** Its entry is one of the leader's `peers`. */
   readonly isListed: boolean
   /** For how long it has not answered this leader; 0 while it answers. */
   readonly silentMs: number
-  readonly hasCaughtUp: boolean
+  /** It answers, and has what its role needs of the log. */
+  readonly isCurrent: boolean
+  /** It has been current, in the same role, for so long that it is not restarting or flapping. */
+  readonly isStable: boolean
 }
 
-export interface MembershipPolicy {
-  readonly voterTarget: number
+export interface MembershipPolicy extends RoleSettings {
+  readonly voters: number
   /** The number of nodes that the leader's `peers` stands for. */
   readonly size: number
   /** A member is superseded after this silence, if another one answers at its entry. */
   readonly supersededMs: number
-  /** Any other voter loses its vote to a spare after this silence. */
-  readonly voterMs: number
   /** A member that has never caught up is removed after this silence. */
   readonly provisionalMs: number
 }
 
+export interface Assignment {
+  readonly nodeId: number
+  /** `none` removes the member. */
+  readonly to: Role | 'none'
+  readonly reason: string
+}
+
 export type MembershipStep =
-  /** The voter `replaces` becomes a learner in the same joint change. */
-  | { readonly kind: 'promote'; readonly nodeId: number; readonly replaces?: number }
-  /** Records that a learner has caught up, so that it does not expire. */
+  /** The voter `replaces` becomes a standby in the same joint change. */
+  | (Assignment & { readonly kind: 'assign'; readonly replaces?: Assignment })
+  /** Records that a new member has caught up, so that it does not expire. */
   | { readonly kind: 'confirm'; readonly nodeId: number }
-  | { readonly kind: 'remove'; readonly nodeId: number }
 
-/** The number of voters for a cluster that is founded with `size` nodes. An even size is rounded up, so that all founders vote. */
-export function voterTargetFor(size: number): number {
-  return Math.min(size % 2 === 0 ? size + 1 : size, VOTER_TARGET_MAX)
+type Members = readonly ObservedMember[]
+type Plan = MembershipStep | undefined
+type Placed = Pick<Member, 'failureDomain'>
+
+/**
+ * The next change of the members; undefined if none is needed or possible. No step lowers the number of voters, or of those that
+ * answer. Repairs come first. Mere improvements wait until the members are stable, and no later step undoes them.
+ */
+export function planMembership(members: Members, policy: MembershipPolicy): Plan {
+  return (
+    addVoter(members, policy) ??
+    replaceVoter(members, policy) ??
+    confirmArrival(members) ??
+    removeObsolete(members, policy) ??
+    addStandby(members, policy) ??
+    spreadVoters(members) ??
+    retireStandby(members, policy)
+  )
 }
 
-/** The next change of the members; undefined if none is needed or possible. No step lowers the number of voters that answer. */
-export function planMembership(
-  members: readonly ObservedMember[],
-  { voterTarget, size, supersededMs, voterMs, provisionalMs }: MembershipPolicy,
-): MembershipStep | undefined {
-  const voters = members.filter(({ isVoter }) => isVoter)
-  const learners = members.filter(({ isVoter }) => !isVoter)
-  const live = members.filter(({ silentMs }) => silentMs === 0)
-  const superseded = members.filter(
-    (member) => member.silentMs >= supersededMs && hasSuccessor(member, live),
-  )
-  const caughtUp = learners.filter(({ silentMs, hasCaughtUp }) => silentMs === 0 && hasCaughtUp)
-  const eligible = caughtUp.filter(({ staysLearner }) => !staysLearner)
+/** The members that could get a vote beside `voters`, the best first: by how soon they can, then by their failure domain. */
+export function candidatesFor(members: Members, voters: Members): ObservedMember[] {
+  const delayOf = ({ role, isCurrent }: ObservedMember): number =>
+    role === 'spare' ? 2 : isCurrent ? 0 : 1
+  return members
+    .filter(({ role, fixedRole, silentMs }) => role !== 'voter' && !fixedRole && silentMs === 0)
+    .toSorted((a, b) => delayOf(a) - delayOf(b) || sharing(a, voters) - sharing(b, voters))
+}
 
-  const lost =
-    superseded.find(({ isVoter }) => isVoter) ?? voters.find(({ silentMs }) => silentMs >= voterMs)
-  const next = eligible.find(({ entry }) => entry === lost?.entry) ?? eligible[0]
-  if (next && voters.length < voterTarget) {
-    // A successor waits for the joint change: with both ids as voters, one machine would count twice in the size of a majority.
-    const succeeds = voters.some(({ entry, silentMs }) => silentMs > 0 && entry === next.entry)
-    if (!succeeds) return { kind: 'promote', nodeId: next.nodeId }
+/** Chooses up to `count` nodes, spread evenly over their failure domains. Of equal ones, the earlier is chosen. */
+export function chooseSpread<T extends Placed>(nodes: readonly T[], count: number): T[] {
+  const rankOf = (node: T): number => sharing(node, nodes.slice(0, nodes.indexOf(node)))
+  const chosen = nodes.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count)
+  return nodes.filter((node) => chosen.includes(node))
+}
+
+function addVoter(members: Members, policy: MembershipPolicy): Plan {
+  const voters = withRole(members, 'voter')
+  if (voters.length >= policy.voters) return undefined
+  // A successor waits for the joint change: with both ids as voters, one machine would count twice in the size of a majority.
+  const next = candidatesFor(members, voters).find(
+    (candidate) => !voters.some(({ entry, silentMs }) => silentMs > 0 && entry === candidate.entry),
+  )
+  return next && promote(next, `the cluster has ${voters.length} of ${policy.voters} voters`)
+}
+
+function replaceVoter(members: Members, policy: MembershipPolicy): Plan {
+  const voters = withRole(members, 'voter')
+  const othersOf = (voter: ObservedMember): Members => voters.filter((other) => other !== voter)
+  const replace = (voter: ObservedMember, why: string): Plan => {
+    const candidates = candidatesFor(members, othersOf(voter))
+    const next =
+      candidates.find(({ entry, isCurrent }) => isCurrent && entry === voter.entry) ?? candidates[0]
+    return next && swap(voter, next, why)
   }
-  if (next && lost) return { kind: 'promote', nodeId: next.nodeId, replaces: lost.nodeId }
-
-  const arrived = caughtUp.find(({ provisional }) => provisional)
-  if (arrived) return { kind: 'confirm', nodeId: arrived.nodeId }
-
-  // A removal is final. Until a member answers at every listed address, the superseded one may only have moved.
-  const listed = live.filter(({ isListed }) => isListed)
-  const isCertain = listed.length >= Math.max(size, voters.length)
-  const obsolete = learners.find(
-    (member) =>
-      (isCertain && superseded.includes(member)) ||
-      (member.provisional && member.silentMs >= provisionalMs),
+  const superseded = voters.find((voter) => isSuperseded(voter, members, policy))
+  if (superseded) return replace(superseded, 'has a successor at its address')
+  const lost = voters.find(({ silentMs }) => silentMs >= policy.replaceAfterMs)
+  if (lost) return replace(lost, `has not answered for ${Math.round(lost.silentMs / 1000)} s`)
+  const leaving = voters.find(
+    (voter) => voter.fixedRole && othersOf(voter).every(({ silentMs }) => silentMs === 0),
   )
-  return obsolete && { kind: 'remove', nodeId: obsolete.nodeId }
+  return leaving && replace(leaving, 'hands over its vote')
 }
 
-/** Whether the entry of a member now belongs to exactly one other node, which has caught up. */
-function hasSuccessor({ entry }: ObservedMember, live: readonly ObservedMember[]): boolean {
-  const [holder, another] = live.filter((member) => member.entry === entry)
-  return holder !== undefined && !another && holder.hasCaughtUp
+function confirmArrival(members: Members): Plan {
+  const arrived = members.find(({ provisional, isCurrent }) => provisional && isCurrent)
+  return arrived && { kind: 'confirm', nodeId: arrived.nodeId }
+}
+
+function removeObsolete(members: Members, policy: MembershipPolicy): Plan {
+  // A removal is final. Until a member answers at every listed address, the superseded one may only have moved.
+  const listed = members.filter(({ isListed, silentMs }) => isListed && silentMs === 0)
+  const isCertain = listed.length >= Math.max(policy.size, withRole(members, 'voter').length)
+  for (const member of members.filter(({ role }) => role !== 'voter')) {
+    if (isCertain && isSuperseded(member, members, policy)) {
+      return assign(member, 'none', 'it has a successor at its address')
+    }
+    if (member.provisional && member.silentMs >= policy.provisionalMs) {
+      return assign(member, 'none', 'it has never caught up, and does not answer')
+    }
+  }
+  return undefined
+}
+
+function addStandby(members: Members, { standbys, replaceAfterMs }: MembershipPolicy): Plan {
+  const replicas = members.filter(
+    ({ role, silentMs }) => role !== 'spare' && silentMs < replaceAfterMs,
+  )
+  if (managedStandbys(replicas).length >= standbys) return undefined
+  const [next] = withRole(candidatesFor(members, replicas), 'spare')
+  return next && assign(next, 'standby', 'the policy asks for more standbys')
+}
+
+/** Each swap lowers the sum of the squares of the voters per domain, so that swaps come to an end. */
+function spreadVoters(members: Members): Plan {
+  const voters = withRole(members, 'voter')
+  if (!voters.every(({ isStable }) => isStable)) return undefined
+  // The leader keeps its vote: a crowded domain has another voter.
+  const voter = mostCrowded(
+    voters.filter(({ isLeader }) => !isLeader),
+    voters,
+  )
+  if (!voter) return undefined
+  const next = candidatesFor(members, voters).find(
+    (candidate) => sharing(candidate, voters) + 1 < sharing(voter, voters),
+  )
+  return next?.isStable
+    ? swap(voter, next, 'shares its failure domain with other voters')
+    : undefined
+}
+
+function retireStandby(members: Members, { standbys, replaceAfterMs }: MembershipPolicy): Plan {
+  const fixed = withRole(members, 'standby').find(({ fixedRole }) => fixedRole === 'spare')
+  if (fixed) return assign(fixed, 'spare', 'that is its fixed role')
+  if (!withRole(members, 'voter').every(({ isStable }) => isStable)) return undefined
+  const stable = members.filter(({ role, isStable }) => role !== 'spare' && isStable)
+  const { length } = managedStandbys(stable)
+  // Otherwise it would catch up at its return, only to become a spare then.
+  const lost = managedStandbys(members).find(({ silentMs }) => silentMs >= replaceAfterMs)
+  const surplus = length > standbys ? mostCrowded(managedStandbys(stable), stable) : lost
+  if (!surplus || length < standbys) return undefined
+  return assign(surplus, 'spare', 'the cluster has enough standbys')
+}
+
+function swap({ nodeId }: ObservedMember, next: ObservedMember, why: string): Plan {
+  const replaces = { nodeId, to: 'standby', reason: `it ${why}` } as const
+  return promote(next, `it replaces node ${nodeId}, which ${why}`, replaces)
+}
+
+/** A node votes only when it has caught up, so a spare becomes a standby first. */
+function promote(next: ObservedMember, reason: string, replaces?: Assignment): Plan {
+  if (next.role === 'spare') return assign(next, 'standby', reason)
+  return next.isCurrent
+    ? { ...assign(next, 'voter', reason), ...(replaces && { replaces }) }
+    : undefined
+}
+
+function assign({ nodeId }: ObservedMember, to: Assignment['to'], reason: string): MembershipStep {
+  return { kind: 'assign', nodeId, to, reason }
+}
+
+/** Whether the entry of a silent member now belongs to exactly one other node, which has caught up. */
+function isSuperseded(member: ObservedMember, members: Members, policy: MembershipPolicy): boolean {
+  if (member.silentMs < policy.supersededMs) return false
+  const [holder, another] = members.filter(
+    ({ entry, silentMs }) => silentMs === 0 && entry === member.entry,
+  )
+  return holder !== undefined && !another && holder.isCurrent
+}
+
+function withRole(members: Members, wanted: Role): Members {
+  return members.filter(({ role }) => role === wanted)
+}
+
+/** Fixed standbys cannot replace a voter, so they do not count for the policy. */
+function managedStandbys(members: Members): Members {
+  return withRole(members, 'standby').filter(({ fixedRole }) => !fixedRole)
+}
+
+function mostCrowded(members: Members, group: Members): ObservedMember | undefined {
+  return members.toSorted((a, b) => sharing(a, group) - sharing(b, group)).at(-1)
+}
+
+/** How many nodes of `group` are in the failure domain of a node. Nodes without one count as one domain. */
+function sharing({ failureDomain }: Placed, group: readonly Placed[]): number {
+  return group.filter((other) => other.failureDomain === failureDomain).length
 }

@@ -10,8 +10,8 @@ export function findRemovalRisk(
   const down = voters.filter((voter) => !up.has(voter))
   if (!voters.includes(nodeId) || down.length === 0) return undefined
   const rest = voters.filter((voter) => voter !== nodeId)
-  const before = spareVoters(voters, up)
-  const after = spareVoters(rest, up)
+  const before = toleratedFailures(voters, up)
+  const after = toleratedFailures(rest, up)
   if (after >= 0 && after >= before) return undefined
   const without = `without the vote of node ${nodeId}`
   const why = `while ${down.length === 1 ? 'node' : 'nodes'} ${down.join(', ')} cannot be reached`
@@ -21,7 +21,7 @@ export function findRemovalRisk(
 }
 
 /** The number of voters that may fail in addition. Negative: there is no majority. */
-function spareVoters(voters: readonly number[], up: ReadonlySet<number>): number {
+function toleratedFailures(voters: readonly number[], up: ReadonlySet<number>): number {
   const majority = Math.floor(voters.length / 2) + 1
   return voters.filter((voter) => up.has(voter)).length - majority
 }

@@ -29,6 +29,7 @@ export interface RaftMessageReceiverOptions {
 export class RaftMessageReceiver {
   readonly #options: RaftMessageReceiverOptions
   #lastLeaderContactMs = -Infinity
+  #isSpare: boolean | undefined
 
   constructor(options: RaftMessageReceiverOptions) {
     this.#options = options
@@ -43,6 +44,11 @@ export class RaftMessageReceiver {
   get stalenessMs(): number {
     const { raft, clock } = this.#options
     return raft.role === 'leader' ? 0 : clock.nowMs() - this.#lastLeaderContactMs
+  }
+
+  /** Whether the last heartbeat has said that this node gets no entries; undefined before the first one. */
+  get isSpare(): boolean | undefined {
+    return this.#options.raft.role === 'leader' ? false : this.#isSpare
   }
 
   onFrame(nodeId: number, frame: Uint8Array): void {
@@ -63,7 +69,9 @@ export class RaftMessageReceiver {
   #step(message: Message): void {
     const { raft, clock, onFailure } = this.#options
     if (raft.step(message) === 'diverged') onFailure(diverged(message.from))
-    if (message.from === raft.leader) this.#lastLeaderContactMs = clock.nowMs()
+    if (message.from !== raft.leader) return
+    this.#lastLeaderContactMs = clock.nowMs()
+    if (message.type === MessageType.heartbeat) this.#isSpare = message.reject
   }
 }
 

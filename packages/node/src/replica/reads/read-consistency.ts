@@ -29,6 +29,8 @@ export interface ReadConsistencyOptions {
   readonly stalenessMs: () => number
   /** Set while corrupted pages are repaired. */
   readonly outOfService: () => QuorumliteError | undefined
+  /** Set while this node is a spare. */
+  readonly refusal: () => QuorumliteError | undefined
   /** Calls `run` when no snapshot is being installed. */
   readonly whenLoaded: (run: () => void) => void
 }
@@ -56,6 +58,7 @@ export class ReadConsistency {
     fail: (error: unknown) => void,
   ): void {
     const { readIndexes, whenLoaded } = this.#options
+    this.#assertReplicates()
     const runLoaded = (): void => whenLoaded(() => this.#runOrFail(run, fail))
     if (consistency === 'linearizable') {
       const deadlineMs = this.#deadlineMs(timeoutMs)
@@ -81,6 +84,7 @@ export class ReadConsistency {
     run: () => void,
     fail: (error: unknown) => void,
   ): void {
+    this.#assertReplicates()
     this.#assertJoined()
     this.#assertSameTimeline(position)
     this.#whenPublished(position.index, this.#deadlineMs(timeoutMs), run, fail)
@@ -103,7 +107,7 @@ export class ReadConsistency {
     const { electionTimeoutMs } = timing
     const checkAtMs = Math.min(deadlineMs, clock.nowMs() + electionTimeoutMs)
     const expire = (): void => {
-      const error = outOfService()
+      const error = outOfService() ?? this.#options.refusal()
       if (error) return fail(error)
       if (clock.nowMs() >= deadlineMs) return fail(notReached(index, published.index))
       if (stalenessMs() >= electionTimeoutMs) return fail(noLeader(nodeId, electionTimeoutMs))
@@ -127,6 +131,11 @@ export class ReadConsistency {
     const limitedMs =
       timeoutMs === 0 ? limits.requestTimeoutMs : Math.min(timeoutMs, TIMEOUT_MS_MAX)
     return clock.nowMs() + limitedMs
+  }
+
+  #assertReplicates(): void {
+    const refusal = this.#options.refusal()
+    if (refusal) throw refusal
   }
 
   /** A node that has just joined has no state until the leader has sent a snapshot. */

@@ -1,4 +1,5 @@
 import type { ConfState, RawNode } from '@quorumlite/raft'
+import { describeRoleChange } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import type { Counter, MetricRegistry } from '../../monitoring/metrics.ts'
@@ -14,7 +15,7 @@ export interface ChangeReporterOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** Reports changes of leader, members, connections and disk space. It compares states, so a replay of the log reports nothing old. */
+/** Reports changes of leader, roles, members, connections and disk space. It compares states, so a replay of the log reports nothing old. */
 export class ChangeReporter {
   readonly #options: ChangeReporterOptions
   readonly #elections: Counter
@@ -23,10 +24,13 @@ export class ChangeReporter {
   #leaderTerm = 0
   #confState: ConfState | undefined
   #members = ''
+  /** Changes of roles up to this index are reported, or are from before the start. */
+  #rolesIndex: number
   #isDiskLow = false
 
   constructor(options: ChangeReporterOptions) {
     this.#options = options
+    this.#rolesIndex = options.raft.commit
     this.#elections = options.metrics
       .counter('elections_total', 'Terms in which this node has known a leader.')
       .with()
@@ -35,6 +39,7 @@ export class ChangeReporter {
   tick(): void {
     this.#checkPeers()
     this.checkLeader()
+    this.#checkRoles()
     this.#checkMembers()
     this.#checkDisk()
   }
@@ -54,6 +59,16 @@ export class ChangeReporter {
       this.#elections.add()
     }
     onEvent({ kind: 'leaderChanged', message, leaderId, term })
+  }
+
+  #checkRoles(): void {
+    const { state, onEvent } = this.#options
+    for (const change of state.members.roleChanges.filter(
+      ({ index }) => index > this.#rolesIndex,
+    )) {
+      this.#rolesIndex = change.index
+      onEvent({ kind: 'roleChanged', message: describeRoleChange(change), ...change })
+    }
   }
 
   #checkMembers(): void {

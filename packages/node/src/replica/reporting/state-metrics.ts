@@ -39,7 +39,7 @@ function registerRaft({ metrics, raft, published, clock, startMs }: MetricSource
   metrics.gauge('published_index', 'The log index that reads see.', () => published.index)
 }
 
-function registerPeers({ metrics, raft, network }: MetricSources): void {
+function registerPeers({ metrics, raft, state, network }: MetricSources): void {
   const eachPeer = (read: (nodeId: number) => number | undefined): Reading =>
     network.peers.map(({ nodeId }) => [{ peer: String(nodeId) }, read(nodeId)])
   metrics.gauge('peer_connected', '1 if the peer is connected.', () =>
@@ -50,6 +50,7 @@ function registerPeers({ metrics, raft, network }: MetricSources): void {
     const { peers, commit } = raft.status()
     return eachPeer((nodeId) => {
       const peer = peers.find(({ id }) => id === nodeId)
+      if (state.members.get(nodeId)?.spare) return undefined
       return peer && Math.max(0, commit - peer.match)
     })
   })

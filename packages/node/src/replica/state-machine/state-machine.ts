@@ -152,6 +152,8 @@ export class StateMachine {
       members: this.members.all(),
       nextDatabaseId: this.databases.nextId,
       voterTarget: this.members.voterTarget,
+      roleSettings: this.members.roleSettings,
+      roleChanges: this.members.roleChanges,
       nextNodeId: this.members.nextNodeId,
       removedNodes: this.members.removed(),
       clusterId: this.clusterId,
@@ -350,9 +352,7 @@ export class StateMachine {
     if (!change) throw unknownConfChange(entry)
     this.confState = applyConfChange(change)
     if (change.context.length > 0) {
-      const { member, voterTarget } = decodeMemberChange(change.context)
-      this.members.put(member)
-      this.members.voterTarget = voterTarget
+      this.members.apply(decodeMemberChange(change.context), entry.index)
     }
     for (const single of change.changes) {
       if (single.type === ConfChangeType.remove) this.members.remove(single.nodeId)

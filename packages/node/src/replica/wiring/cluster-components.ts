@@ -6,9 +6,12 @@ import { LeadershipTransfer } from '../leadership/leadership-transfer.ts'
 import { StepDown } from '../leadership/step-down.ts'
 import { AdminQueue } from '../membership/admin-queue.ts'
 import { ClusterUpgrade } from '../membership/cluster-upgrade.ts'
+import { ConfChangeProposer } from '../membership/conf-change-proposer.ts'
 import { Decommission } from '../membership/decommission.ts'
+import { MemberObserver } from '../membership/member-observer.ts'
 import { MembershipChanges } from '../membership/membership-changes.ts'
 import { MembershipReconciler } from '../membership/membership-reconciler.ts'
+import { SpareMode } from '../membership/spare-mode.ts'
 import { ReplicaHealth } from '../replica-health.ts'
 import { ChangeReporter } from '../reporting/change-reporter.ts'
 import type { ReplicaCore } from './replica-core.ts'
@@ -28,25 +31,16 @@ export interface ClusterComponents {
   readonly decommission: Decommission
   readonly health: ReplicaHealth
   readonly changes: ChangeReporter
+  readonly spare: SpareMode
 }
 
 export function createClusterComponents(core: ReplicaCore & RequestComponents): ClusterComponents {
-  const { nodeId, options, network, state, raft, loop, clock, random, timing, limits } = core
+  const { nodeId, network, state, raft, loop, clock, random, timing } = core
   const { writes, messages, databases, shutdown, onFailure } = core
   const { electionTimeoutMs, tickMs } = timing
-  const admin = { ...core, queue: new AdminQueue(clock) }
-  const membership = new MembershipChanges(admin)
-  const reconciler = new MembershipReconciler({
-    raft,
-    state,
-    network,
-    membership,
-    clock,
-    electionTimeoutMs,
-    peers: options.peers,
-    size: options.size,
-    joinExpiryMs: limits.joinExpiryMs,
-  })
+  const admin = { ...core, queue: new AdminQueue(clock), observer: new MemberObserver(core) }
+  const membership = new MembershipChanges({ ...admin, proposer: new ConfChangeProposer(admin) })
+  const reconciler = new MembershipReconciler({ ...admin, membership })
   const leadership = new LeadershipTransfer(admin)
   const leader = new LeaderActivation(raft, state, writes, databases)
   const stepDown = new StepDown({ ...core, leadership, electionTimeoutMs, tickMs })
@@ -54,7 +48,8 @@ export function createClusterComponents(core: ReplicaCore & RequestComponents): 
   const heartbeats = new HeartbeatMonitor({ raft, messages, detector, clock, timing })
   const leaderWaiters = new LeaderWaiters(raft, clock)
   const decommission = new Decommission(nodeId, state, network, clock, onFailure)
-  const health = new ReplicaHealth(core)
+  const spare = new SpareMode(core)
+  const health = new ReplicaHealth({ ...core, spare })
   shutdown.add(() => detector.stop())
   return {
     membership,
@@ -69,5 +64,6 @@ export function createClusterComponents(core: ReplicaCore & RequestComponents): 
     decommission,
     health,
     changes: new ChangeReporter(core),
+    spare,
   }
 }

@@ -114,6 +114,7 @@ function createReplica(components: Components): Replica {
     ...components,
     stalenessMs: () => messages.stalenessMs,
     outOfService: () => databases.corruption,
+    refusal: () => components.spare.refusal,
     whenLoaded: (run) => snapshots.whenLoaded(run),
   })
   const sources = { ...components, memory }
@@ -166,6 +167,7 @@ function tick(components: Components): void {
   stepDown.tick()
   decommission.tick()
   components.reconciler.tick()
+  components.spare.tick()
   components.health.refresh()
   components.changes.tick()
   components.readIndexes.expire()

@@ -23,11 +23,8 @@ export interface PageComponents {
 export function createPageComponents(
   core: ReplicaCore & RequestComponents & ClusterComponents,
 ): PageComponents {
-  const { options, network, sql, state, storage, limits, proposals, epochs, shutdown } = core
-  const onMembersChanged = (): void => {
-    network.setMembers(state.members)
-    options.onMembersChanged(state)
-  }
+  const { options, sql, state, storage, limits, proposals, epochs, shutdown } = core
+  const onMembersChanged = (): void => options.onMembersChanged(core.spare.view)
 
   // Committed entries, and their pages.
   const queue = new ApplyQueue(sql, storage, limits)

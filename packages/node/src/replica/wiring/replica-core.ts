@@ -63,7 +63,7 @@ export async function restoreCore(
   const unfinished = await recovery.loadPages(state, options.onProgress)
   options.onApplied(state)
   sql.send({ kind: 'markApplied', index: state.appliedIndex })
-  const raft = createRaftNode(options, recovery.log, state.appliedIndex)
+  const raft = createRaftNode(options, recovery.log, state)
   const loop = new ReadyLoop(raft, storage, clock, options.metrics, onFailure)
   const retention = new LogRetention(storage, raft, clock, limits)
   const core = { ...options, group: FIRST_GROUP, sql, state, raft, loop, published, onFailure }
@@ -82,13 +82,14 @@ export async function restoreCore(
 function createRaftNode(
   { nodeId, random, timing, limits }: ReplicaOptions,
   storage: RaftStorage,
-  applied: number,
+  state: StateMachine,
 ): RawNode {
   return new RawNode({
     id: nodeId,
     storage,
     random: () => random.next(),
-    applied,
+    applied: state.appliedIndex,
+    isSpare: (id) => state.members.get(id)?.spare === true,
     electionTicks: Math.round(timing.electionTimeoutMs / timing.tickMs),
     heartbeatTicks: Math.max(1, Math.round(timing.heartbeatMs / timing.tickMs)),
     maxUncommittedBytes: limits.uncommittedBytesMax,

@@ -33,6 +33,8 @@ export class Authenticator {
     const peer = channel.remotePeer
     let failure: LoginFailure = { reason: 'wrong_secret' }
     const findToken: FindToken = async (id, isProven) => {
+      // A spare does not learn of revocations.
+      if (this.#replica.spare.isActive) throw cannotVerify()
       let result = this.#verify(id, isProven)
       // The token may be newer than the state of this node. All refusals wait, so that they cannot be told apart.
       if ('reason' in result) {
@@ -67,13 +69,17 @@ export class Authenticator {
     return { reason: 'expired_token', tokenId: id, principal: token.principal }
   }
 
-  /** Resolves when this node has applied all acknowledged changes. Its error is for strangers, and so has no details. */
+  /** Resolves when this node has applied all acknowledged changes. */
   #catchUp(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const fail = (): void =>
-        reject(new QuorumliteError('UNAVAILABLE', 'the node cannot verify the token now'))
+      const fail = (): void => reject(cannotVerify())
       this.#replica.reads.wait(LINEARIZABLE, HANDSHAKE_TIMEOUT_MS, resolve, fail)
       this.#replica.wake()
     })
   }
+}
+
+/** For strangers, and so without details. */
+function cannotVerify(): QuorumliteError {
+  return new QuorumliteError('UNAVAILABLE', 'the node cannot verify the token now')
 }

@@ -68,6 +68,7 @@ export function authorize(
       return needsRole(principal, 'read', ALL_DATABASES)
     case 'listAccess':
     case 'changeRole':
+    case 'setPolicy':
     case 'removeNode':
     case 'transferLeadership':
       return needsRole(principal, 'admin', ALL_DATABASES)

@@ -101,10 +101,12 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
       const { session, signal } = context
       const nodes = await clusterOf(await session.client(signal)).nodes({ signal })
       const columns = ['node', 'name', 'role', 'addresses']
-      const rows = nodes.map(({ nodeId, name, voter, leader, addresses }) => {
-        const role = leader ? 'leader' : voter ? 'voter' : 'learner'
-        return [nodeId, name, role, addresses.join(' ')]
-      })
+      const rows = nodes.map(({ nodeId, name, role, leader, addresses }) => [
+        nodeId,
+        name,
+        leader ? 'leader' : role,
+        addresses.join(' '),
+      ])
       await show(context, columns, rows)
     },
   },

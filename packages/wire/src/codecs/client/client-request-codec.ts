@@ -1,5 +1,6 @@
 // What a driver asks of a node.
 
+import { readPlacement } from '../../roles/roles-codec.ts'
 import {
   CONSISTENCIES,
   decodeFrequentRequest,
@@ -14,7 +15,7 @@ import type {
   ClientRequest,
   ClientRequestBodies,
   ClientRequestBody,
-  Role,
+  ChangeRoleRequest,
   StepRequest,
   WriteOperation,
   WriteOperations,
@@ -63,7 +64,7 @@ export function decodeClientRequest(bytes: Uint8Array): ClientRequest {
 }
 
 /** By the numbers that stand for them. */
-const ROLES: readonly Role[] = ['voter', 'learner']
+const ROLES: readonly ChangeRoleRequest['role'][] = ['voter', 'standby', 'spare', 'auto']
 
 /** Most bodies have the shape of their message. */
 function writeBody(body: ClientRequestBody): object {
@@ -195,13 +196,18 @@ const BODIES: {
     storageId: readText(value.storageId),
     addresses: readPlainList(value.addresses),
     name: readText(value.name),
-    staysLearner: readFlag(value.staysLearner),
+    ...readPlacement(value),
     entry: readText(value.entry),
   }),
   changeRole: (value) => ({
     nodeId: readNumber(value.nodeId),
     role: readEnum(ROLES, value.role),
     force: readFlag(value.force),
+  }),
+  setPolicy: (value) => ({
+    voters: readOptional(value.voters, readNumber),
+    standbys: readOptional(value.standbys, readNumber),
+    replaceAfterMs: readOptional(value.replaceAfterMs, readNumber),
   }),
   removeNode: (value) => ({ nodeId: readNumber(value.nodeId), force: readFlag(value.force) }),
   transferLeadership: readNodeId,

@@ -1,5 +1,6 @@
 // What a node answers a driver.
 
+import { readRoleRecords } from '../../roles/roles-codec.ts'
 import { decodeWriteResult, encodeWriteResult } from './write-result-codec.ts'
 import { readNodeMetrics, writeNodeMetrics } from './metrics-codec.ts'
 import { decodeRowsResponse, encodeRows } from './rows-codec.ts'
@@ -149,6 +150,7 @@ function readNodeStatus(status: pb.NodeStatus.$Properties): NodeStatus {
     databases: readList(status.databases, readDatabaseState),
     databasePagesMax: readNumber(status.databasePagesMax),
     voterTarget: readNumber(status.voterTarget),
+    ...readRoleRecords(status),
     evictedDatabases: readPlainList(status.evictedDatabases),
     peers: readList(status.peers, readPeerStatus),
     sessions: readNumber(status.sessions),

@@ -7,8 +7,8 @@ export const addCommand: Command = {
   name: 'add',
   help: `Usage: quorumlite add --connect ADDRESS... --secret FILE NODE
 
-Makes a node a voter after it has caught up. NODE is its id or its name. New nodes become voters automatically while the cluster
-has fewer than it was founded with, unless they were started with '--role learner' or demoted.
+Makes a node a voter after it has caught up. NODE is its id or its name. The same as 'quorumlite role NODE voter'.
+The leader does this by itself while the cluster has fewer voters than 'quorumlite policy' asks for.
 
 ${CONNECT_HELP}`,
   options: CONNECT_OPTIONS,

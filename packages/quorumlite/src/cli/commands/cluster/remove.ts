@@ -9,7 +9,7 @@ export const removeCommand: Command = {
   help: `Usage: quorumlite remove --connect ADDRESS... --secret FILE [--force] NODE
 
 Removes a node from the cluster permanently. NODE is its id or its name. Its machine can join again with an empty directory, and
-gets another id.
+gets another id. A voter first hands its vote over, if another member can take it.
 
   -f, --force              also if other voters are down, so that the cluster would stop or tolerate fewer failures
 ${CONNECT_HELP}`,

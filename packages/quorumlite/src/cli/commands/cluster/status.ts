@@ -1,15 +1,22 @@
-import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
-import type { Member, NodeStatus, SnapshotProgress, SqlValue } from '@quorumlite/wire'
+import { clusterOf, type ClusterStatus, type FaultTolerance } from '@quorumlite/cluster'
+import {
+  type NodeStatus,
+  type SnapshotProgress,
+  type SqlValue,
+  describeRoleChange,
+} from '@quorumlite/wire'
 import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../../command.ts'
 import { connectBy } from '../../connection.ts'
 import { table, toJson } from '../../output.ts'
 import { pagesToMib, toMib } from '../../size.ts'
+import { describePolicy } from './policy.ts'
 
 export const statusCommand: Command = {
   name: 'status',
   help: `Usage: quorumlite status --connect ADDRESS... --secret FILE
 
-Asks every member of the cluster. The exit code is 1 if there is no leader, or if two nodes have different data.
+Asks every member of the cluster, and shows which losses it would survive and why roles have changed.
+The exit code is 1 if there is no leader, or if two nodes have different data.
 
 ${CONNECT_HELP}`,
   options: CONNECT_OPTIONS,
@@ -91,11 +98,23 @@ const DATABASE_ROWS_MAX = 60
 
 /** Nodes, databases and problems, as tables. */
 export function describeStatus(cluster: ClusterStatus): string {
-  const columns = ['node', 'name', 'role', 'term', 'commit', 'applied', 'address']
-  const rows = cluster.nodes.map(({ member, voter, status }) => [
+  const columns = [
+    'node',
+    'name',
+    'role',
+    'state',
+    'domain',
+    'term',
+    'commit',
+    'applied',
+    'address',
+  ]
+  const rows = cluster.nodes.map(({ member, role, fixedRole, status }) => [
     member.nodeId,
     member.name,
-    status ? describeRole(status.role, voter, member) : 'unreachable',
+    role === fixedRole ? `${role} (fixed)` : role,
+    status ? (member.provisional ? 'joining' : status.role) : 'unreachable',
+    member.failureDomain ?? '',
     status?.term ?? null,
     status?.commitIndex ?? null,
     status?.appliedIndex ?? null,
@@ -103,6 +122,7 @@ export function describeStatus(cluster: ClusterStatus): string {
   ])
   return [
     table(columns, rows),
+    describeRoles(cluster),
     ...[STORAGE, MEMORY, INTEGRITY, KEYS, VERSIONS].map((group) => nodeTable(cluster, group)),
     ...describeDatabases(cluster),
     ...describeTransfers(cluster),
@@ -110,10 +130,30 @@ export function describeStatus(cluster: ClusterStatus): string {
   ].join('\n\n')
 }
 
-function describeRole(role: string, voter: boolean, { staysLearner, provisional }: Member): string {
-  if (voter) return role
-  if (staysLearner) return 'learner'
-  return provisional ? 'joining' : 'spare'
+const ROLE_CHANGES_SHOWN = 6
+
+function describeRoles({ tolerates, policy, roleChanges }: ClusterStatus): string {
+  const changes = roleChanges
+    .slice(-ROLE_CHANGES_SHOWN)
+    .map((change) => `${new Date(change.atMs).toISOString()} ${describeRoleChange(change)}`)
+  return [
+    describeTolerance(tolerates),
+    ...(policy ? [describePolicy(policy)] : []),
+    ...changes,
+  ].join('\n')
+}
+
+function describeTolerance({ nodes, domains, criticalNodes }: FaultTolerance): string {
+  if (nodes < 0) return 'the cluster has no majority'
+  if (nodes === 0)
+    return `the cluster does not survive the loss of node ${criticalNodes.join(' or ')}`
+  const any = (count: number, unit: string): string =>
+    count > 1 ? `any ${count} ${unit}s` : `any one ${unit}`
+  const ofNodes = `the cluster survives the loss of ${any(nodes, 'node')}`
+  if (domains === undefined) return ofNodes
+  return domains > 0
+    ? `${ofNodes}, or of ${any(domains, 'failure domain')}`
+    : `${ofNodes}, but not of every failure domain`
 }
 
 function describeDatabases({ nodes }: ClusterStatus): string[] {

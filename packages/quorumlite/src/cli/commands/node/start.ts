@@ -1,4 +1,4 @@
-import { DEFAULT_NODE_LIMITS, openNode, type NodeLimits } from '@quorumlite/node'
+import { DEFAULT_NODE_LIMITS, openNode, type NodeLimits, type NodeOptions } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { count, text, texts, usage, type Command, type OptionValues } from '../../command.ts'
 import { toJson } from '../../output.ts'
@@ -21,7 +21,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
   -l, --listen ADDRESS     default: all interfaces, at the port of --peers; without --peers, a free loopback port; repeatable
   -a, --advertise ADDRESS  the address that other nodes and clients use (default: this node's entry in --peers); repeatable
       --health ADDRESS     answers /live, /ready and /leader over HTTP with 200 or 503, from the beginning; and /metrics
-      --role ROLE          voter (default; a learner until it has caught up), or learner
+      --failure-domain NAME  the zone, rack or host of this node; voters are spread over failure domains
+      --fixed-role ROLE    a new node stays a standby or a spare (default: the policy decides); --role learner means standby
   -n, --name NAME          shown in status (default: the host's name)
   -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
       --key-generation N   the node replaces its key when N is higher than at its earlier starts (default: 1)
@@ -45,6 +46,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     size: { type: 'string' },
     health: { type: 'string' },
     role: { type: 'string' },
+    'fixed-role': { type: 'string' },
+    'failure-domain': { type: 'string' },
     name: { type: 'string', short: 'n' },
     secret: { type: 'string', short: 's' },
     'key-generation': { type: 'string' },
@@ -63,9 +66,6 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
   async run({ options, io }) {
     const dataDir = text(options, 'data')
     if (dataDir === undefined) throw usage('--data DIR is missing', 'start')
-    const role = text(options, 'role') ?? 'voter'
-    if (role !== 'voter' && role !== 'learner')
-      throw usage(`--role must be voter or learner, not '${role}'`, 'start')
     const listen = texts(options, 'listen')
     const secret = text(options, 'secret')
     const name = text(options, 'name')
@@ -77,7 +77,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       peers: texts(options, 'peers').flatMap((list) => list.split(',')),
       ...(options['size'] !== undefined && { size: count(options, 'size', 0, 'start') }),
       ...(health !== undefined && { health }),
-      role,
+      ...toPlacement(options),
       ...(listen.length > 0 && { listen }),
       ...(secret !== undefined && { secret: { file: secret } }),
       ...(name !== undefined && { name }),
@@ -104,6 +104,23 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     if (failure) throw failure
     return 0
   },
+}
+
+function toPlacement(
+  options: OptionValues,
+): Pick<NodeOptions, 'role' | 'fixedRole' | 'failureDomain'> {
+  const role = text(options, 'role') ?? 'voter'
+  if (role !== 'voter' && role !== 'learner')
+    throw usage('--role was replaced by --fixed-role', 'start')
+  const fixedRole = text(options, 'fixed-role')
+  if (fixedRole !== undefined && fixedRole !== 'standby' && fixedRole !== 'spare') {
+    throw usage(`--fixed-role must be standby or spare, not '${fixedRole}'`, 'start')
+  }
+  return {
+    role,
+    ...(fixedRole && { fixedRole }),
+    failureDomain: text(options, 'failure-domain') ?? '',
+  }
 }
 
 const MIB = 1024 * 1024

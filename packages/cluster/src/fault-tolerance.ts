@@ -1,0 +1,59 @@
+import type { NodeStatus } from '@quorumlite/wire'
+
+/** The losses after which a majority of the voters would be left, given the nodes that are down already. */
+export interface FaultTolerance {
+  /** Any this many further nodes may fail at once. -1: there is no majority. */
+  readonly nodes: number
+  /** The same for whole failure domains. Absent if no node has one. Nodes without one count as the domain ''. */
+  readonly domains?: number
+  /** The loss of any one of these nodes would stop all writes. */
+  readonly criticalNodes: readonly number[]
+  readonly criticalDomains: readonly string[]
+}
+
+export interface NodeCondition {
+  readonly nodeId: number
+  readonly failureDomain: string
+  readonly isUp: boolean
+}
+
+export function assessFaultTolerance(
+  nodes: readonly NodeCondition[],
+  { voters, votersOutgoing }: Pick<NodeStatus['confState'], 'voters' | 'votersOutgoing'>,
+): FaultTolerance {
+  // While voters are swapped, the old and the new ones each need a majority.
+  const quorums = votersOutgoing.length > 0 ? [voters, votersOutgoing] : [voters]
+  const byNode = assess(nodes, quorums, ({ nodeId }) => nodeId)
+  const byDomain = assess(nodes, quorums, ({ failureDomain }) => failureDomain)
+  const hasDomains = nodes.some(({ failureDomain }) => failureDomain !== '')
+  return {
+    nodes: byNode.tolerated,
+    ...(hasDomains && { domains: byDomain.tolerated }),
+    criticalNodes: byNode.critical,
+    criticalDomains: hasDomains ? byDomain.critical : [],
+  }
+}
+
+/** Nodes with the same unit fail together. */
+function assess<Unit>(
+  nodes: readonly NodeCondition[],
+  quorums: readonly (readonly number[])[],
+  unitOf: (node: NodeCondition) => Unit,
+): { tolerated: number; critical: Unit[] } {
+  let tolerated = Infinity
+  const critical = new Set<Unit>()
+  for (const voters of quorums) {
+    const up = nodes.filter(({ nodeId, isUp }) => isUp && voters.includes(nodeId)).map(unitOf)
+    const surplus = up.length - (Math.floor(voters.length / 2) + 1)
+    if (surplus < 0) return { tolerated: -1, critical: [] }
+    const votesOf = (unit: Unit): number => up.filter((each) => each === unit).length
+    const largestFirst = [...new Set(up)].toSorted((a, b) => votesOf(b) - votesOf(a))
+    let lost = 0
+    tolerated = Math.min(
+      tolerated,
+      largestFirst.findIndex((unit) => (lost += votesOf(unit)) > surplus),
+    )
+    for (const unit of up) if (votesOf(unit) > surplus) critical.add(unit)
+  }
+  return { tolerated, critical: [...critical] }
+}

@@ -1,0 +1,171 @@
+import {
+  ConfChangeRefusedError,
+  ConfChangeTransition,
+  ConfChangeType,
+  NotLeaderError,
+  ProposalDroppedError,
+  type ConfChange,
+  type RawNode,
+} from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import type { PublishedIndex } from '@quorumlite/sql'
+import {
+  QuorumliteError,
+  ROLES_VERSION,
+  encodeMemberChange,
+  roleOf,
+  type Member,
+  type MemberChange,
+  type RoleChange,
+} from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+import { notLeader } from '../raft/not-leader.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
+import type { Proposals } from '../raft/proposals.ts'
+import type { ReadyLoop } from '../raft/ready-loop.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { AdminQueue } from './admin-queue.ts'
+import type { Assignment } from './membership-plan.ts'
+
+export interface ConfChangeProposerOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly queue: AdminQueue
+  readonly network: PeerNetwork
+  readonly proposals: Proposals
+  readonly published: PublishedIndex
+  readonly loop: ReadyLoop
+  readonly clock: Clock
+  readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
+}
+
+/** Shorter than the timeout of a client's request: the client gets the error, and repeats the request. */
+export const WAIT_TIMEOUT_MS = 3_000
+
+const CHANGE_TYPES = {
+  voter: ConfChangeType.addVoter,
+  standby: ConfChangeType.addLearner,
+  spare: ConfChangeType.addLearner,
+  none: ConfChangeType.remove,
+}
+
+/** Brings changes of members into the log, as configuration changes. Callers hold the `AdminQueue`. */
+export class ConfChangeProposer {
+  readonly #options: ConfChangeProposerOptions
+
+  constructor(options: ConfChangeProposerOptions) {
+    this.#options = options
+  }
+
+  /** Stores the record of one member, and changes roles and policy, in one entry. */
+  put(
+    record: Member,
+    assignments: readonly Assignment[] = [],
+    policy: Partial<Pick<MemberChange, 'voterTarget' | 'roleSettings'>> = {},
+  ): Promise<void> {
+    const { state, clock } = this.#options
+    const { voterTarget } = state.members
+    const role = assignments.find(({ nodeId }) => nodeId === record.nodeId)?.to
+    const provisional = record.provisional && role !== 'voter'
+    const member = { ...record, provisional, ...(role && { spare: role === 'spare' }) }
+    const recorded = state.clusterVersion >= ROLES_VERSION ? assignments : []
+    const roleChanges = recorded.map(({ nodeId, to, reason }): RoleChange => {
+      const known = state.members.get(nodeId)
+      const from = known ? roleOf(known, state.confState.voters) : 'none'
+      return { nodeId, from, to, reason, atMs: Math.floor(clock.wallMs()), index: 0 }
+    })
+    const changes = assignments.map(({ nodeId, to }) => ({ type: CHANGE_TYPES[to], nodeId }))
+    return this.#change(
+      changes.length > 0 ? changes : [{ type: ConfChangeType.update, nodeId: member.nodeId }],
+      encodeMemberChange({ member, voterTarget, ...policy, roleChanges }),
+    )
+  }
+
+  /** A node that has just failed still counts as active. So this commits an entry, and only those that acknowledge it are up. */
+  async probe(): Promise<(nodeId: number) => boolean> {
+    const { raft, state, network } = this.#options
+    const self = state.members.get(raft.id)
+    if (!self) throw this.#notLeader()
+    await this.put(self)
+    const index = state.appliedIndex
+    return (nodeId) => {
+      if (raft.role !== 'leader') throw this.#notLeader()
+      const match = raft.status().peers.find(({ id }) => id === nodeId)?.match ?? 0
+      return nodeId === raft.id || (match >= index && network.isConnected(nodeId))
+    }
+  }
+
+  /**
+   * Waits until a majority of the voters know that the change is committed. The others still use the old configuration, and
+   * might wait for votes of nodes that are gone.
+   */
+  async waitUntilSpread(): Promise<void> {
+    const { raft, state, queue } = this.#options
+    const isSimple = (): boolean => state.confState.votersOutgoing.length === 0
+    if (!(await queue.waitUntil(isSimple, WAIT_TIMEOUT_MS))) throw notSpread()
+    const index = state.appliedIndex
+    const isOver = (): boolean => raft.role !== 'leader' || this.#isKnownToMajority(index)
+    const isInTime = await queue.waitUntil(isOver, WAIT_TIMEOUT_MS)
+    if (raft.role !== 'leader') throw this.#notLeader()
+    if (!isInTime) throw notSpread()
+  }
+
+  /** Whether a majority of the voters has a durable commit index of at least `index`. */
+  #isKnownToMajority(index: number): boolean {
+    const { raft, state } = this.#options
+    const { voters } = state.confState
+    const { peers } = raft.status()
+    const informed = peers.filter(({ id, commit }) => commit >= index && voters.includes(id))
+    return informed.length * 2 > voters.length
+  }
+
+  /** Resolves when the change is applied and published here. */
+  async #change(changes: ConfChange['changes'], context: Uint8Array): Promise<void> {
+    const index = await this.#propose({ transition: ConfChangeTransition.auto, changes, context })
+    const { proposals, published, loop } = this.#options
+    await new Promise<void>((resolve, reject) => {
+      const onLost = (): void => reject(this.#notLeader())
+      const timeout = { deadlineMs: Infinity, expire: onLost }
+      proposals.follow(index, {
+        onApplied: () => published.whenPublished(index, resolve, timeout),
+        onLost,
+      })
+      loop.wake()
+    })
+  }
+
+  /** Raft refuses a change until the previous one is applied and its joint configuration has ended: tries again until then. */
+  async #propose(change: ConfChange): Promise<number> {
+    const { raft, queue, clock, limits } = this.#options
+    const deadlineMs = clock.nowMs() + limits.requestTimeoutMs
+    for (;;) {
+      try {
+        return raft.proposeConfChange(change)
+      } catch (cause) {
+        if (cause instanceof NotLeaderError) throw this.#notLeader()
+        const isRetryable =
+          cause instanceof ProposalDroppedError ||
+          (cause instanceof ConfChangeRefusedError && (cause.retryable || cause.reason === 'joint'))
+        if (!isRetryable || clock.nowMs() >= deadlineMs) throw refused(cause)
+      }
+      await queue.pause()
+    }
+  }
+
+  #notLeader(): QuorumliteError {
+    return notLeader(this.#options.raft, this.#options.state)
+  }
+}
+
+function notSpread(): QuorumliteError {
+  return new QuorumliteError(
+    'UNAVAILABLE',
+    'the members are changed, but a majority of the voters has not confirmed it: do not shut down any machine yet',
+    { hint: 'Start the other voters, then repeat the request.' },
+  )
+}
+
+function refused(cause: unknown): QuorumliteError {
+  const message = cause instanceof Error ? cause.message : String(cause)
+  return new QuorumliteError('CONFIG_CHANGE_IN_PROGRESS', message, { cause })
+}

@@ -1,0 +1,80 @@
+import type { PeerStatus, RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
+import { withoutPeer } from '@quorumlite/transport'
+import { fixedRoleOf, roleOf, type Role } from '@quorumlite/wire'
+import type { RaftTiming } from '../../api/options.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { ObservedMember } from './membership-plan.ts'
+
+export interface MemberObserverOptions {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly network: PeerNetwork
+  readonly clock: Clock
+  readonly timing: RaftTiming
+  /** The list in the options of this node. */
+  readonly peers: readonly string[]
+}
+
+/** A standby may lag by this much when it becomes a voter. With more, commits would wait for it. */
+const PROMOTION_LAG_ENTRIES_MAX = 1_024
+/** A member is stable after this many election timeouts. */
+const STABLE_TIMEOUTS = 30
+
+interface History {
+  readonly role: Role
+  /** When it has answered last, or was observed first. */
+  readonly heardMs: number
+  readonly currentSinceMs: number
+  /** The commit index when it was a spare last. */
+  readonly missedIndex: number
+}
+
+/** On the leader: keeps track of how long each member has been silent, or stable. */
+export class MemberObserver {
+  readonly #options: MemberObserverOptions
+  #histories = new Map<number, History>()
+
+  constructor(options: MemberObserverOptions) {
+    this.#options = options
+  }
+
+  /** Has to be called at each tick. Empty unless this node leads. */
+  observe(): ObservedMember[] {
+    const { raft, state, network, clock, timing } = this.#options
+    const histories = this.#histories
+    this.#histories = new Map()
+    if (raft.role !== 'leader') return []
+    const { peers, commit } = raft.status()
+    const nowMs = clock.nowMs()
+    return state.members.all().map((member) => {
+      const { nodeId } = member
+      const before = histories.get(nodeId)
+      const peer = peers.find(({ id }) => id === nodeId)
+      const role = roleOf(member, state.confState.voters)
+      const isLeader = nodeId === raft.id
+      const answers = isLeader || (peer?.recentlyActive === true && network.isConnected(nodeId))
+      const missedIndex = role === 'spare' ? commit : (before?.missedIndex ?? 0)
+      const required = Math.max(missedIndex, commit - PROMOTION_LAG_ENTRIES_MAX)
+      const isCurrent = answers && (isLeader || role === 'spare' || hasReached(peer, required))
+      const heardMs = answers ? nowMs : (before?.heardMs ?? nowMs)
+      const currentSinceMs = isCurrent && before?.role === role ? before.currentSinceMs : nowMs
+      this.#histories.set(nodeId, { role, heardMs, currentSinceMs, missedIndex })
+      return {
+        ...member,
+        role,
+        fixedRole: fixedRoleOf(member),
+        isLeader,
+        isListed: this.#options.peers.some((entry) => member.entry.endsWith(withoutPeer(entry))),
+        silentMs: answers ? 0 : Math.max(nowMs - heardMs, 1),
+        isCurrent,
+        isStable: nowMs - currentSinceMs >= STABLE_TIMEOUTS * timing.electionTimeoutMs,
+      }
+    })
+  }
+}
+
+function hasReached(peer: PeerStatus | undefined, index: number): boolean {
+  return peer?.state === 'replicate' && peer.match >= index
+}
