@@ -177,6 +177,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/node/src/host/local-databases.ts': ['node:worker_threads', 'systemClock'],
     'packages/node/src/startup/data-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/node/src/offline/recover.ts': ['node:fs/promises', 'systemRandom'],
+    'packages/node/src/offline/seed-directory.ts': ['node:fs/promises', 'systemRandom'],
     'packages/node/src/open-node.ts': ['node:os', 'systemClock'],
     'packages/node/src/monitoring/health-server.ts': ['node:http'],
     'packages/node/src/startup/platform.ts': ['node:fs/promises', 'systemClock', 'systemRandom'],

@@ -10,6 +10,7 @@ import { describeMachine, measureSyncFloor } from './machine.ts'
 import { createProgressLine } from './progress.ts'
 import { formatTable, writeReport } from './report.ts'
 import type { Suite } from './suite.ts'
+import { backup } from './suites/backup.ts'
 import { bulk } from './suites/bulk.ts'
 import { checkpoint } from './suites/checkpoint.ts'
 import { compare } from './suites/compare.ts'
@@ -27,6 +28,7 @@ import { move } from './suites/move.ts'
 import { peers } from './suites/peers.ts'
 import { raft } from './suites/raft.ts'
 import { reads } from './suites/reads.ts'
+import { recover } from './suites/recover.ts'
 import { rejoin } from './suites/rejoin.ts'
 import { restart } from './suites/restart.ts'
 import { sqlite } from './suites/sqlite.ts'
@@ -49,6 +51,8 @@ const SUITES: readonly Suite[] = [
   memory,
   restart,
   move,
+  recover,
+  backup,
   testing,
   databases,
   fork,

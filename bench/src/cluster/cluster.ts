@@ -1,8 +1,9 @@
-import { spawn, type ChildProcess } from 'node:child_process'
+import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { clusterOf } from '@quorumlite/cluster'
 import { connect, type Client } from '@quorumlite/client'
 import { freeAddresses, generateSecret } from 'quorumlite'
@@ -107,6 +108,12 @@ export class BenchCluster implements AsyncDisposable {
     await end(this.nodes[i]!.child, 'SIGTERM')
   }
 
+  /** Kills the node, and deletes its directory. */
+  async wipe(i: number): Promise<void> {
+    await this.kill(i)
+    removeDirectory(this.nodes[i]!.directory)
+  }
+
   /** Removes the last node from the cluster, and deletes its directory. */
   async removeLast(client: Client): Promise<void> {
     const { child, nodeId, directory } = this.nodes.at(-1)!
@@ -120,6 +127,11 @@ export class BenchCluster implements AsyncDisposable {
     for (const i of this.nodes.keys()) await this.stop(i)
     removeDirectory(this.directory)
   }
+}
+
+/** Runs the command line, and returns its standard output. */
+export async function runCommand(...args: string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [CLI, ...args])).stdout
 }
 
 async function end(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {

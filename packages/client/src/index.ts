@@ -53,7 +53,7 @@ export { connect } from './connect.ts'
 // For the other packages of quorumlite, which do not export these again.
 export { toRow } from './encoding/decode-result.ts'
 export { MIGRATION_TIMEOUT_MS } from './limits.ts'
-export { accessRequestsOf, administer, queryInProcess } from './remote-client.ts'
+export { accessRequestsOf, administer, queryInProcess, streamBackup } from './remote-client.ts'
 export {
   type AdapterOptions,
   checkDatabase,

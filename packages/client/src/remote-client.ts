@@ -21,6 +21,7 @@ import { checkHandle, checkOptions } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 import type { Database } from './api/database.ts'
 import type {
+  ChunkedReadOptions,
   CopyDatabaseOptions,
   CreateDatabaseOptions,
   DropDatabaseOptions,
@@ -31,6 +32,7 @@ import type {
 } from './api/options.ts'
 import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
 import type { StatementInput } from './api/statement.ts'
+import type { ExportStream } from './api/streams.ts'
 import type { ClusterTopology } from './connections/cluster-topology.ts'
 import type { ConnectionPool } from './connections/connection-pool.ts'
 import type { MemberRefresh } from './connections/member-refresh.ts'
@@ -40,6 +42,7 @@ import { toWriteOutcome } from './encoding/decode-result.ts'
 import { encodeQuery } from './encoding/encode-statement.ts'
 import { RowAssembler } from './encoding/row-assembler.ts'
 import { CLOSE_OUTCOMES_MS, CLOSE_SESSIONS_MS, GROUP, IMPORT_TIMEOUT_MS } from './limits.ts'
+import { RemoteExportStream } from './reads/remote-streams.ts'
 import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
@@ -202,6 +205,12 @@ export class RemoteClient extends RemoteDatabase implements Client {
     )
   }
 
+  streamBackup(options: ChunkedReadOptions): ExportStream {
+    const { reads } = this.context
+    const chunks = reads.backup(options, this.streamTimeouts(options))
+    return new RemoteExportStream(chunks, (position) => reads.observe(position))
+  }
+
   queryInProcess(
     statement: StatementInput,
     params: SqlParameters | undefined,
@@ -285,6 +294,12 @@ export function accessRequestsOf(
 ): Pick<RemoteClient, 'changeAccess' | 'listAccess'> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   return client
+}
+
+/** The bytes that `BackupRequest` describes. For `backup` of the package quorumlite, which writes them to files. */
+export function streamBackup(client: Client, options: ChunkedReadOptions): ExportStream {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  return client.streamBackup(options)
 }
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */

@@ -147,7 +147,7 @@ export class RemoteDatabase implements Database {
   ): RowStream<T> {
     const { reads } = this.context
     const encoded = encodeQuery(statement, params)
-    const chunks = reads.stream(this.name, encoded, options, this.#streamTimeouts(options))
+    const chunks = reads.stream(this.name, encoded, options, this.streamTimeouts(options))
     return new RemoteRowStream<T>(
       chunks,
       this.#format(options),
@@ -158,7 +158,7 @@ export class RemoteDatabase implements Database {
 
   export(options: ExportOptions = {}): ExportStream {
     const { reads } = this.context
-    const chunks = reads.export(this.name, options, this.#streamTimeouts(options))
+    const chunks = reads.export(this.name, options, this.streamTimeouts(options))
     return new RemoteExportStream(chunks, (position) => reads.observe(position))
   }
 
@@ -259,7 +259,7 @@ export class RemoteDatabase implements Database {
     }
   }
 
-  #streamTimeouts(options: ChunkedReadOptions): StreamTimeouts {
+  protected streamTimeouts(options: ChunkedReadOptions): StreamTimeouts {
     checkOptions(options)
     const { timeoutMs = this.context.timeoutMs } = options
     return { timeoutMs, openScope: () => this.#createScope(options) }

@@ -47,5 +47,6 @@ export type {
 export { readError } from '@quorumlite/sql'
 export type { RecoverOptions, RecoverResult } from './offline/recover.ts'
 export type { RecoveryPlan, Survivor } from './offline/recovery-plan.ts'
-export { recover, setDataAside } from './stopped-node.ts'
 export type { NodeKeyFiles } from './keys/key-rotation.ts'
+export type { Seed } from './offline/seed-directory.ts'
+export { recover, seedDirectory, setDataAside } from './stopped-node.ts'

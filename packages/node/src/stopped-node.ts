@@ -1,6 +1,8 @@
 // Operations on the data directories of nodes that do not run. They load storage and SQLite into the calling thread when called.
 
+import type { InstallOptions } from './offline/install-state.ts'
 import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
+import type { Seed } from './offline/seed-directory.ts'
 
 /**
  * Continues a cluster whose majority is lost for good. The directory with the best log becomes the only voter of a new timeline.
@@ -27,4 +29,18 @@ export async function recover(
  */
 export async function setDataAside(dataDir: string): Promise<string | undefined> {
   return (await import('./offline/recover.ts')).setDataAside(dataDir)
+}
+
+/**
+ * Writes the data directory of the only voter of a new cluster, and returns the hexadecimal id of the cluster. For `restoreCluster`
+ * of the package quorumlite.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory has the data of a node; STORAGE_LOCKED, DISK_FULL, ABORTED
+ */
+export async function seedDirectory(
+  dataDir: string,
+  seed: Seed,
+  options: InstallOptions,
+): Promise<string> {
+  return (await import('./offline/seed-directory.ts')).seedDirectory(dataDir, seed, options)
 }

@@ -91,6 +91,17 @@ export {
   type RoleChange,
   type SqlValue,
 } from '@quorumlite/wire'
+export { backup, type BackupOptions } from './backup/backup.ts'
+export type { BackupDatabase, BackupManifest } from './backup/manifest.ts'
+export type { BackupProgress, ProgressOptions } from './backup/progress.ts'
+export {
+  restoreCluster,
+  type RestoreClusterOptions,
+  restoreDatabase,
+  type RestoreDatabaseOptions,
+  verifyBackup,
+} from './backup/restore.ts'
+export { type BackupScheduleOptions, runBackupSchedule } from './backup/schedule.ts'
 export { freeAddresses } from './free-addresses.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'

@@ -395,6 +395,7 @@ const LIMITED_KINDS: ReadonlySet<ClientRequestBody['kind']> = new Set([
   'write',
   'query',
   'export',
+  'backup',
   'begin',
 ])
 

@@ -7,7 +7,7 @@ import { FIRST_GROUP, FOUNDING_TERM } from '../replica/replica.ts'
 import { isSameNode, type Applicant, toRecordable } from '../replica/state-machine/member-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 
-const CLUSTER_ID_BYTES = 16
+export const CLUSTER_ID_BYTES = 16
 
 /** Determines the first checkpoint of a cluster, which is the same on all founders. */
 export interface Founding {

@@ -64,7 +64,7 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
   try {
     // Fails if the node runs.
     await using storage = await openExisting(dataDir)
-    if (!storage?.identity) return undefined
+    if (!storage) return undefined
   } catch (error) {
     if (!isDamage(error)) throw error
   }

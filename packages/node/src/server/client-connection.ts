@@ -204,6 +204,7 @@ export class ClientConnection {
         return this.#writes.handle(body, responder)
       case 'query':
       case 'export':
+      case 'backup':
       case 'waitFor':
       case 'listDatabases':
       case 'listAccess':

@@ -1,6 +1,12 @@
-import { SequentialIdMap, type ClientRequest, type GrantCreditRequest } from '@quorumlite/wire'
+import {
+  SequentialIdMap,
+  type BackupRequest,
+  type ClientRequest,
+  type GrantCreditRequest,
+} from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
+import { BackupStream } from './backup-stream.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { QuerySlots } from './quotas/query-slots.ts'
 import type { Responder } from './responder.ts'
@@ -8,15 +14,15 @@ import { ResultStream, type StreamedRead } from './result-stream.ts'
 
 type Body =
   | StreamedRead
-  | Extract<ClientRequest['body'], { kind: 'waitFor' | 'listDatabases' | 'listAccess' }>
+  | Extract<ClientRequest['body'], { kind: 'backup' | 'waitFor' | 'listDatabases' | 'listAccess' }>
 
 /** Reads of one client stream. */
 export class ReadHandler {
   readonly #replica: Replica
   readonly #quotas: ClientQuotas
   readonly #slots = new QuerySlots()
-  /** Queries and exports, by request id. */
-  readonly #streams = new SequentialIdMap<ResultStream>()
+  /** Queries, exports and backups, by request id. */
+  readonly #streams = new SequentialIdMap<ResultStream | BackupStream>()
 
   constructor(replica: Replica, quotas: ClientQuotas) {
     this.#replica = replica
@@ -30,6 +36,8 @@ export class ReadHandler {
       case 'query':
       case 'export':
         return this.#stream(requestId, body, timeoutMs, responder)
+      case 'backup':
+        return this.#backup(requestId, body.value, timeoutMs, responder)
       case 'waitFor': {
         const { position } = body.value
         const done = (): void => responder.send({ kind: 'done', value: { position } })
@@ -75,6 +83,23 @@ export class ReadHandler {
     } catch (cause) {
       stream.fail(cause)
     }
+  }
+
+  #backup(
+    requestId: number,
+    request: BackupRequest,
+    timeoutMs: number,
+    responder: Responder,
+  ): void {
+    const { openReads } = this.#quotas
+    openReads.acquire(responder.stream.id, 1)
+    const stream = new BackupStream(this.#replica, request, responder)
+    this.#streams.set(requestId, stream)
+    responder.whenAnswered(() => {
+      openReads.release(responder.stream.id, 1)
+      this.#streams.delete(requestId)
+    })
+    stream.run(timeoutMs).catch((cause: unknown) => responder.fail(cause))
   }
 
   #listDatabases(responder: Responder): void {

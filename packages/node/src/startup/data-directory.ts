@@ -14,11 +14,19 @@ import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 
 // Files in the data directory of a node.
 export const STORAGE_DIRECTORY = 'storage'
+/** The storage while a restore writes it. */
+export const SEED_DIRECTORY = 'restoring'
 export const KEY_FILE = 'node.key'
 const NEXT_KEY_FILE = 'node.key.next'
 
 /** Creates the directory if necessary. Opens and locks the storage in it. */
-export function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
+export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
+  // Otherwise the node would count as empty, and might found a cluster without the data.
+  if (existsSync(joinPath(dataDir, SEED_DIRECTORY))) {
+    throw new QuorumliteError('INVALID_ARGUMENT', `a restore into ${dataDir} has not finished`, {
+      hint: `Run it again, or delete the subdirectory '${SEED_DIRECTORY}'.`,
+    })
+  }
   return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY) })
 }
 

@@ -127,6 +127,16 @@ export function parseAction<Action extends string>(
   throw usage(`'${action}' takes ${counts[action]} arguments, not ${args.length}`, command)
 }
 
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 }
+
+/** In milliseconds. @throws QuorumliteError INVALID_ARGUMENT if the value is not like `90s`, `30m`, `6h` or `1d` */
+export function duration(options: OptionValues, name: string, command: string): number | undefined {
+  const value = text(options, name)
+  if (value === undefined) return undefined
+  if (/^[1-9]\d*[smhd]$/.test(value)) return Number.parseInt(value) * UNIT_MS[value.at(-1)!]!
+  throw usage(`--${name} must be a duration like 90s, 30m, 6h or 1d, not '${value}'`, command)
+}
+
 export const CONSISTENCY_LEVELS: readonly ConsistencyLevel[] = ['linearizable', 'session', 'stale']
 
 export function consistency(options: OptionValues, command: string): ConsistencyLevel {

@@ -1,9 +1,10 @@
-import { constants, existsSync, fsync } from 'node:fs'
+import { existsSync, fsync } from 'node:fs'
 import { link, lstat, open, rename, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import type { Database, ExportOptions } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
+import { syncDirectory, toWriteError } from '../backup/durable-files.ts'
 
 export interface ExportFileOptions extends ExportOptions {
   /** Replaces an existing file. */
@@ -59,7 +60,7 @@ export async function exportToFile(
     await syncDirectory(dirname(file))
   } catch (cause) {
     if (ownsName) await rm(partial, { force: true })
-    throw cause instanceof QuorumliteError ? cause : cannotWrite(file, cause)
+    throw toWriteError(file, cause)
   }
   return { bytes: bytesTotal, nodeId, index: position.index }
 }
@@ -98,36 +99,6 @@ function replacedByOther(file: string): QuorumliteError {
       hint: 'Export to different files, or one after another.',
     },
   )
-}
-
-/** Without this the new name may be lost when the machine crashes. */
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, constants.O_RDONLY)
-  try {
-    await promisify(fsync)(handle.fd)
-  } finally {
-    await handle.close()
-  }
-}
-
-const SPACE_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
-
-function cannotWrite(file: string, cause: unknown): QuorumliteError {
-  const { code, message } = cause as NodeJS.ErrnoException
-  if (SPACE_CODES.has(code)) {
-    return new QuorumliteError(
-      'DISK_FULL',
-      `there is not enough disk space for ${file}: ${message}`,
-      {
-        cause,
-        hint: 'Free space on that disk, or write to another one. The incomplete file was removed.',
-      },
-    )
-  }
-  return new QuorumliteError('INVALID_ARGUMENT', `${file} cannot be written: ${message}`, {
-    cause,
-    hint: 'Name a file in an existing directory with write permission.',
-  })
 }
 
 /** A client that has never seen a leader cannot tell a lost majority from a slow start, and reports a timeout. */

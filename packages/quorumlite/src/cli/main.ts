@@ -88,6 +88,16 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/node/verify.ts')).verifyCommand,
   },
   {
+    name: 'backup',
+    summary: 'writes all databases as of one log position, once or on a schedule',
+    load: async () => (await import('./commands/recovery/backup.ts')).backupCommand,
+  },
+  {
+    name: 'restore',
+    summary: 'founds a cluster from a backup, or adds one of its databases to a running one',
+    load: async () => (await import('./commands/recovery/restore.ts')).restoreCommand,
+  },
+  {
     name: 'recover',
     summary: 'continues a cluster from its survivors, after a majority is lost for good',
     load: async () => (await import('./commands/recovery/recover.ts')).recoverCommand,

@@ -48,6 +48,7 @@ export interface ClientRequestBodies {
   readonly importChunk: ImportChunk
   readonly waitFor: WaitForRequest
   readonly export: ExportRequest
+  readonly backup: BackupRequest
   readonly grantCredit: GrantCreditRequest
 }
 
@@ -133,6 +134,16 @@ export interface ExportRequest {
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
   /** As for a query, but at least 1. */
+  readonly window: number
+}
+
+/**
+ * All databases at one log position, answered like an export. The bytes are a u32 length, a `ReplicatedState` of that length, and a
+ * record of `BACKUP_RECORD_BYTES` for each page of each of its databases.
+ */
+export interface BackupRequest {
+  /** Otherwise linearizable. */
+  readonly stale: boolean
   readonly window: number
 }
 

@@ -133,6 +133,7 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       stalenessMaxMs: natural,
       window: uint32.filter((window) => window > 0),
     }),
+    backup: fc.record({ stale: fc.boolean(), window: uint32.filter((window) => window > 0) }),
     grantCredit: fc.record({ requestId: natural, chunks: uint32 }),
   }),
 })

@@ -1,10 +1,11 @@
 import type { HardState, Message, Snapshot } from '@quorumlite/raft'
+import type { PinnedCheckpoint } from '@quorumlite/storage'
 import type { Channel } from '@quorumlite/transport'
-import { malformed, type SnapshotProgress } from '@quorumlite/wire'
+import { malformed, QuorumliteError, type SnapshotProgress } from '@quorumlite/wire'
 import type { Applier } from '../apply/applier.ts'
 import { SnapshotInstaller, type SnapshotInstallerOptions } from './snapshot-installer.ts'
 import type { SnapshotReceiver } from './snapshot-receiver.ts'
-import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.ts'
+import { PIN_ATTEMPTS, SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.ts'
 import { SnapshotStream, unexpected } from './snapshot-stream.ts'
 
 export interface SnapshotExchangeOptions
@@ -50,6 +51,19 @@ export class SnapshotExchange {
   /** Calls `run` when no pages of a snapshot are being loaded. */
   whenLoaded(run: () => void): void {
     this.#installer.whenLoaded(run)
+  }
+
+  /** For backups: writes a checkpoint, and pins it if it has at least this index. @throws QuorumliteError UNAVAILABLE, DIVERGED */
+  async pinCheckpoint(indexMin: number): Promise<PinnedCheckpoint> {
+    const { storage, databases } = this.#options
+    for (let attempt = 0; attempt < PIN_ATTEMPTS; attempt++) {
+      await this.#refreshCheckpoint()
+      if (databases.corruption) throw databases.corruption
+      const isRecent = (storage.checkpoint?.index ?? 0) >= indexMin
+      const pinned = isRecent && storage.pinCheckpoint()
+      if (pinned) return pinned
+    }
+    throw new QuorumliteError('UNAVAILABLE', 'this node cannot write a checkpoint at the moment')
   }
 
   /** The connection to a peer has closed. */

@@ -40,7 +40,7 @@ export interface SnapshotSenderOptions {
 
 /** The peer verifies everything, moves the pages to their place and loads them before it answers. */
 const ANSWER_TIMEOUT_MS = 10 * 60_000
-const PIN_ATTEMPTS = 8
+export const PIN_ATTEMPTS = 8
 /** A failing transfer is repeated several times a second, but reported once in this time. */
 const REPORT_INTERVAL_MS = 60_000
 

@@ -66,6 +66,7 @@ export function authorize(
       return undefined
     case 'metrics':
       return needsRole(principal, 'read', ALL_DATABASES)
+    case 'backup':
     case 'listAccess':
     case 'changeRole':
     case 'setPolicy':

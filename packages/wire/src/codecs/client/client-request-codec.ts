@@ -226,6 +226,7 @@ const BODIES: {
     stalenessMaxMs: readNumber(value.stalenessMaxMs),
     window: readWindow(value.window),
   }),
+  backup: (value) => ({ stale: value.stale === true, window: readWindow(value.window) }),
   grantCredit: (value) => ({
     requestId: readNumber(value.requestId),
     chunks: readNumber(value.chunks),

@@ -1,0 +1,78 @@
+import { CHUNK_CREDIT_MAX, QuorumliteError, type BackupRequest } from '@quorumlite/wire'
+import type { Replica } from '../replica/replica.ts'
+import { encodeBackup } from '../replica/checkpoint/encode-backup.ts'
+import type { Responder } from './responder.ts'
+
+/** While a backup is open, the disk keeps the pages that later checkpoints replace. */
+const IDLE_MS_MAX = 5 * 60_000
+
+/** Sends a checkpoint to a client as it grants credit. The SQL worker is not involved, so evicted databases stay evicted. */
+export class BackupStream {
+  readonly #replica: Replica
+  readonly #request: BackupRequest
+  readonly #responder: Responder
+  #credit: number
+  #failure: QuorumliteError | undefined
+  #wake: () => void = () => undefined
+
+  constructor(replica: Replica, request: BackupRequest, responder: Responder) {
+    this.#replica = replica
+    this.#request = request
+    this.#responder = responder
+    this.#credit = Math.min(request.window, CHUNK_CREDIT_MAX)
+  }
+
+  /** Resolves after the last chunk. If it rejects, the request is not answered yet. */
+  async run(timeoutMs: number): Promise<void> {
+    const { reads, snapshots, state, nodeId } = this.#replica
+    const { stale } = this.#request
+    const consistency = stale ? 'stale' : 'linearizable'
+    await new Promise<void>((resolve, reject) =>
+      reads.wait({ consistency, stalenessMaxMs: 0 }, timeoutMs, resolve, reject),
+    )
+    const pinned = await snapshots.pinCheckpoint(stale ? 0 : state.appliedIndex)
+    try {
+      const position = reads.positionAt(pinned.checkpoint.index)
+      const { bytesTotal, chunks } = encodeBackup(pinned)
+      let offset = 0
+      for await (const data of chunks) {
+        await this.#takeCredit()
+        const last = offset + data.length === bytesTotal
+        const value = { offset, data, last, bytesTotal, position, nodeId }
+        await this.#responder.sendChunk({ kind: 'exportChunk', value })
+        offset += data.length
+      }
+    } finally {
+      // Fails only if the node is ending, and must not cause a response after the last one.
+      await pinned.close().catch(() => undefined)
+    }
+  }
+
+  grantCredit(chunks: number): void {
+    this.#credit = Math.min(this.#credit + chunks, CHUNK_CREDIT_MAX)
+    if (this.#credit > 0) this.#wake()
+  }
+
+  cancel(): void {
+    this.#abort(new QuorumliteError('ABORTED', 'the backup was cancelled'))
+  }
+
+  #abort(failure: QuorumliteError): void {
+    this.#failure ??= failure
+    this.#wake()
+  }
+
+  async #takeCredit(): Promise<void> {
+    if (this.#credit === 0 && !this.#failure) {
+      const timer = this.#replica.clock.setTimer(IDLE_MS_MAX, () =>
+        this.#abort(
+          new QuorumliteError('TIMEOUT', `the backup was not read for ${IDLE_MS_MAX} ms`),
+        ),
+      )
+      await new Promise<void>((resolve) => (this.#wake = resolve))
+      timer.cancel()
+    }
+    if (this.#failure) throw this.#failure
+    this.#credit--
+  }
+}

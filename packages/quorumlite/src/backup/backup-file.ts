@@ -1,0 +1,111 @@
+// The file of one database in a backup: written from the page records of a node, and read again. Both directions are verified.
+
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import type { Engine, PageStore } from '@quorumlite/sqlite'
+import {
+  BACKUP_RECORD_BYTES,
+  PAGE_BYTES,
+  QuorumliteError,
+  type DatabaseState,
+} from '@quorumlite/wire'
+import { ByteReader } from './byte-reader.ts'
+import { writeDurably } from './durable-files.ts'
+import { toBackupError, type BackupDatabase } from './manifest.ts'
+
+const BATCH_PAGES = 256
+
+/**
+ * The file format versions of the header: https://sqlite.org/fileformat2.html#file_format_version_numbers. Nodes use WAL mode.
+ * Files are in rollback-journal mode, so that they can be opened on a read-only medium.
+ */
+const MODE_RANGE = [18, 20] as const
+const ROLLBACK_MODE = 1
+const WAL_MODE = 2
+
+/** @throws QuorumliteError DIVERGED if a page does not match its hash, or the hashes do not match the checksum */
+export async function writeBackupFile(
+  path: string,
+  { name, pageCount, checksum }: DatabaseState,
+  records: ByteReader,
+  engine: Engine,
+): Promise<Pick<BackupDatabase, 'sha256' | 'holes'>> {
+  const sha256 = createHash('sha256')
+  const holes: number[] = []
+  let sum = 0n
+  const toPages = (first: number, batch: Buffer): Buffer => {
+    // The store only verifies hashes. A new one for each batch keeps the memory small.
+    using store = engine.createStore('backup')
+    const verifier = store.restore()
+    const pages: Buffer[] = []
+    for (let at = 0, pgno = first; at < batch.length; at += BACKUP_RECORD_BYTES, pgno++) {
+      const page = batch.subarray(at, at + PAGE_BYTES)
+      const hash = batch.subarray(at + PAGE_BYTES, at + BACKUP_RECORD_BYTES)
+      pages.push(page)
+      sum ^= hash.readBigUInt64LE()
+      if (hash.some((byte) => byte !== 0)) verifier.put(pgno, page, hash)
+      else holes.push(pgno)
+    }
+    return Buffer.concat(pages)
+  }
+  async function* content(): AsyncGenerator<Uint8Array> {
+    for (let first = 1; first <= pageCount; first += BATCH_PAGES) {
+      const count = Math.min(BATCH_PAGES, pageCount - first + 1)
+      const pages = toPages(first, await records.read(count * BACKUP_RECORD_BYTES))
+      if (first === 1) pages.fill(ROLLBACK_MODE, ...MODE_RANGE)
+      sha256.update(pages)
+      yield pages
+    }
+  }
+  await writeDurably(path, content()).catch((cause: Error & { code?: string }) => {
+    throw cause.code === 'PAGE_DAMAGED' ? corruptSource(name, cause.message) : cause
+  })
+  if (sum !== BigInt(`0x${checksum}`)) throw corruptSource(name, 'a page is missing or outdated')
+  return { sha256: sha256.digest('hex'), holes }
+}
+
+/** Yields the bytes of the file. @throws QuorumliteError BACKUP_DAMAGED, at the latest after the last ones */
+export async function* readBackupFile(
+  directory: string,
+  { file, sha256 }: BackupDatabase,
+): AsyncGenerator<Uint8Array> {
+  try {
+    const hash = createHash('sha256')
+    const stream = createReadStream(join(directory, file), { highWaterMark: 256 << 10 })
+    for await (const chunk of stream as AsyncIterable<Buffer>) {
+      hash.update(chunk)
+      yield chunk
+    }
+    if (hash.digest('hex') !== sha256) throw new Error(`${file} does not match its SHA-256`)
+  } catch (cause) {
+    throw toBackupError(directory, cause)
+  }
+}
+
+/** Fills an empty store with exactly the pages that the node had. @throws QuorumliteError BACKUP_DAMAGED */
+export async function loadBackupFile(
+  directory: string,
+  database: BackupDatabase,
+  store: PageStore,
+): Promise<void> {
+  const { pageCount, checksum, holes } = database
+  await using reader = new ByteReader(readBackupFile(directory, database))
+  try {
+    const writer = store.restore()
+    for (let pgno = 1; pgno <= pageCount; pgno++) {
+      const page = await reader.read(PAGE_BYTES)
+      if (pgno === 1) page.fill(WAL_MODE, ...MODE_RANGE)
+      if (!holes.includes(pgno)) writer.put(pgno, page)
+    }
+    writer.finish(pageCount, checksum)
+  } catch (cause) {
+    throw toBackupError(directory, cause)
+  }
+}
+
+function corruptSource(name: string, why: string): QuorumliteError {
+  return new QuorumliteError('DIVERGED', `the node has sent a corrupt database '${name}': ${why}`, {
+    hint: "Make the backup from another node, and check this one with 'quorumlite verify'.",
+  })
+}

@@ -1,0 +1,123 @@
+import { randomUUID } from 'node:crypto'
+import { readdir, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Client } from '@quorumlite/client'
+import { systemClock, type Clock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { backup, PARTIAL_PREFIX, type BackupOptions } from './backup.ts'
+import { makeDirectory, syncDirectory, toWriteError } from './durable-files.ts'
+import { readManifest, type BackupManifest } from './manifest.ts'
+
+export interface BackupScheduleOptions extends BackupOptions {
+  /** From the start of one backup to the start of the next, in milliseconds; at least 1,000. */
+  readonly everyMs: number
+  /** After each successful backup, all but this many of the same cluster are deleted, the oldest first. Default: all are kept. */
+  readonly keep?: number
+  readonly onBackup?: (directory: string, manifest: BackupManifest) => void
+  /** A run has failed. It is repeated after a minute at most. */
+  readonly onError: (error: QuorumliteError) => void
+  /** Ends the schedule, and a backup that is running. */
+  readonly signal: AbortSignal
+}
+
+const EVERY_MS_MIN = 1_000
+const RETRY_MS = 60_000
+/** The time in UTC, so that names sort by age. */
+const NAME = /^\d{4}-\d\d-\d\dT\d{6}Z$/
+
+/**
+ * Writes backups into subdirectories of `parent`, until `signal` aborts. The first one is due `everyMs` after the newest that is
+ * there, so that restarts neither skip backups nor displace old ones. Use one schedule for each directory.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT, at the start
+ * @example
+ * await runBackupSchedule(client, 'backups', { everyMs: 3_600_000, keep: 48, onError: console.error, signal })
+ */
+export async function runBackupSchedule(
+  client: Client,
+  parent: string,
+  options: BackupScheduleOptions,
+): Promise<void> {
+  const { everyMs, keep = Infinity, clock = systemClock, signal, onBackup, onError } = options
+  if (!(everyMs >= EVERY_MS_MIN && keep >= 1)) {
+    const message = 'a schedule has an interval of at least a second, and keeps at least one backup'
+    throw new QuorumliteError('INVALID_ARGUMENT', message)
+  }
+  const [newest] = await listBackups(parent).catch((cause: unknown) => {
+    throw toWriteError(parent, cause)
+  })
+  const ageMs = newest ? clock.wallMs() - Date.parse(newest.createdAt) : Infinity
+  let dueMs = clock.nowMs() + everyMs - Math.max(ageMs, 0)
+  while (await waitUntil(dueMs, clock, signal)) {
+    dueMs = clock.nowMs() + everyMs
+    const name = new Date(clock.wallMs()).toISOString().replaceAll(/:|\.\d+/g, '')
+    let manifest: BackupManifest | undefined
+    try {
+      await deletePartial(parent)
+      manifest = await backup(client, join(parent, name), options)
+      await deleteOld(parent, name, manifest.clusterId, keep)
+    } catch (cause) {
+      if (!signal.aborted) onError(toWriteError(parent, cause))
+    }
+    if (manifest) onBackup?.(join(parent, name), manifest)
+    else dueMs = clock.nowMs() + Math.min(everyMs, RETRY_MS)
+  }
+}
+
+/** The newest first. Directories with other names or without an intact manifest are left alone. */
+async function listBackups(
+  parent: string,
+): Promise<{ name: string; clusterId: string; createdAt: string }[]> {
+  await makeDirectory(parent)
+  const names = (await readdir(parent)).filter((name) => NAME.test(name))
+  const found = []
+  for (const name of names.toSorted().toReversed()) {
+    const manifest = await readManifest(join(parent, name)).catch(() => undefined)
+    if (manifest) found.push({ name, clusterId: manifest.clusterId, createdAt: manifest.createdAt })
+  }
+  return found
+}
+
+/** Backups of another cluster stay: an empty cluster at the same addresses must not displace them. */
+async function deleteOld(
+  parent: string,
+  latest: string,
+  clusterId: string,
+  keep: number,
+): Promise<void> {
+  if (keep === Infinity) return
+  const all = await listBackups(parent)
+  // If the clock was set back, the latest one has an old name.
+  const others = all.filter((each) => each.clusterId === clusterId && each.name !== latest)
+  for (const { name } of others.slice(keep - 1)) await deleteAtomically(parent, name)
+}
+
+/** What killed processes have left. */
+async function deletePartial(parent: string): Promise<void> {
+  await makeDirectory(parent)
+  for (const name of await readdir(parent)) {
+    if (name.startsWith(PARTIAL_PREFIX)) await deleteAtomically(parent, name)
+  }
+}
+
+/** Renames first, so that a half-deleted directory never has, or gets, the name of a backup. */
+async function deleteAtomically(parent: string, name: string): Promise<void> {
+  const doomed = join(parent, PARTIAL_PREFIX + randomUUID())
+  await rename(join(parent, name), doomed)
+  await syncDirectory(parent)
+  await rm(doomed, { recursive: true, force: true })
+}
+
+/** Resolves with false if the signal aborts. */
+function waitUntil(dueMs: number, clock: Clock, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timer.cancel()
+      signal.removeEventListener('abort', end)
+      resolve(!signal.aborted)
+    }
+    const timer = clock.setTimer(Math.max(dueMs - clock.nowMs(), 0), end)
+    signal.addEventListener('abort', end)
+    if (signal.aborted) end()
+  })
+}

@@ -1,0 +1,93 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { streamBackup, type ExportStream } from '@quorumlite/client'
+import { createEngine } from '@quorumlite/sqlite'
+import { BACKUP_RECORD_BYTES, decodeReplicatedState, PAGE_BYTES } from '@quorumlite/wire'
+import { expect, onTestFinished, test } from 'vitest'
+import {
+  loadBackupFile,
+  writeBackupFile,
+} from '../../../packages/quorumlite/src/backup/backup-file.ts'
+import { ByteReader } from '../../../packages/quorumlite/src/backup/byte-reader.ts'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+
+async function setUp(nodes: number) {
+  const limits = { evictIdleMs: 1_000, checkpointIntervalMs: 1_000 }
+  const cluster = await InlineCluster.start({ seed: 5, nodes, node: { limits } })
+  const client = await cluster.connect()
+  await cluster.run(client.execute('create table t as select randomblob(600000) as a'))
+  const collect = async (stream: ExportStream) => {
+    const chunks: Uint8Array[] = []
+    for await (const chunk of stream) chunks.push(chunk)
+    const bytes = Buffer.concat(chunks)
+    const end = 4 + bytes.readUInt32LE()
+    return {
+      state: decodeReplicatedState(new Uint8Array(bytes.subarray(4, end))),
+      records: bytes.subarray(end),
+    }
+  }
+  const read = (stream = streamBackup(client, {})) => cluster.run(collect(stream))
+  return { cluster, client, read }
+}
+
+test('a backup has evicted databases, and nothing of later writes, drops and checkpoints', async () => {
+  const { cluster, client, read } = await setUp(1)
+  await cluster.run(client.copyDatabase('main', 'copy'))
+  const before = await read()
+  expect(before.state).toMatchObject({ sessions: [], members: [] })
+  const inMemory = () => cluster.machines[0]!.stores.filter(({ closed }) => !closed)
+  await cluster.until(() => inMemory().length === 0, 'eviction')
+  const stream = streamBackup(client, { window: 1 })
+  await cluster.run(stream.head())
+  await cluster.run(client.execute('update t set a = randomblob(500000)'))
+  await cluster.run(client.dropDatabase('copy'))
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
+  expect((await read(stream)).records.equals(before.records)).toBe(true)
+})
+
+test('a follower includes the last acknowledged write, and without a majority makes only stale backups', async () => {
+  const { cluster, client, read } = await setUp(3)
+  const readFrom = cluster.node(2).info.nodeId
+  cluster.network.setDelay({ minMs: 100, maxMs: 100 }, 'peer-0', 'peer-2')
+  await cluster.run(client.createDatabase('last'))
+  expect((await read(streamBackup(client, { readFrom }))).state.databases).toHaveLength(2)
+  for (const i of [0, 1]) cluster.crash(i)
+  await expect(read()).rejects.toMatchObject({ code: 'TIMEOUT' })
+  expect((await read(streamBackup(client, { consistency: 'stale' }))).state.databases).toHaveLength(
+    2,
+  )
+})
+
+test('a node ends a backup that is not read', async () => {
+  const { cluster, client, read } = await setUp(1)
+  const stream = streamBackup(client, { window: 1 })
+  await cluster.run(stream.head())
+  await cluster.clock.advance(301_000)
+  await expect(read(stream)).rejects.toThrow('the backup was not read')
+})
+
+test('a changed or missing page fails the backup, but a hole is kept', async () => {
+  const { state, records } = await (await setUp(1)).read()
+  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  using engine = await createEngine()
+  const writeWithZeros = (bytes: number, database = state.databases[0]!, file = `${bytes}`) => {
+    const damaged = Buffer.from(records).fill(0, BACKUP_RECORD_BYTES, BACKUP_RECORD_BYTES + bytes)
+    const reader = new ByteReader(Readable.from([damaged]))
+    return writeBackupFile(join(directory, file), database, reader, engine)
+  }
+  await writeWithZeros(0)
+  await expect(writeWithZeros(1)).rejects.toThrow("corrupt database 'main': page 2")
+  await expect(writeWithZeros(BACKUP_RECORD_BYTES)).rejects.toThrow('a page is missing')
+
+  const main = state.databases[0]!
+  const sum =
+    BigInt(`0x${main.checksum}`) ^ records.readBigUInt64LE(BACKUP_RECORD_BYTES + PAGE_BYTES)
+  const sparse = { ...main, checksum: sum.toString(16).padStart(16, '0'), file: 'sparse' }
+  const written = await writeWithZeros(BACKUP_RECORD_BYTES, sparse, sparse.file)
+  const store = engine.createStore('restored')
+  await loadBackupFile(directory, { ...sparse, ...written }, store)
+  expect([written.holes, store.checksum]).toEqual([[2], sparse.checksum])
+})

@@ -1,0 +1,262 @@
+import * as fs from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { systemClock } from '@quorumlite/runtime'
+import {
+  backup,
+  connect,
+  freeAddresses,
+  generateSecret,
+  open,
+  restoreCluster,
+  restoreDatabase,
+  runBackupSchedule,
+  verifyBackup,
+  type Client,
+  type OpenOptions,
+  type Quorumlite,
+} from 'quorumlite'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { quorumlite, valuesOf } from './support.ts'
+
+const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
+const at = (...names: string[]): string => join(root, ...names)
+const secret = generateSecret()
+const MANY = Number(process.env['QUORUMLITE_BACKUP_DATABASES'] ?? 20)
+const POLL = { timeout: 120_000 }
+
+function start(
+  name: string,
+  options: Partial<OpenOptions> = { bootstrap: true },
+): Promise<Quorumlite> {
+  const client = { timeoutMs: 120_000, waitForMajority: true }
+  return open({ dataDir: at(name), secret, threads: 'inline', client, ...options })
+}
+
+async function catalogOf(client: Client): Promise<unknown[]> {
+  return (await client.databases()).map((each) => [each.name, each.checksum, each.pagesMax])
+}
+
+/** A cluster with a database `shop`, and its backup `first`. */
+let source: Quorumlite
+let token: string
+
+beforeAll(async () => {
+  source = await start('source')
+  await source.client.createDatabase('shop')
+  await source.database('shop').execute('create table t as select 1 as a')
+  await source.client.setSizeLimit(1 << 20, { database: 'shop' })
+  await source.cluster.access.grant('api', 'admin', 'shop')
+  token = (await source.cluster.access.createToken('api')).token
+  await backup(source.client, at('first'))
+})
+
+afterAll(async () => {
+  await source.close()
+  fs.rmSync(root, { recursive: true, force: true })
+})
+
+test('ten databases under 64 writers are restored to a new cluster as of the position of the backup', async () => {
+  await using ql = await start('busy')
+  const names = Array.from({ length: 10 }, (_, i) => `tenant-${i}`)
+  await ql.db.execute('create table t (a integer primary key)')
+  await ql.db.execute('create table large as select randomblob(400000)')
+  for (const name of [...names, 'dropped']) await ql.client.copyDatabase('main', name)
+  /** The log index of each row. */
+  const indexes: number[] = []
+  const done = new AbortController()
+  const write = async (): Promise<void> => {
+    const a = indexes.push(Infinity) - 1
+    const written = await ql.database(names[a % 10]!).execute('insert into t values (?)', [a])
+    indexes[a] = written.position.index
+  }
+  const writers = Array.from({ length: 64 }, async () => {
+    while (!done.signal.aborted) await write()
+  })
+  await write()
+  const acknowledged = ql.client.position!.index
+  let changes: Promise<unknown> | undefined
+  const onProgress = (): void => {
+    changes ??= Promise.all([ql.client.dropDatabase('dropped'), ql.client.createDatabase('late')])
+  }
+  const { position, databases } = await backup(ql.client, at('loaded'), { onProgress })
+  done.abort()
+  await Promise.all([...writers, changes])
+  expect(position.index).toBeGreaterThanOrEqual(acknowledged)
+  expect(position.index).toBeLessThan(indexes.at(-1)!)
+  expect(databases.map(({ name }) => name)).toEqual(['main', ...names, 'dropped'])
+
+  await restoreCluster(at('loaded'), { dataDir: at('new-0') })
+  const peers = await freeAddresses(3)
+  const nodes = await Promise.all(
+    peers.map((own, i) => start(`new-${i}`, { peers, listen: [own] })),
+  )
+  const joined = nodes[2]!
+  expect(joined.node.clusterId).not.toBe(ql.node.clusterId)
+  const included = [...indexes.keys()].filter((a) => indexes[a]! <= position.index)
+  for (const [i, name] of names.entries())
+    expect(await valuesOf(joined.database(name))).toEqual(included.filter((a) => a % 10 === i))
+  await joined.db.execute('insert into t values (1)')
+  const voters = async () => (await joined.cluster.nodes()).filter(({ voter }) => voter)
+  await expect.poll(voters, POLL).toHaveLength(3)
+  await Promise.all(nodes.map((node) => node.close()))
+})
+
+test('many databases keep their checksums and limits, in the same files as exports', async () => {
+  await using ql = await start('many')
+  await ql.db.execute('create table t (a)')
+  const names = ['Main', ...Array.from({ length: MANY }, (_, i) => `copy-${i}`)]
+  await Promise.all(names.map((name) => ql.client.copyDatabase('main', name)))
+  await ql.db.execute('insert into t values (zeroblob(50000))')
+  await ql.client.setSizeLimit(2 << 20)
+  await ql.client.setSizeLimit(1 << 20, { database: 'Main' })
+  const { databases } = await backup(ql.client, at('of-many'))
+  expect(databases[1]!.file).toBe('Main~2.sqlite')
+  const exported: Uint8Array[] = []
+  for await (const chunk of ql.db.export()) exported.push(chunk)
+  expect(fs.readFileSync(at('of-many', 'main.sqlite')).equals(Buffer.concat(exported))).toBe(true)
+  await restoreCluster(at('of-many'), { dataDir: at('many-restored') })
+  await using restored = await start('many-restored')
+  expect(await catalogOf(restored.client)).toEqual(await catalogOf(ql.client))
+})
+
+test('tokens keep their roles in a restored cluster, unless principals are left out', async () => {
+  await restoreCluster(at('first'), { dataDir: at('with') })
+  await using restored = await start('with')
+  await using client = await connect({
+    addresses: restored.node.addresses,
+    token,
+    timeoutMs: 120_000,
+  })
+  expect(await valuesOf(client.database('shop'))).toEqual([1])
+  await expect(backup(client, at('denied'))).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+  await restoreCluster(at('first'), { dataDir: at('without'), withoutPrincipals: true })
+  await using bare = await start('without')
+  await expect(
+    connect({ addresses: bare.node.addresses, token, timeoutMs: 120_000 }),
+  ).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
+})
+
+test('a backup is private, replaces no directory, and leaves nothing if it fails', async () => {
+  for (const name of ['.', ...fs.readdirSync(at('first'))])
+    expect(fs.statSync(at('first', name)).mode & 0o077, name).toBe(0)
+  await expect(backup(source.client, at('first'))).rejects.toThrow('exists')
+  const abort = new AbortController()
+  const options = { signal: abort.signal, onProgress: () => abort.abort() }
+  await expect(backup(source.client, at('failed', 'a'), options)).rejects.toMatchObject({
+    code: 'ABORTED',
+  })
+  expect(fs.readdirSync(at('failed'))).toEqual([])
+})
+
+const replaceText = (from: string, to: string) => (path: string) =>
+  fs.writeFileSync(path, fs.readFileSync(path, 'latin1').replace(from, to), 'latin1')
+
+test.each<[string, string, (path: string) => void]>([
+  ['changed', 'shop.sqlite', replaceText('TABLE t', 'TABLE u')],
+  ['truncated', 'shop.sqlite', (path) => fs.truncateSync(path, 4096)],
+  ['missing', 'shop.sqlite', fs.rmSync],
+  ['changed', 'manifest.json', replaceText('"pagesMax": 256', '"pagesMax": 257')],
+  ['missing', 'manifest.json', fs.rmSync],
+])('a backup with a %s %s is refused before anything changes', async (kind, file, damage) => {
+  const copy = at(`${kind}-${file}`)
+  fs.cpSync(at('first'), copy, { recursive: true })
+  damage(join(copy, file))
+  const error = { code: 'BACKUP_DAMAGED', message: expect.stringContaining(file) }
+  await expect(restoreCluster(copy, { dataDir: at('never') })).rejects.toMatchObject(error)
+  expect(fs.existsSync(at('never'))).toBe(false)
+  const { position } = source.client
+  const restoring = restoreDatabase(source.client, copy, { database: 'shop', as: 'never' })
+  await expect(restoring).rejects.toMatchObject(error)
+  expect(source.client.position).toBe(position)
+})
+
+test('an interrupted restore starts no node and can be repeated; a complete one is not overwritten', async () => {
+  const dataDir = at('interrupted')
+  const onProgress = ({ phase }: { phase: string }): void => {
+    if (phase === 'restoring') throw new Error('crash')
+  }
+  await expect(restoreCluster(at('first'), { dataDir, onProgress })).rejects.toThrow('crash')
+  await expect(start('interrupted')).rejects.toThrow('has not finished')
+  await restoreCluster(at('first'), { dataDir })
+  await expect(restoreCluster(at('first'), { dataDir })).rejects.toThrow('has the data of a node')
+  await using restored = await start('interrupted')
+  expect(await valuesOf(restored.database('shop'))).toEqual([1])
+})
+
+test('one database is added to a running cluster, and replaces another only on request', async () => {
+  const { client } = source
+  const options = { database: 'shop', as: 'old-shop' }
+  await restoreDatabase(client, at('first'), options)
+  expect(await client.databases()).toMatchObject([{}, {}, { name: 'old-shop', pagesMax: 256 }])
+  await client.database('old-shop').execute('insert into t values (2)')
+  await expect(restoreDatabase(client, at('first'), options)).rejects.toMatchObject({
+    code: 'DATABASE_EXISTS',
+  })
+  await restoreDatabase(client, at('first'), { ...options, replace: true })
+  expect(await valuesOf(client.database('old-shop'))).toEqual([1])
+})
+
+test('a schedule keeps the newest backups through failed runs and restarts', async () => {
+  const [parent, everyMs] = [at('scheduled'), 3_600_000]
+  // Each wait ends at once, at its time.
+  let nowMs = 0
+  const clock = {
+    ...systemClock,
+    nowMs: () => nowMs,
+    wallMs: () => nowMs,
+    setTimer: (delayMs: number, callback: () => void) =>
+      systemClock.setImmediate(() => {
+        nowMs += delayMs
+        callback()
+      }),
+  }
+  /** Returns the minute of each run. */
+  const run = async (client: Client, fails: boolean[]): Promise<number[]> => {
+    const minutes: number[] = []
+    const end = new AbortController()
+    const onEnd = (): void => {
+      if (minutes.push(nowMs / 60_000) === fails.length) end.abort()
+    }
+    const onProgress = (): void => {
+      if (fails[minutes.length]) throw new Error('the disk has failed')
+    }
+    const listeners = { onProgress, onBackup: onEnd, onError: onEnd }
+    await runBackupSchedule(client, parent, {
+      everyMs,
+      keep: 2,
+      clock,
+      signal: end.signal,
+      ...listeners,
+    })
+    return minutes
+  }
+  const listing = (): string[] =>
+    fs
+      .readdirSync(parent)
+      .map((name) => name.replace('1970-01-01T', ''))
+      .toSorted()
+  for (const name of ['.quorumlite-partial-killed', 'notes'])
+    fs.mkdirSync(join(parent, name), { recursive: true })
+  expect(await run(source.client, [false, false, true, true, true])).toEqual([0, 60, 120, 121, 122])
+  expect(listing()).toEqual(['000000Z', '010000Z', 'notes'])
+  expect(await run(source.client, [false])).toEqual([122])
+  expect(await run(source.client, [false])).toEqual([182])
+  await using other = await start('other')
+  await run(other.client, [false])
+  expect(listing()).toEqual(['020200Z', '030200Z', '040200Z', 'notes'])
+})
+
+test('the commands make, check and restore a backup', async () => {
+  fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
+  const connection = ['-c', source.node.addresses[0]!, '-s', at('secret'), '--timeout-ms', '120000']
+  const made = await quorumlite('backup', ...connection, '--json', at('by-command'))
+  expect(JSON.parse(made.out)).toMatchObject({
+    position: (await verifyBackup(at('by-command'))).position,
+  })
+  const restore = (...args: string[]) => quorumlite('restore', ...args, at('by-command'))
+  expect((await restore('--check')).out).toContain('No damage')
+  expect((await restore('--data', at('founded'))).out).toContain('first node of a new cluster')
+  await restore(...connection, '--db', 'shop', '--as', 'added')
+  expect(await valuesOf(source.database('added'))).toEqual([1])
+})
