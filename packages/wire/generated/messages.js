@@ -1359,13 +1359,14 @@ export const quorumlite = $root.quorumlite = (() => {
         ClientRequest.prototype.importChunk = null;
         ClientRequest.prototype.waitFor = null;
         ClientRequest.prototype["export"] = null;
+        ClientRequest.prototype.backup = null;
         ClientRequest.prototype.grantCredit = null;
         ClientRequest.prototype.setPolicy = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(ClientRequest.prototype, "body", {
-            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "listAccess", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "grantCredit", "setPolicy"]),
+            get: $oneOfGetter($oneOfFields = ["openSession", "keepSessions", "closeSession", "write", "query", "begin", "step", "commit", "rollback", "outcome", "cancel", "listDatabases", "listAccess", "status", "metrics", "join", "changeRole", "removeNode", "transferLeadership", "importChunk", "waitFor", "export", "backup", "grantCredit", "setPolicy"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -1428,6 +1429,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.ListAccessRequest.encode(message.listAccess, writer.uint32(402).fork(), _depth + 1).ldelim();
             if (message.setPolicy != null && $Object.hasOwnProperty.call(message, "setPolicy"))
                 $root.quorumlite.SetPolicyRequest.encode(message.setPolicy, writer.uint32(562).fork(), _depth + 1).ldelim();
+            if (message.backup != null && $Object.hasOwnProperty.call(message, "backup"))
+                $root.quorumlite.BackupRequest.encode(message.backup, writer.uint32(642).fork(), _depth + 1).ldelim();
             if (message.metrics != null && $Object.hasOwnProperty.call(message, "metrics"))
                 $root.quorumlite.MetricsRequest.encode(message.metrics, writer.uint32(722).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -1642,6 +1645,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message["export"] = $root.quorumlite.ExportRequest.decode(reader, reader.size(), $undefined, _depth + 1, message["export"]);
                         message.body = "export";
+                        continue;
+                    }
+                case 80: {
+                        if (wireType !== 2)
+                            break;
+                        message.backup = $root.quorumlite.BackupRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.backup);
+                        message.body = "backup";
                         continue;
                     }
                 case 30: {
@@ -3033,6 +3043,100 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return ExportRequest;
+    })();
+
+    quorumlite.BackupRequest = (function() {
+
+        const BackupRequest = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        BackupRequest.prototype.stale = false;
+        BackupRequest.prototype.window = 0;
+
+        BackupRequest.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.stale != null && $Object.hasOwnProperty.call(message, "stale") && message.stale !== false)
+                writer.uint32(8).bool(message.stale);
+            if (message.window != null && $Object.hasOwnProperty.call(message, "window") && message.window !== 0)
+                writer.uint32(16).uint32(message.window);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        BackupRequest.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.BackupRequest();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.stale = value;
+                        else
+                            delete message.stale;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.window = value;
+                        else
+                            delete message.window;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return BackupRequest;
     })();
 
     quorumlite.GrantCreditRequest = (function() {
