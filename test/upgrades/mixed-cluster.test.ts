@@ -1,13 +1,11 @@
 // Processes of this build and of the previous release in one cluster. Started by run.mjs.
 
 import { rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type { Client } from '@quorumlite/client'
+import type { Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
-import type * as quorumlite from 'quorumlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
 import { InsertLoad } from '../support/insert-load.ts'
@@ -17,12 +15,11 @@ const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
 const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const ROUND_TIMEOUT_MS = 60_000
 
-const PREVIOUS = join(process.env['QUORUMLITE_PREVIOUS_BUILD']!, 'packages/quorumlite/dist')
-// Vitest would resolve its imports to sources.
-const previous = createRequire(import.meta.url)(join(PREVIOUS, 'index.js')) as typeof quorumlite
+const PREVIOUS = join(process.env['QUORUMLITE_PREVIOUS_BUILD']!, 'packages')
+const previous = (await import(join(PREVIOUS, 'client/src/index.ts'))) as { connect: typeof connect }
 
 const NEW = { args: ['--checkpoint-mib', '1'] }
-const OLD = { ...NEW, main: join(PREVIOUS, 'cli/main.js') }
+const OLD = { ...NEW, main: join(PREVIOUS, 'quorumlite/dist/cli/main.js') }
 type Build = typeof NEW
 
 let cluster: ProcessCluster
@@ -78,6 +75,7 @@ test('a rolling upgrade with a rollback fails no call of an old driver, and cann
     timeoutMs: 60_000,
     waitForMajority: true,
   })
+  expect(await oldClient.status(idOf(0))).not.toHaveProperty('clusterVersion')
   const load = await InsertLoad.start(oldClient, 2)
   const replace = async (i: number, build: Build): Promise<void> => {
     await cluster.nodes[i]!.stop()
