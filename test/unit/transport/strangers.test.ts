@@ -25,6 +25,10 @@ class Socket extends EventTarget {
     this.isOpen = strangers.admit(this as never)
   }
 
+  get status(): string {
+    return this.isOpen ? 'open' : 'aborted'
+  }
+
   abort(): void {
     this.isOpen = false
     this.dispatchEvent(new Event('close'))
@@ -37,9 +41,20 @@ describe('connections without a handshake', () => {
     const strangers = new StrangerConnections(STRANGER_LIMITS, clock)
     const [idle, client] = [new Socket(strangers, 1, 1), new Socket(strangers, 1, 2)]
     await clock.advance(timeoutMs - 1)
-    strangers.release(client.remoteAddr)
+    strangers.release(client.remoteAddr, new Promise(() => undefined))
     await clock.advance(1)
     expect([idle.isOpen, client.isOpen]).toEqual([false, true])
+  })
+
+  test('include those whose last proven stream was closed', async () => {
+    const clock = createVirtualClock()
+    const strangers = new StrangerConnections(STRANGER_LIMITS, clock)
+    const sockets = [new Socket(strangers, 1, 1), new Socket(strangers, 1, 2)] as const
+    for (const { remoteAddr } of sockets) strangers.release(remoteAddr, Promise.resolve())
+    strangers.release(sockets[1].remoteAddr, new Promise(() => undefined))
+    await Promise.resolve()
+    await clock.advance(timeoutMs)
+    expect(sockets.map(({ isOpen }) => isOpen)).toEqual([false, true])
   })
 
   test('are limited for each address', () => {

@@ -254,11 +254,11 @@ class Libp2pTransport implements Transport {
 
   #wrap(stream: Stream, connection: Connection, protocol: string): Channel {
     batchWindowUpdates(stream)
-    const channel = createFramedChannel(createLibp2pByteStream(stream), {
+    const channel: Channel = createFramedChannel(createLibp2pByteStream(stream), {
       remotePeer: connection.remotePeer.toString(),
       protocol,
       clock: systemClock,
-      onAuthenticated: () => this.#strangers?.release(connection.remoteAddr),
+      onAuthenticated: () => this.#strangers?.release(connection.remoteAddr, channel.closed),
     })
     this.#channels.add(channel)
     void channel.closed.then(() => this.#channels.delete(channel))
