@@ -39,6 +39,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'databases',
     'writer',
     'reader',
+    'reader/threads',
     'import',
     'execution',
     'protocol',

@@ -1,6 +1,7 @@
 import {
   CLIENT_PROTOCOL,
   initiateHandshake,
+  loadToken,
   type Channel,
   type HandshakeSide,
 } from '@quorumlite/transport'
@@ -67,6 +68,7 @@ export class RawClient {
     i: number,
     name: string,
     side: HandshakeSide = NO_IDENTITY,
+    token?: string,
   ): Promise<RawClient> {
     const transport = cluster.network.createTransport(name, { listen: false })
     const connect = async (): Promise<Channel> => {
@@ -75,7 +77,9 @@ export class RawClient {
       await initiateHandshake(channel, {
         localPeer: transport.peerId,
         side,
-        credential: { role: 'member', key: cluster.key },
+        credential: token
+          ? { role: 'client', token: await loadToken(token) }
+          : { role: 'member', key: cluster.key },
         clock: cluster.clock,
         random: { next: () => 0.5, bytes: (n: number) => new Uint8Array(n).fill(n) },
       })

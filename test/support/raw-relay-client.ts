@@ -2,6 +2,7 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import {
   createRelayedChannel,
   initiateHandshake,
+  loadToken,
   RELAY_PROTOCOL,
   requestRelay,
   type Channel,
@@ -13,9 +14,12 @@ import { address, type InlineCluster } from './inline-cluster.ts'
 export class RawRelayClient {
   readonly #cluster: InlineCluster
   readonly #transport: Transport
+  readonly #token: string | undefined
   readonly #random = createSeededRandom('relay')
 
-  constructor(cluster: InlineCluster) {
+  /** `token` is used instead of the keys. */
+  constructor(cluster: InlineCluster, token?: string) {
+    this.#token = token
     this.#cluster = cluster
     this.#transport = cluster.network.createTransport('relayed', { listen: false })
   }
@@ -39,7 +43,10 @@ export class RawRelayClient {
     await initiateHandshake(channel, {
       localPeer: this.#transport.peerId,
       side: { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' },
-      credential: { role: 'client', key },
+      credential: {
+        role: 'client',
+        ...(this.#token ? { token: await loadToken(this.#token) } : { key }),
+      },
       clock: this.#cluster.clock,
       random: this.#random,
     })

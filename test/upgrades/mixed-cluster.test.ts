@@ -16,7 +16,9 @@ const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const ROUND_TIMEOUT_MS = 60_000
 
 const PREVIOUS = join(process.env['QUORUMLITE_PREVIOUS_BUILD']!, 'packages')
-const previous = (await import(join(PREVIOUS, 'client/src/index.ts'))) as { connect: typeof connect }
+const previous = (await import(join(PREVIOUS, 'client/src/index.ts'))) as {
+  connect: typeof connect
+}
 
 const NEW = { args: ['--checkpoint-mib', '1'] }
 const OLD = { ...NEW, main: join(PREVIOUS, 'quorumlite/dist/cli/main.js') }

@@ -19,6 +19,6 @@ export type LimitCases = Readonly<Record<string, LimitCase>>
 export interface Scene {
   readonly cluster: InlineCluster
   readonly client: Client
-  /** Opens a stream to the leader, as a new peer. */
-  readonly openRaw: () => Promise<RawClient>
+  /** Opens a stream to the leader, as a new peer. Without a token it proves the cluster secret. */
+  readonly openRaw: (token?: string) => Promise<RawClient>
 }

@@ -7,6 +7,7 @@ import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient } from '../../support/raw-client.ts'
 import { CONNECTION_LIMITS } from './connection-limits.ts'
 import type { LimitCases } from './limit-case.ts'
+import { PRINCIPAL_LIMITS } from './principal-limits.ts'
 import { READ_LIMITS } from './read-limits.ts'
 import { SESSION_LIMITS } from './session-limits.ts'
 import { TIME_LIMITS } from './time-limits.ts'
@@ -14,6 +15,7 @@ import { WRITE_LIMITS } from './write-limits.ts'
 
 const CASES: LimitCases = {
   ...CONNECTION_LIMITS,
+  ...PRINCIPAL_LIMITS,
   ...SESSION_LIMITS,
   ...WRITE_LIMITS,
   ...READ_LIMITS,
@@ -52,8 +54,8 @@ test.each(ENTRIES)('beyond $name, another client still writes', async ({ name, c
   const [client, other] = [await cluster.connect(), await cluster.connect()]
   await cluster.run(other.batch(['create table t(v)', 'create table other(v)']))
   let peers = 0
-  const openRaw = async (): Promise<RawClient> =>
-    RawClient.open(cluster, await cluster.awaitLeader(), `raw-${peers++}`)
+  const openRaw = async (token?: string): Promise<RawClient> =>
+    RawClient.open(cluster, await cluster.awaitLeader(), `raw-${peers++}`, undefined, token)
   const stop = new AbortController()
   const gapMs = longestGapMs(cluster, other, stop.signal)
 

@@ -42,10 +42,20 @@ export async function usageOf(
   return limits.find(({ name }) => name === limit)!.used
 }
 
-export function begin(readOnly: boolean): ClientRequestBody {
+/** Returns a token of a new principal that may do everything. */
+export async function tokenOf(
+  { cluster, client }: Pick<Scene, 'cluster' | 'client'>,
+  principal: string,
+): Promise<string> {
+  const { access } = clusterOf(client)
+  await cluster.run(access.grant(principal, 'admin', '*'))
+  return (await cluster.run(access.createToken(principal))).token
+}
+
+export function begin(readOnly: boolean, database = 'main'): ClientRequestBody {
   return {
     kind: 'begin',
-    value: { database: 'main', readOnly, consistency: 'linearizable', stalenessMaxMs: 0 },
+    value: { database, readOnly, consistency: 'linearizable', stalenessMaxMs: 0 },
   }
 }
 

@@ -5,7 +5,7 @@ import { encodeStatement } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { RawClient, statement } from '../../support/raw-client.ts'
-import { wait } from './scene-steps.ts'
+import { tokenOf, wait } from './scene-steps.ts'
 
 let cluster: InlineCluster
 let client: Client
@@ -82,6 +82,16 @@ test('a transaction waits for one of the many that another client has begun', as
   const many = Array.from({ length: 100 }, () =>
     other.transaction((tx) => tx.execute("insert into t values ('', 0)")),
   )
+  expect(await positionBehind(many, () => client.transaction((tx) => tx.execute(LAST)))).toBe(1)
+})
+
+test('a transaction waits for one of those that the many clients of another principal have begun', async () => {
+  const token = await tokenOf({ cluster, client }, 'greedy')
+  const many: Promise<unknown>[] = []
+  for (let i = 0; i < 6; i++) {
+    const other = await cluster.connect({ token, secret: undefined as never })
+    many.push(other.transaction((tx) => tx.execute("insert into t values ('', 0)")))
+  }
   expect(await positionBehind(many, () => client.transaction((tx) => tx.execute(LAST)))).toBe(1)
 })
 

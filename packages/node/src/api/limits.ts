@@ -6,6 +6,7 @@ import {
   UPLOADS_PER_STREAM_MAX,
 } from '@quorumlite/wire'
 import { assert } from '@quorumlite/runtime'
+import { invalidOption } from './address-options.ts'
 
 /** All limits of a node. docs/limits.md says what happens to a client beyond them. */
 export interface NodeLimits {
@@ -85,6 +86,23 @@ export interface NodeLimits {
   readonly contendedTransactionIdleMs: number
   /** Memory of one reader thread, for sorting and caches. Default: a quarter of `memoryBytesMax`. */
   readonly readerMemoryBytesMax: number
+  /** How long a query may run in a reader thread until its next chunk of rows. */
+  readonly readerTimeLimitMs: number
+  /**
+   * Reader threads beyond `readerThreads` that are kept for other clients and databases. A node starts at most three times as many,
+   * each when it is needed. From 0 to 4.
+   */
+  readonly readerThreadsReserve: number
+  /** Of all clients of one principal together, on this node; sessions in the cluster. They do not apply to the cluster secret. */
+  readonly connectionsPerPrincipalMax: number
+  readonly relayedStreamsPerPrincipalMax: number
+  readonly sessionsPerPrincipalMax: number
+  readonly requestsPerPrincipalMax: number
+  readonly requestBytesPerPrincipalMax: number
+  readonly transactionsPerPrincipalMax: number
+  readonly openReadsPerPrincipalMax: number
+  readonly unreadBytesPerPrincipalMax: number
+  readonly uploadBytesPerPrincipalMax: number
   /** Sessions that one request may keep alive. */
   readonly keptSessionsMax: number
   /** How long a leadership transfer waits for writes in flight. */
@@ -136,6 +154,14 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   openReadsMax: 128,
   openReadsPerStreamMax: 64,
   contendedTransactionIdleMs: 1_500,
+  readerTimeLimitMs: 60_000,
+  readerThreadsReserve: 1,
+  connectionsPerPrincipalMax: 1_024,
+  relayedStreamsPerPrincipalMax: 128,
+  sessionsPerPrincipalMax: 8_192,
+  requestsPerPrincipalMax: 8_192,
+  transactionsPerPrincipalMax: 1_024,
+  openReadsPerPrincipalMax: 192,
   keptSessionsMax: 1_024,
   transferDrainMs: 1_000,
   joinExpiryMs: 3_600_000,
@@ -143,10 +169,14 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   clusterVersionMax: CLUSTER_VERSION,
 })
 
-/** Adds the defaults of the limits that are not given. */
+/** Adds the defaults of the limits that are not given. @throws QuorumliteError INVALID_ARGUMENT */
 export function resolveNodeLimits(given: Partial<NodeLimits> = {}): NodeLimits {
   const { memoryBytesMax = WASM_BYTES_MAX } = given
-  return checked({ ...DEFAULT_NODE_LIMITS, ...memoryLimits(memoryBytesMax), ...given })
+  try {
+    return checked({ ...DEFAULT_NODE_LIMITS, ...memoryLimits(memoryBytesMax), ...given })
+  } catch (cause) {
+    throw invalidOption('limits', `breaks this rule: ${(cause as Error).message}`)
+  }
 }
 
 /** A node with less memory for databases also uses less for other purposes. */
@@ -156,6 +186,9 @@ function memoryLimits(
   NodeLimits,
   | 'memoryBytesMax'
   | 'uploadBytesMax'
+  | 'requestBytesPerPrincipalMax'
+  | 'unreadBytesPerPrincipalMax'
+  | 'uploadBytesPerPrincipalMax'
   | 'readerMemoryBytesMax'
   | 'requestBytesMax'
   | 'unreadBytesMax'
@@ -165,7 +198,10 @@ function memoryLimits(
     memoryBytesMax,
     requestBytesMax: bufferBytesMax,
     unreadBytesMax: bufferBytesMax,
+    requestBytesPerPrincipalMax: Math.floor(1.5 * bufferBytesMax),
+    unreadBytesPerPrincipalMax: Math.floor(1.5 * bufferBytesMax),
     uploadBytesMax: Math.floor(memoryBytesMax / 16),
+    uploadBytesPerPrincipalMax: Math.floor(memoryBytesMax / 32),
     readerMemoryBytesMax: Math.max(2 * WASM_BYTES_MIN, Math.floor(memoryBytesMax / 4)),
   }
 }
@@ -203,6 +239,12 @@ function checked(limits: NodeLimits): NodeLimits {
     limits.checkpointIntervalMs > 0 && limits.checkpointLogBytes > 0,
     'checkpoints have an interval',
   )
+  // The page store has room for 32 readers.
+  assert(
+    [0, 1, 2, 3, 4].includes(limits.readerThreadsReserve),
+    'readerThreadsReserve is from 0 to 4',
+  )
+  assert(limits.readerTimeLimitMs > 0, 'readerTimeLimitMs is positive')
   assert(limits.joinExpiryMs > 0, 'nodes have time to catch up')
   assert(limits.slowStatementMs > 0, 'slow statements take some time')
   assert(limits.evictIdleMs > 0, 'databases in use are not evicted')

@@ -53,7 +53,8 @@ export interface NodeOptions extends AddressOptions {
   /** `inline` runs everything in the calling thread, for tests. */
   readonly threads?: 'workers' | 'inline'
   /**
-   * Maximum number of threads for long queries. Each is started when it is needed. Default: one less than the number of cores, but at
+   * Maximum number of threads for the long queries of one client in one database; `limits.readerThreadsReserve` adds some for others.
+   * Each is started when it is needed. Default: one less than the number of cores, but at
    * least 1 and at most 16. 0: long queries run in time slices between the writes, and are interrupted after a second.
    */
   readonly readerThreads?: number

@@ -69,8 +69,10 @@ export class RequestMetrics {
 
   #count({ code, message, hint }: Failure): void {
     this.#errors.with({ code }).add()
-    if (!LIMIT_CODES.has(code)) return
-    const limit = LIMIT_NAME.exec(message + hint)?.[1]
+    // A query without memory is an SQL_ERROR.
+    const limit = LIMIT_CODES.has(code)
+      ? LIMIT_NAME.exec(message + hint)?.[1]
+      : /readerMemoryBytesMax/.exec(hint)?.[0]
     if (limit) this.#refusals.with({ limit }).add()
   }
 }

@@ -80,18 +80,19 @@ export class ClientConnection {
       isInProcess,
       clock: replica.clock,
       metrics,
+      requests: quotas.requests,
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
     })
-    this.#uploads = new Uploads(quotas.uploads, replica.limits)
+    this.#uploads = new Uploads(quotas.uploadsOf(login.principal.id), replica.limits)
     this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
     this.#reads = new ReadHandler(replica, quotas)
     this.#transactions = new TransactionHandler(
       replica,
       transactions,
       this.#uploads,
-      quotas.openReads,
-      id,
+      quotas,
+      this.#responses,
     )
     channel.onFrame((frame) => this.#onFrame(frame))
     void channel.closed.then(() => this.#onClosed())
@@ -117,6 +118,7 @@ export class ClientConnection {
     }
     this.#metrics?.onRequest(request.body.kind, responder)
     try {
+      this.#admitOfPrincipal(request, responder)
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
       this.#authorize(request, responder, this.#replica.writes.term > 0)
     } catch (cause) {
@@ -125,14 +127,20 @@ export class ClientConnection {
     this.#replica.wake()
   }
 
+  #admitOfPrincipal({ body }: ClientRequest, { count, stream }: Responder): void {
+    // This request is counted already.
+    const refusal = this.#quotas.requests.refusal(stream.principal, -count)
+    if (refusal && BEGINS_WORK.has(body.kind)) throw refusal
+  }
+
   #admitLarge({ body }: ClientRequest, bytes: number, responder: Responder): void {
     // Uploads have their own quota.
     if (body.kind === 'importChunk') return
     // The requests that fill the quota may wait for this transaction.
     if (body.kind === 'step' && this.#transactions.isIdleWriter(body.value.transaction)) return
     const { requestBytes } = this.#quotas
-    requestBytes.acquire(this.#responses.id, bytes)
-    responder.whenAnswered(() => requestBytes.release(this.#responses.id, bytes))
+    requestBytes.acquire(this.#responses, bytes)
+    responder.whenAnswered(() => requestBytes.release(this.#responses, bytes))
   }
 
   /** Dispatches the request if it is allowed. `isCurrent`: this node has applied all acknowledged changes of rights. */
@@ -247,6 +255,15 @@ export class ClientConnection {
 }
 
 const REDIRECTS: ReadonlySet<string> = new Set(['NOT_LEADER', 'NO_LEADER'])
+
+/** The other kinds may be needed to end these, and are not refused because of other clients. */
+const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
+  'write',
+  'query',
+  'export',
+  'begin',
+  'waitFor',
+])
 
 /** Requests that a node answers also while its pages are repaired. */
 const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([

@@ -11,18 +11,26 @@ import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { SECRET_HOLDER, type Login } from './access/login.ts'
+import type { PrincipalQuota } from './quotas/principal-quota.ts'
 
 /** Forwards the streams of clients that cannot reach another member, and accepts those that other members forward. */
 export class ClientRelay {
   readonly #replica: Replica
   readonly #network: PeerNetwork
+  readonly #quota: PrincipalQuota
   readonly #acceptClient: (channel: Channel) => void
   #forwardedCount = 0
 
   /** `acceptClient` gets a client stream before its handshake. */
-  constructor(replica: Replica, network: PeerNetwork, acceptClient: (channel: Channel) => void) {
+  constructor(
+    replica: Replica,
+    network: PeerNetwork,
+    quota: PrincipalQuota,
+    acceptClient: (channel: Channel) => void,
+  ) {
     this.#replica = replica
     this.#network = network
+    this.#quota = quota
     this.#acceptClient = acceptClient
   }
 
@@ -30,7 +38,7 @@ export class ClientRelay {
   accept(channel: Channel, login: Login): void {
     const accepted = acceptRelay(channel, this.#replica.clock, async ({ nodeId, clientPeer }) => {
       if (nodeId === this.#replica.nodeId) this.#receive(channel, login, clientPeer)
-      else await this.#forward(channel, nodeId)
+      else await this.#forward(channel, login.principal.id, nodeId)
     })
     // `acceptRelay` has sent the reason and closed the stream.
     accepted.catch(() => undefined)
@@ -45,7 +53,7 @@ export class ClientRelay {
     this.#acceptClient(createRelayedChannel(relay, clientPeer))
   }
 
-  async #forward(client: Channel, nodeId: number): Promise<void> {
+  async #forward(client: Channel, principal: number, nodeId: number): Promise<void> {
     const { nodeId: ownId, clock } = this.#replica
     if (!this.#network.isConnected(nodeId)) {
       throw new QuorumliteError('UNAVAILABLE', `node ${ownId} is not connected to node ${nodeId}`)
@@ -54,8 +62,12 @@ export class ClientRelay {
       const message = `node ${ownId} forwards ${RELAYED_STREAMS_MAX} client streams already`
       throw limitExceeded('TOO_MANY_REQUESTS', 'relayedStreamsMax', message)
     }
+    this.#quota.acquire(principal)
     this.#forwardedCount++
-    void client.closed.then(() => this.#forwardedCount--)
+    void client.closed.then(() => {
+      this.#forwardedCount--
+      this.#quota.release(principal)
+    })
     const target = await this.#network.openStream(nodeId, RELAY_PROTOCOL)
     await requestRelay(target, { nodeId, clientPeer: client.remotePeer }, clock)
     pipeFrames(client, target)

@@ -92,11 +92,11 @@ export class ReadHandler {
     responder: Responder,
   ): void {
     const { openReads } = this.#quotas
-    openReads.acquire(responder.stream.id, 1)
+    openReads.acquire(responder.stream, 1)
     const stream = new BackupStream(this.#replica, request, responder)
     this.#streams.set(requestId, stream)
     responder.whenAnswered(() => {
-      openReads.release(responder.stream.id, 1)
+      openReads.release(responder.stream, 1)
       this.#streams.delete(requestId)
     })
     stream.run(timeoutMs).catch((cause: unknown) => responder.fail(cause))

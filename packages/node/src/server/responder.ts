@@ -12,6 +12,7 @@ import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Login } from './access/login.ts'
 import { redact } from './access/redaction.ts'
+import type { PrincipalQuota } from './quotas/principal-quota.ts'
 import type { Quota } from './quotas/quota.ts'
 
 export type ResponseBody = ClientResponse['body']
@@ -72,6 +73,7 @@ export interface ResponseStreamOptions {
   readonly clock: Clock
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
+  readonly requests: PrincipalQuota
   readonly unreadBytes: Quota
   readonly unreadTimeoutMs: number
 }
@@ -81,6 +83,7 @@ const NO_LISTENERS: readonly AnswerListener[] = []
 /** The responses on one client stream. */
 export class ResponseStream implements WriteOrigin {
   readonly id: number
+  readonly principal: number
   readonly isInProcess: boolean
   readonly #options: ResponseStreamOptions
   /** Requests without their last response, and what is called after it. */
@@ -91,6 +94,7 @@ export class ResponseStream implements WriteOrigin {
 
   constructor(options: ResponseStreamOptions) {
     this.id = options.id
+    this.principal = options.login.principal.id
     this.isInProcess = options.isInProcess
     this.#options = options
   }
@@ -109,6 +113,7 @@ export class ResponseStream implements WriteOrigin {
       if (this.#inFlight.has(next)) throw malformed(`request id ${next} is in use`)
     }
     for (let next = id; next < id + count; next++) this.#inFlight.set(next, NO_LISTENERS)
+    this.#options.requests.add(this.principal, count)
     return new Responder(this, id, count)
   }
 
@@ -119,9 +124,10 @@ export class ResponseStream implements WriteOrigin {
     const frame = encodeClientResponse({ id, body: redact(body, this.#options.login.principal) })
     if (!this.#options.channel.send(frame)) {
       this.#unreadBytes += frame.length
-      this.#options.unreadBytes.add(this.id, frame.length)
+      this.#options.unreadBytes.add(this, frame.length)
       this.#drained ??= this.#waitUntilDrained()
     }
+    if (isLast) this.#options.requests.release(this.principal, count)
     if (isLast) for (let next = id; next < id + count; next++) this.#end(next, body)
     return this.#drained
   }
@@ -155,7 +161,7 @@ export class ResponseStream implements WriteOrigin {
       () => false,
     )
     timer.cancel()
-    unreadBytes.release(this.id, this.#unreadBytes)
+    unreadBytes.release(this, this.#unreadBytes)
     this.#unreadBytes = 0
     this.#drained = undefined
     if (isOpen) channel.resume()

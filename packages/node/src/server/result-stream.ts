@@ -105,27 +105,30 @@ export class ResultStream {
     if (rows)
       return this.#sendRows({ ...rows, last: true, unfinished: false, ...this.#getOrigin() })
     if (this.#clientGrantsCredit) {
-      this.#countAsOpen()
+      this.#countAsOpen(database)
       return this.#queryWorker(database, statement)
     }
     this.#startInSlot = () => {
-      this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(this.#slots.release))
+      const release = (): void => this.#slots.release(database)
+      this.#responder.whenAnswered(() => this.#responder.stream.whenDrained(release))
       this.#queryWorker(database, statement)
     }
-    this.#slots.acquire(this.#startInSlot)
+    this.#slots.acquire(this.#startInSlot, database)
   }
 
   /** The application decides when such a read ends, and may wait for another one first: so it is refused instead of delayed. */
-  #countAsOpen(): void {
+  #countAsOpen(database: number): void {
     const { openReads } = this.#quotas
-    const { id } = this.#responder.stream
-    openReads.acquire(id, 1)
-    this.#responder.whenAnswered(() => openReads.release(id, 1))
+    const { stream } = this.#responder
+    openReads.acquire(stream, 1, database)
+    this.#responder.whenAnswered(() => openReads.release(stream, 1, database))
   }
 
   #queryWorker(database: number, statement: Uint8Array): void {
     const { points, sql } = this.#replica
-    const command = { kind: 'query' as const, database, statement, credit: this.#takeCredit() }
+    const { id: stream, principal } = this.#responder.stream
+    const credit = this.#takeCredit()
+    const command = { kind: 'query' as const, database, statement, credit, stream, principal }
     this.#requestId = sql.ask(command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
@@ -136,7 +139,7 @@ export class ResultStream {
   }
 
   #export(database: number): void {
-    this.#countAsOpen()
+    this.#countAsOpen(database)
     const command = { kind: 'export' as const, database, credit: this.#takeCredit() }
     this.#requestId = this.#replica.sql.ask(command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
@@ -170,9 +173,7 @@ export class ResultStream {
     const chunks = rowChunkCount(rows.cells.length)
     // A read that has begun is bounded by its credit, except for rows that exceed all of it.
     const isBounded = this.#bytesSent > 0 && chunks <= CHUNKS_AHEAD_MAX
-    const refusal = isBounded
-      ? undefined
-      : this.#quotas.unreadBytes.refusal(this.#responder.stream.id)
+    const refusal = isBounded ? undefined : this.#quotas.unreadBytes.refusal(this.#responder.stream)
     if (refusal) {
       this.cancel()
       return this.fail(refusal)
@@ -196,7 +197,7 @@ export class ResultStream {
       return
     }
     this.#queue.push(chunk)
-    this.#quotas.unreadBytes.add(this.#responder.stream.id, bytesOf(chunk))
+    this.#quotas.unreadBytes.add(this.#responder.stream, bytesOf(chunk))
     if (!this.#isSending) void this.#sendQueued()
   }
 
@@ -216,7 +217,7 @@ export class ResultStream {
 
   #dequeue(): ChunkBody {
     const chunk = this.#queue.shift()!
-    this.#quotas.unreadBytes.release(this.#responder.stream.id, bytesOf(chunk))
+    this.#quotas.unreadBytes.release(this.#responder.stream, bytesOf(chunk))
     return chunk
   }
 

@@ -41,14 +41,24 @@ export class StreamListener {
     this.#options = options
     const { replica, network, logins, audit } = options
     const { sql, metrics, clock } = replica
-    this.#authenticator = new Authenticator(replica, network, logins, audit)
     this.quotas = new ClientQuotas(options.replica)
+    this.#authenticator = new Authenticator(
+      replica,
+      network,
+      logins,
+      audit,
+      this.quotas.connections,
+    )
     this.#metrics = metrics.isEnabled ? new RequestMetrics(metrics, clock) : undefined
     metrics.gauge('client_streams', 'Connected clients.', () => this.#connections.size)
     metrics.gauge('open_transactions', 'Interactive transactions.', () => this.transactions.count)
     metrics.gauge('limit_usage_ratio', 'The share of a limit that is in use.', () =>
       this.quotas.usage().map(({ name, used, max }) => [{ limit: name }, used && used / max]),
     )
+    const delayed = metrics
+      .counter('reads_delayed_total', 'Reads that were queued behind a long statement.')
+      .with()
+    sql.on('readDelayed', () => delayed.add())
     sql.on('transactionEnded', ({ transaction, failure }) =>
       this.transactions.end(transaction, failureToError(failure)),
     )
@@ -57,7 +67,7 @@ export class StreamListener {
   async listen(): Promise<void> {
     const { transport, network, replica } = this.#options
     const acceptClient = (channel: Channel): void => void this.serve(channel, false)
-    const relay = new ClientRelay(replica, network, acceptClient)
+    const relay = new ClientRelay(replica, network, this.quotas.relayedStreams, acceptClient)
     await transport.handle(CLIENT_PROTOCOL, acceptClient)
     await transport.handle(
       RELAY_PROTOCOL,

@@ -10,7 +10,8 @@ import {
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
-import type { Quota } from './quotas/quota.ts'
+import type { ClientQuotas } from './quotas/client-quotas.ts'
+import type { StreamIds } from './quotas/quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireDatabase } from './request-validation.ts'
 import type { Responder } from './responder.ts'
@@ -40,8 +41,8 @@ export class TransactionHandler {
   readonly #replica: Replica
   readonly #registry: TransactionRegistry
   readonly #uploads: Uploads
-  readonly #openReads: Quota
-  readonly #stream: number
+  readonly #quotas: ClientQuotas
+  readonly #stream: StreamIds
   readonly #open = new Map<number, OpenTransaction>()
   /** Why the SQL worker ended a transaction, for the next request about it. */
   readonly #ended = new Map<number, QuorumliteError>()
@@ -51,13 +52,13 @@ export class TransactionHandler {
     replica: Replica,
     registry: TransactionRegistry,
     uploads: Uploads,
-    openReads: Quota,
-    stream: number,
+    quotas: ClientQuotas,
+    stream: StreamIds,
   ) {
     this.#replica = replica
     this.#registry = registry
     this.#uploads = uploads
-    this.#openReads = openReads
+    this.#quotas = quotas
     this.#stream = stream
   }
 
@@ -117,13 +118,14 @@ export class TransactionHandler {
     if (this.#closed) throw new QuorumliteError('CLOSED', 'the stream was closed')
     const { state, sql, reads, nodeId, clock, limits } = this.#replica
     const database = requireDatabase(state, name)
-    if (readOnly) this.#openReads.acquire(this.#stream, 1)
-    else this.#checkWriters(database)
+    const { id: stream, principal } = this.#stream
+    if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
+    else this.#admitWriter(database)
     const transaction = this.#registry.open((error) => this.#onEnded(transaction, error))
     this.#open.set(transaction, { database, readOnly, steps: 0 })
     let timedOut = false
     const requestId: number = sql.ask(
-      { kind: 'begin', transaction, database, readOnly, stream: this.#stream },
+      { kind: 'begin', transaction, database, readOnly, stream, principal },
       (report) => {
         timer.cancel()
         if (report.kind === 'begun') {
@@ -143,11 +145,12 @@ export class TransactionHandler {
     })
   }
 
-  #checkWriters(database: number): void {
+  #admitWriter(database: number): void {
     let count = 0
     for (const open of this.#open.values())
       if (open.database === database && !open.readOnly) count++
-    if (count < TRANSACTIONS_PER_STREAM_MAX) return
+    if (count < TRANSACTIONS_PER_STREAM_MAX)
+      return this.#quotas.transactions.acquire(this.#stream.principal)
     const message = `${count} transactions of this client hold or wait for the database`
     throw limitExceeded('TOO_MANY_REQUESTS', 'transactionsPerStreamMax', message)
   }
@@ -223,7 +226,9 @@ export class TransactionHandler {
   }
 
   #forget(transaction: number): void {
-    if (this.#open.get(transaction)?.readOnly) this.#openReads.release(this.#stream, 1)
+    const open = this.#open.get(transaction)
+    if (open?.readOnly) this.#quotas.openReads.release(this.#stream, 1, open.database)
+    else if (open) this.#quotas.transactions.release(this.#stream.principal)
     this.#open.delete(transaction)
     this.#registry.close(transaction)
   }

@@ -35,6 +35,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.count(command.count)
         writer.bytes(command.statements)
         writer.number(command.stream ?? 0)
+        writer.number(command.principal ?? 0)
         return true
       case 'publishCommit':
         writer.u8(Tag.publishCommit)
@@ -60,6 +61,8 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(database)
         writer.bytes(statement)
         writer.number(credit ?? UNLIMITED)
+        writer.number(command.stream ?? 0)
+        writer.number(command.principal ?? 0)
         return true
       }
       default:
@@ -79,6 +82,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           count: reader.count(),
           statements: reader.bytes(),
           stream: reader.number() || undefined,
+          principal: reader.number() || undefined,
         }
       case Tag.publishCommit:
         return { kind: 'publishCommit', database: reader.number(), speculation: reader.number() }
@@ -98,7 +102,9 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         const statement = reader.bytes()
         const credit = reader.number()
         const limit = credit === UNLIMITED ? {} : { credit }
-        return { kind: 'query', requestId, database, statement, ...limit }
+        const stream = reader.number() || undefined
+        const principal = reader.number() || undefined
+        return { kind: 'query', requestId, database, statement, stream, principal, ...limit }
       }
     }
   },

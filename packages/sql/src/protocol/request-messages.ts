@@ -25,6 +25,7 @@ export type RequestReport =
   | RolledBack
   | TransactionEnded
   | RowsReport
+  | ReadDelayed
   | ExportChunkReport
 
 /**
@@ -41,10 +42,12 @@ export interface Execution {
   readonly speculation: number
 }
 
-/** A command that may wait for the writer of a database. */
+/** A command that may wait for the writer of a database, or for a reader thread. */
 export interface FromStream {
   /** The id of the client stream, from 1. Streams take turns at the writer. */
   readonly stream?: number | undefined
+  /** The id of the stream's principal; 0 or absent for the cluster secret. Principals take turns before their streams do. */
+  readonly principal?: number | undefined
 }
 
 /** One write, or coalesced writes. Answer: `executed`, `refused`, or `writesSplit`. */
@@ -122,7 +125,7 @@ export interface RollbackCommand {
   readonly transaction: number
 }
 /** Reads the committed version. Answers: `rows`, until one has `last`. */
-export interface QueryCommand {
+export interface QueryCommand extends FromStream {
   readonly kind: 'query'
   readonly requestId: number
   readonly database: number
@@ -194,6 +197,10 @@ export interface TransactionEnded {
   readonly kind: 'transactionEnded'
   readonly transaction: number
   readonly failure: Failure
+}
+/** A read was queued behind a long statement, because no other reader thread was left for its client. */
+export interface ReadDelayed {
+  readonly kind: 'readDelayed'
 }
 export interface RowsReport {
   readonly kind: 'rows'

@@ -18,13 +18,14 @@ import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { beginReadTransaction } from './read-transaction.ts'
 import { SnapshotRegistry, type ReadServices } from './snapshot-registry.ts'
+import { NO_REQUEST } from './threads/thread-signals.ts'
 
 export interface ReaderServiceOptions {
   readonly port: Port<ReaderReport, ReaderCommand>
   readonly engine: ReaderEngine
   readonly clock: Clock
   readonly limits: SqlLimits
-  /** Receives the request whose statement runs next, so that it can be interrupted. */
+  /** Receives the request whose statement runs next, so that it can be interrupted, and `NO_REQUEST` afterwards. */
   readonly onRun: (requestId: number) => void
 }
 
@@ -38,6 +39,7 @@ export class ReaderService {
 
   constructor({ port, engine, clock, limits, onRun }: ReaderServiceOptions) {
     const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
+      onRun(NO_REQUEST)
       // Ends the thread after its reports were sent: the read that caused the trap must get its final error.
       if (!engine.closed) return
       scheduler.stop()

@@ -1,16 +1,18 @@
 import type { Engine, EngineSharing, PageStore } from '@quorumlite/sqlite'
-import type { Port } from '@quorumlite/runtime'
+import type { Clock, Port } from '@quorumlite/runtime'
 import type { Failure, Statement } from '@quorumlite/wire'
 import { failure } from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
-import type { SqlCommand } from '../protocol/messages.ts'
+import type { SendReport, SqlCommand } from '../protocol/messages.ts'
 import type {
   ReaderCommand,
   ReaderReport,
   SendReaderReport,
 } from '../protocol/reader-thread-messages.ts'
 import type { ReadServices } from './snapshot-registry.ts'
+import { placeRead, type ReadOwner, type ThreadLoad } from './threads/thread-placement.ts'
+import { ThreadSignals } from './threads/thread-signals.ts'
 
 /** The data that a reader thread is started with. */
 export interface ReaderSetup {
@@ -18,16 +20,14 @@ export interface ReaderSetup {
   /** The number that `attachReader` returned. */
   readonly reader: number
   readonly limits: SqlLimits
-  /** Shared memory with the ids of requests whose statements have to be interrupted: see `isCancelled`. */
-  readonly cancelled: Int32Array
+  /** The buffer of its `ThreadSignals`. */
+  readonly signals: SharedArrayBuffer
 }
 
-/** Requests are also cancelled while they wait behind a long one, so each needs its own slot. A power of two. */
-const CANCELLED_SLOTS = 16_384
+/** Other reads avoid a thread whose statement has run for this time. */
+const BLOCKED_MS = 500
 
-export function isCancelled(cancelled: Int32Array, requestId: number): boolean {
-  return Atomics.load(cancelled, requestId & (CANCELLED_SLOTS - 1)) === (requestId | 0)
-}
+type ThreadServices = ReadServices & { readonly report: SendReport }
 
 export interface StartedReader {
   readonly port: Port<ReaderCommand, ReaderReport>
@@ -37,24 +37,27 @@ export interface StartedReader {
 }
 
 export interface ReaderThreadsOptions {
+  /** For one client stream in one database. */
   readonly threadsMax: number
+  /** Each wider scope of `placeRead` may use this many more. */
+  readonly reserve: number
   readonly start: (setup: ReaderSetup) => StartedReader
 }
 
 /**
- * Runs long reads in threads, which are started when they are needed. A read goes to the thread with
- * the fewest reads. If a thread exits, its reads fail with a retryable error, and a new thread is
+ * Runs long reads in threads, which are started when they are needed. `placeRead` chooses the
+ * thread. If a thread exits, its reads fail with a retryable error, and a new thread is
  * started for the next ones.
  */
 export class ReaderThreads {
   readonly #engine: Engine
-  readonly #services: ReadServices
+  readonly #services: ThreadServices
   readonly #options: ReaderThreadsOptions
   readonly #threads = new Set<ReaderThread>()
   readonly #longQueries = new LongQueries()
 
   /** `engine`: with shared memory. */
-  constructor(engine: Engine, services: ReadServices, options: ReaderThreadsOptions) {
+  constructor(engine: Engine, services: ThreadServices, options: ReaderThreadsOptions) {
     this.#engine = engine
     this.#services = services
     this.#options = options
@@ -65,30 +68,41 @@ export class ReaderThreads {
     return !this.#longQueries.has(sql)
   }
 
-  query(requestId: number, store: PageStore, statement: Statement, credit: number): void {
+  query(
+    requestId: number,
+    owner: ReadOwner,
+    store: PageStore,
+    statement: Statement,
+    credit: number,
+  ): void {
     const { sql } = statement
     const startedMs = this.#services.scheduler.clock.nowMs()
     this.#longQueries.add(sql)
-    const thread = this.#leastBusy()
+    const thread = this.#place(owner)
     const onEnd = (): void => {
       const tookMs = this.#services.scheduler.clock.nowMs() - startedMs
       if (tookMs < this.#services.limits.shortReadMs) this.#longQueries.delete(sql)
     }
-    thread.run(requestId, { store, onEnd })
+    thread.run(requestId, { owner, store, onEnd })
     thread.post({ kind: 'query', requestId, store: store.address, statement, credit })
   }
 
-  begin(requestId: number, transaction: number, store: PageStore): void {
-    const thread = this.#leastBusy()
-    thread.run(requestId, { store, begins: transaction })
-    thread.hold(transaction, store)
+  begin(requestId: number, owner: ReadOwner, transaction: number, store: PageStore): void {
+    const thread = this.#place(owner)
+    thread.run(requestId, { owner, store, begins: transaction })
+    thread.hold(transaction, { owner, store })
     thread.post({ kind: 'begin', requestId, transaction, store: store.address })
   }
 
   /** Checks the content of a store. The outcome goes to `onChecked`, and is not reported. */
-  check(requestId: number, store: PageStore, onChecked: (failure?: Failure) => void): void {
-    const thread = this.#leastBusy()
-    thread.run(requestId, { store, onChecked })
+  check(
+    requestId: number,
+    owner: ReadOwner,
+    store: PageStore,
+    onChecked: (failure?: Failure) => void,
+  ): void {
+    const thread = this.#place(owner)
+    thread.run(requestId, { owner, store, onChecked })
     thread.post({ kind: 'check', requestId, store: store.address })
   }
 
@@ -114,11 +128,11 @@ export class ReaderThreads {
     this.#threads.clear()
   }
 
-  #leastBusy(): ReaderThread {
-    let best: ReaderThread | undefined
-    for (const thread of this.#threads) if (!best || thread.load < best.load) best = thread
-    if (best && (best.load === 0 || this.#threads.size >= this.#options.threadsMax)) return best
-    return this.#start()
+  #place(owner: ReadOwner): ReaderThread {
+    const { threadsMax, reserve } = this.#options
+    const thread = placeRead([...this.#threads], owner, threadsMax, reserve) ?? this.#start()
+    if (thread.blockedBy) this.#services.report({ kind: 'readDelayed' })
+    return thread
   }
 
   #start(): ReaderThread {
@@ -126,14 +140,14 @@ export class ReaderThreads {
     const { sharing } = engine
     if (!sharing) throw new Error('reader threads need shared memory')
     const reader = engine.attachReader()
-    const cancelled = new Int32Array(new SharedArrayBuffer(4 * CANCELLED_SLOTS))
+    const signals = new ThreadSignals()
     const started = this.#options.start({
       sharing,
       reader,
       limits: this.#services.limits,
-      cancelled,
+      signals: signals.buffer,
     })
-    const thread = new ReaderThread(this.#services.report, started, cancelled)
+    const thread = new ReaderThread(this.#services, started, signals)
     this.#threads.add(thread)
     void started.ended.then((cause) => {
       if (!engine.closed) engine.detachReader(reader)
@@ -145,17 +159,19 @@ export class ReaderThreads {
 
 export type ForwardedKind = 'grantCredit' | 'cancel' | 'step' | 'commit' | 'rollback'
 
-class ReaderThread {
+class ReaderThread implements ThreadLoad {
   readonly #report: SendReaderReport
   readonly #started: StartedReader
-  readonly #cancelled: Int32Array
+  readonly #signals: ThreadSignals
+  readonly #clock: Clock
   readonly #reads = new Map<number, Read>()
-  readonly #transactions = new Map<number, PageStore>()
+  readonly #transactions = new Map<number, Read>()
 
-  constructor(report: SendReaderReport, started: StartedReader, cancelled: Int32Array) {
+  constructor({ report, scheduler }: ReadServices, started: StartedReader, signals: ThreadSignals) {
     this.#report = report
     this.#started = started
-    this.#cancelled = cancelled
+    this.#signals = signals
+    this.#clock = scheduler.clock
     started.port.onBatch((batch) => {
       for (const report of batch) this.#onReport(report)
     })
@@ -165,18 +181,26 @@ class ReaderThread {
     return this.#reads.size + this.#transactions.size
   }
 
+  get blockedBy(): ReadOwner | undefined {
+    const { running, runningSinceMs } = this.#signals
+    const isLong = this.#clock.wallMs() - runningSinceMs >= BLOCKED_MS
+    return isLong ? this.#reads.get(running)?.owner : undefined
+  }
+
+  hasOwner(matches: (owner: ReadOwner) => boolean): boolean {
+    return this.#hasRead(({ owner }) => matches(owner))
+  }
+
   isReading(store: PageStore): boolean {
-    for (const read of this.#reads.values()) if (read.store === store) return true
-    for (const held of this.#transactions.values()) if (held === store) return true
-    return false
+    return this.#hasRead((read) => read.store === store)
   }
 
   run(requestId: number, read: Read): void {
     this.#reads.set(requestId, read)
   }
 
-  hold(transaction: number, store: PageStore): void {
-    this.#transactions.set(transaction, store)
+  hold(transaction: number, read: Read): void {
+    this.#transactions.set(transaction, read)
   }
 
   post(command: ReaderCommand): void {
@@ -191,9 +215,9 @@ class ReaderThread {
       case 'cancel':
         return this.#cancel(command.requestId)
       default: {
-        const store = this.#transactions.get(command.transaction)
-        if (!store) return false
-        this.run(command.requestId, { store })
+        const held = this.#transactions.get(command.transaction)
+        if (!held) return false
+        this.run(command.requestId, held)
         if (command.kind !== 'step') this.#transactions.delete(command.transaction)
       }
     }
@@ -205,7 +229,7 @@ class ReaderThread {
     for (const [requestId, read] of this.#reads)
       if (read.store === store) this.#refuse(requestId, why)
     for (const [transaction, held] of this.#transactions) {
-      if (held === store) this.#endTransaction(transaction, why)
+      if (held.store === store) this.#endTransaction(transaction, why)
     }
     this.post({ kind: 'closeStore', storeId: store.address.id })
   }
@@ -221,6 +245,12 @@ class ReaderThread {
     this.#started.terminate()
   }
 
+  #hasRead(matches: (read: Read) => boolean): boolean {
+    for (const read of this.#reads.values()) if (matches(read)) return true
+    for (const held of this.#transactions.values()) if (matches(held)) return true
+    return false
+  }
+
   #cancel(requestId: number): boolean {
     const read = this.#reads.get(requestId)
     if (!read) return false
@@ -234,8 +264,7 @@ class ReaderThread {
   }
 
   #refuse(requestId: number, why: Failure): void {
-    // A running statement is interrupted by shared memory: the thread reads messages only between statements.
-    Atomics.store(this.#cancelled, requestId & (CANCELLED_SLOTS - 1), requestId | 0)
+    this.#signals.cancel(requestId)
     const onChecked = this.#reads.get(requestId)?.onChecked
     this.#reads.delete(requestId)
     if (onChecked) return onChecked(why)
@@ -270,6 +299,7 @@ class ReaderThread {
 }
 
 interface Read {
+  readonly owner: ReadOwner
   readonly store: PageStore
   /** The transaction that the request begins. */
   readonly begins?: number

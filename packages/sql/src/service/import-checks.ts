@@ -54,7 +54,7 @@ export class ImportChecks {
     copy.publish(1)
     if (!this.#threads) return finish(this.#checkHere(copy))
     this.#copies.set(requestId, copy)
-    this.#threads.check(requestId, copy, (found) =>
+    this.#threads.check(requestId, command, copy, (found) =>
       scheduler.defer(() => {
         if (this.#copies.delete(requestId)) finish(found)
       }),

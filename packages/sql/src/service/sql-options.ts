@@ -23,6 +23,10 @@ export interface SqlOptions {
     readonly slowStatementMs: number
     /** Idle time of a write transaction while another client waits. */
     readonly contendedTransactionIdleMs: number
+    /** One run of SQLite in a reader thread. */
+    readonly readerTimeLimitMs: number
+    /** See `ReaderThreadsOptions.reserve`. */
+    readonly readerThreadsReserve: number
     /** Page caches and sorting of one reader thread. */
     readonly readerMemoryBytesMax: number
   }

@@ -254,8 +254,7 @@ export class SqlService {
         return this.#withDatabase(command, ({ writer }) => writer.enqueue(command))
       case 'begin':
         return this.#withDatabase(command, (database) => {
-          const { requestId, transaction, readOnly } = command
-          if (readOnly) return this.#reads.begin(requestId, transaction, database)
+          if (command.readOnly) return this.#reads.begin(command, database)
           database.writer.enqueue(command)
         })
       case 'step':

@@ -80,6 +80,7 @@ export class SqlSupervisor {
     const { pipeline, readerThreads: threadsMax } = options
     const { memoryBytesMax, fragmentBytesMax, evictIdleMs, slowStatementMs } = options.limits
     const { contendedTransactionIdleMs, readerMemoryBytesMax } = options.limits
+    const { readerTimeLimitMs, readerThreadsReserve: reserve } = options.limits
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
       port: this.#port,
@@ -87,13 +88,15 @@ export class SqlSupervisor {
       clock,
       pipeline,
       limits: {
+        readerTimeLimitMs,
         fragmentBytesMax,
         slowStatementMs,
         evictIdleMs,
         contendedTransactionIdleMs,
         readerMemoryBytesMax,
       },
-      readerThreads: startReader && threadsMax > 0 ? { threadsMax, start: startReader } : undefined,
+      readerThreads:
+        startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       storeListener: this.#hostPort
         ? connectHostThread(this.#hostPort, engine, (database) => this.loadDatabase(database))
         : storeListener,

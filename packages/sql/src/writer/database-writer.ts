@@ -98,7 +98,7 @@ export class DatabaseWriter implements TransactionHost {
     else this.run()
   }
 
-  execute({ requestId, session = 0, stream, ...encoded }: ExecuteCommand): void {
+  execute({ requestId, session = 0, stream, principal, ...encoded }: ExecuteCommand): void {
     let writes: StatementBatch[]
     try {
       writes = decodeWrites(encoded)
@@ -109,7 +109,7 @@ export class DatabaseWriter implements TransactionHost {
         failure: toStatementFailure(error, {}),
       })
     }
-    this.enqueue({ kind: 'execute', requestId, session, writes, stream })
+    this.enqueue({ kind: 'execute', requestId, session, writes, stream, principal })
   }
 
   resumeStream(stream: number): void {

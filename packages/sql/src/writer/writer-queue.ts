@@ -42,7 +42,7 @@ const LARGE_PAUSE_MS_MAX = 2_000
 /** Stands for the large writes of all streams. */
 const LARGE_WRITES = -1
 
-/** The requests that wait for one writer. They run in order of arrival until the writer has to pause; then client streams take turns. */
+/** The requests that wait for one writer. They run in order of arrival until the writer has to pause; then principals and their streams take turns. */
 export class WriterQueue {
   readonly #scheduler: Scheduler
   readonly #onRunnable: () => void
@@ -52,6 +52,7 @@ export class WriterQueue {
   readonly #suspended = new Map<number | undefined, WriterTask[]>()
   /** Of the task that ran last. */
   #lastStream: number | undefined
+  #lastPrincipal = 0
   #wasLastLong = false
   /** Undefined unless the task that ran last was a large write, and others have waited for it. */
   #largeStartedAtMs: number | undefined
@@ -109,6 +110,7 @@ export class WriterQueue {
       session: task.session,
       writes: [write],
       stream: task.stream,
+      principal: task.principal,
     }))
     this.#tasks.splice(this.#tasks.indexOf(task, this.#head), 1, ...tasks)
   }
@@ -125,18 +127,15 @@ export class WriterQueue {
   }
 
   /**
-   * After `endTurn`, the stream that caused the pause goes behind the others. After a long task, all short ones go first: they wait
+   * After `endTurn`, the principal and the stream that caused the pause go behind the others. After a long task, all short ones go first: they wait
    * for one long task, however many clients send such. Tasks that arrive later queue behind the long ones, which cannot starve.
    */
   startTurn(): void {
     if (!this.first) this.#largeStartedAtMs = undefined
     if (!this.#isTurnOver) return
     this.#isTurnOver = false
-    const ranks: [WriterTask[], WriterTask[], WriterTask[]] = [[], [], []]
-    for (const task of this.#tasks.slice(this.#head)) {
-      if (this.#wasLastLong && !isLong(task)) ranks[0].push(task)
-      else ranks[task.stream === this.#lastStream ? 2 : 1].push(task)
-    }
+    const ranks: WriterTask[][] = [[], [], [], [], []]
+    for (const task of this.#tasks.slice(this.#head)) ranks[this.#rankOf(task)]!.push(task)
     this.#restart(ranks.flat())
     if (this.#tasks.some((task) => !isLarge(task))) this.#pauseLargeWrites()
     this.#largeStartedAtMs = undefined
@@ -167,6 +166,7 @@ export class WriterQueue {
     this.#head += count
     const last = this.#tasks[this.#head - 1]!
     this.#lastStream = last.stream
+    this.#lastPrincipal = last.principal ?? 0
     this.#wasLastLong = isLong(last)
     this.#largeStartedAtMs = isLarge(last) ? this.#scheduler.clock.nowMs() : undefined
     if (this.#head === this.#tasks.length) this.#restart([])
@@ -201,6 +201,13 @@ export class WriterQueue {
       this.resume(LARGE_WRITES)
       this.#onRunnable()
     })
+  }
+
+  #rankOf(task: WriterTask): number {
+    const mayPass = this.#wasLastLong && !isLong(task)
+    if ((task.principal ?? 0) !== this.#lastPrincipal) return mayPass ? 0 : 2
+    if (mayPass) return 1
+    return task.stream === this.#lastStream ? 4 : 3
   }
 
   #restart(tasks: WriterTask[]): void {

@@ -63,6 +63,7 @@ export async function openLeaderWithReaders(
   const readers = new Readers(clock, engines)
   const readerThreads = {
     threadsMax: THREADS_MAX,
+    reserve: 0,
     start: (setup: ReaderSetup) => readers.start(setup),
   }
   const worker = new TestWorker(engine, { ...options, clock, readerThreads })

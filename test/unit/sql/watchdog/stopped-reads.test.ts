@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { QueryRunner } from '../../../../packages/sql/src/reader/query-runner.ts'
-import { isCancelled } from '../../../../packages/sql/src/reader/reader-threads.ts'
+import { ThreadSignals } from '../../../../packages/sql/src/reader/threads/thread-signals.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 
 test.each(['instr', 'common table expressions'])(
@@ -21,8 +21,10 @@ test('a reader thread sees all cancellations, not only the last one', async () =
   const queries = Array.from({ length: 6 }, () => worker.query(SLOW_STATEMENTS['instr']!))
   for (const requestId of queries) worker.post({ kind: 'cancel', requestId })
   await worker.runPending()
-  const threads = start.mock.calls.map(([setup]) => setup.cancelled)
-  expect(queries.filter((id) => threads.some((slots) => isCancelled(slots, id)))).toEqual(queries)
+  const threads = start.mock.calls.map(([setup]) => new ThreadSignals(setup.signals))
+  expect(queries.filter((id) => threads.some((signals) => signals.isCancelled(id)))).toEqual(
+    queries,
+  )
 })
 
 test('a query that traps is not tried in the SQL worker again', async () => {

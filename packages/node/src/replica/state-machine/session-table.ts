@@ -1,6 +1,7 @@
 import {
   decodeResultList,
   SequentialIdMap,
+  Tally,
   type RequestOutcome,
   type KeepSessions,
   type SessionState,
@@ -78,6 +79,8 @@ const UNKNOWN_SESSION: RequestLookup = { kind: 'unknownSession' }
  * 6.3). The table changes only when entries are applied, and sessions expire by the log clock, so it is the same on every node.
  */
 export class SessionTable {
+  /** The number of sessions of each principal, without those of the cluster secret. */
+  readonly byOwner: Tally<number> = new Tally()
   readonly #sessions = new Map<number, Session>()
   readonly #clients = new Map<string, ClientUsage>()
   /** Sessions that have never written, oldest first. No outcome is lost when they end. */
@@ -141,6 +144,7 @@ export class SessionTable {
     const session = this.#sessions.get(id)
     if (!session) return
     for (const [number] of session.completed.entries()) this.#delete(session, number)
+    if (session.owner > 0) this.byOwner.add(session.owner, -1)
     if (--session.client.sessions === 0) this.#clients.delete(session.client.peer)
     this.#unused.delete(id)
     this.#sessions.delete(id)
@@ -233,6 +237,7 @@ export class SessionTable {
     const client = this.#clients.get(peer) ?? { peer, sessions: 0, resultBytes: 0 }
     this.#clients.set(peer, client)
     client.sessions++
+    if (owner > 0) this.byOwner.add(owner, 1)
     const completed = new SequentialIdMap<CompletedRequest | CoalescedResult>()
     const session = { id, client, owner, ttlMs, lastActiveMs, lowWatermark, completed }
     this.#sessions.set(id, session)

@@ -2,6 +2,7 @@ import {
   SequentialIdMap,
   QuorumliteError,
   splitWrites,
+  Tally,
   decodeResultList,
   type RequestOutcome,
   type RequestKey,
@@ -37,6 +38,8 @@ export class PendingWrite {
   readonly request: RequestKey
   readonly operation: WriteOperation
   readonly count: number
+  /** The name of the database whose writer runs its statements; empty for other operations. */
+  readonly database: string
   /** Approximate size in memory. */
   readonly bytes: number
   readonly waiters: Waiter[]
@@ -47,6 +50,7 @@ export class PendingWrite {
     this.request = request
     this.operation = operation
     this.count = operation.kind === 'execute' ? operation.writes.count : 1
+    this.database = operation.kind === 'execute' ? operation.writes.database : ''
     this.bytes = sizeOf(operation)
     this.waiters = waiters
   }
@@ -64,7 +68,7 @@ const IDLE_SESSIONS_MAX = 1_000
 export class PendingWrites {
   readonly #state: StateMachine
   readonly #bySession = new Map<number, SequentialIdMap<PendingWrite>>()
-  #size = 0
+  #byDatabase = new Tally<string>()
   #bytes = 0
 
   constructor(state: StateMachine) {
@@ -73,11 +77,16 @@ export class PendingWrites {
 
   /** Writes; coalesced ones count each. */
   get size(): number {
-    return this.#size
+    return this.#byDatabase.total
   }
 
   get bytes(): number {
     return this.#bytes
+  }
+
+  /** Whether fewer writes wait for the database than its share of `max`. */
+  isBelowShare(database: string, max: number): boolean {
+    return this.#byDatabase.of(database) < this.#byDatabase.shareOf(database, max)
   }
 
   add(write: PendingWrite): void {
@@ -86,7 +95,7 @@ export class PendingWrites {
     if (!writes) this.#bySession.set(session, (writes = new SequentialIdMap()))
     for (let next = sequenceNumber; next < sequenceNumber + write.count; next++)
       writes.set(next, write)
-    this.#size += write.count
+    this.#byDatabase.add(write.database, write.count)
     this.#bytes += write.bytes
   }
 
@@ -166,7 +175,7 @@ export class PendingWrites {
       for (const [, write] of numbers.entries()) writes.add(write)
     }
     this.#bySession.clear()
-    this.#size = 0
+    this.#byDatabase = new Tally()
     this.#bytes = 0
     for (const { waiters } of writes) {
       for (const { respond } of waiters) respond({ kind: 'failure', error })
@@ -200,7 +209,7 @@ export class PendingWrites {
     const { session, sequenceNumber } = request
     const writes = this.#bySession.get(session)!
     for (let next = sequenceNumber; next < sequenceNumber + count; next++) writes.delete(next)
-    this.#size -= count
+    this.#byDatabase.add(write.database, -count)
     this.#bytes -= bytes
     if (writes.size === 0 && this.#bySession.size > IDLE_SESSIONS_MAX) {
       this.#bySession.delete(session)

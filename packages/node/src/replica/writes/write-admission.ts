@@ -31,14 +31,14 @@ export class WriteAdmission {
   }
 
   /** Why this write is not accepted now; undefined if it is. */
-  capacityRefusal({ operation, bytes }: PendingWrite): QuorumliteError | undefined {
+  capacityRefusal({ operation, database, bytes }: PendingWrite): QuorumliteError | undefined {
     // A client that fills the disk or the queue must not prevent its own revocation.
     if (operation.kind === 'changeAccess') return undefined
-    return this.diskRefusal(operation.kind) ?? this.#queueRefusal(bytes)
+    return this.diskRefusal(operation.kind) ?? this.#queueRefusal(database, bytes)
   }
 
   /** Whether coalesced writes can be executed as one request. If not, each of them is admitted separately. */
-  admitsCoalesced({ request, operation, count, bytes }: PendingWrite): boolean {
+  admitsCoalesced({ request, operation, database, count, bytes }: PendingWrite): boolean {
     const { sessions, databases } = this.#state
     const last = { ...request, sequenceNumber: request.sequenceNumber + count - 1 }
     return (
@@ -46,7 +46,11 @@ export class WriteAdmission {
       databases.find(operation.writes.database) !== undefined &&
       sessions.areNew(request.session, request.sequenceNumber, count) &&
       this.#pending.areFree(request, count) &&
-      !(this.sequenceRefusal(last) ?? this.diskRefusal(operation.kind) ?? this.#queueRefusal(bytes))
+      !(
+        this.sequenceRefusal(last) ??
+        this.diskRefusal(operation.kind) ??
+        this.#queueRefusal(database, bytes)
+      )
     )
   }
 
@@ -81,12 +85,14 @@ export class WriteAdmission {
     )
   }
 
-  /** A write of any size is accepted if no other is pending. */
-  #queueRefusal(bytes: number): QuorumliteError | undefined {
+  /** A write of any size is accepted if no other is pending. Writes for a blocked database do not keep out those for others. */
+  #queueRefusal(database: string, bytes: number): QuorumliteError | undefined {
     const { size, bytes: pendingBytes } = this.#pending
     const { pendingWritesMax, pendingBytesMax } = this.#limits
     const fits = pendingBytes === 0 || pendingBytes + bytes <= pendingBytesMax
-    if (size < pendingWritesMax && fits) return undefined
+    const hasRoom =
+      size < pendingWritesMax || this.#pending.isBelowShare(database, pendingWritesMax)
+    if (hasRoom && fits) return undefined
     const message = `${size} writes of ${pendingBytes} bytes are waiting at this leader`
     return limitExceeded(
       'TOO_MANY_REQUESTS',

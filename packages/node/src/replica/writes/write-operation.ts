@@ -4,6 +4,8 @@ import type { AccessChange, EncodedWrites } from '@quorumlite/wire'
 export interface WriteOrigin {
   /** Unique on this node. */
   readonly id: number
+  /** The id of its principal. */
+  readonly principal: number
   /** The stream was closed because its client has lost a right. */
   readonly isRevoked?: boolean
   /** Calls `then` when the stream accepts more responses, or is closed. */

@@ -214,6 +214,7 @@ export class WriteService {
           count,
           statements,
           stream: operation.origin?.id,
+          principal: operation.origin?.principal,
         }))
       }
       case 'import': {
@@ -223,6 +224,7 @@ export class WriteService {
           database: id,
           file,
           stream: operation.origin?.id,
+          principal: operation.origin?.principal,
         }))
       }
       case 'commit':

@@ -1,9 +1,10 @@
 import { HANDSHAKE_TIMEOUT_MS, type Channel, type FindToken } from '@quorumlite/transport'
-import { MAC_BYTES, QuorumliteError, type TokenVerifier } from '@quorumlite/wire'
+import { MAC_BYTES, QuorumliteError, type TokenState, type TokenVerifier } from '@quorumlite/wire'
 import type { PeerNetwork } from '../../replica/raft/peer-network.ts'
 import { LINEARIZABLE } from '../../replica/reads/read-consistency.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { isExpired } from '../../replica/state-machine/access-table.ts'
+import type { PrincipalQuota } from '../quotas/principal-quota.ts'
 import type { AuditLog, LoginFailure } from './audit-log.ts'
 import { SECRET_HOLDER, type Login } from './login.ts'
 import type { Logins } from './logins.ts'
@@ -20,12 +21,20 @@ export class Authenticator {
   readonly #network: PeerNetwork
   readonly #logins: Logins
   readonly #audit: AuditLog
+  readonly #connections: PrincipalQuota
 
-  constructor(replica: Replica, network: PeerNetwork, logins: Logins, audit: AuditLog) {
+  constructor(
+    replica: Replica,
+    network: PeerNetwork,
+    logins: Logins,
+    audit: AuditLog,
+    connections: PrincipalQuota,
+  ) {
     this.#replica = replica
     this.#network = network
     this.#logins = logins
     this.#audit = audit
+    this.#connections = connections
   }
 
   /** Resolves with undefined if the stream was refused and closed. */
@@ -41,9 +50,12 @@ export class Authenticator {
         await this.#catchUp()
         result = this.#verify(id, isProven)
       }
-      if (!('reason' in result)) return result
-      failure = result
-      return undefined
+      if ('reason' in result) {
+        failure = result
+        return undefined
+      }
+      this.#count(channel, result)
+      return result
     }
     try {
       const { tokenId } = await this.#network.admit(channel, findToken)
@@ -56,10 +68,14 @@ export class Authenticator {
     }
   }
 
-  #verify(
-    id: string,
-    isProven: (verifier: TokenVerifier) => boolean,
-  ): TokenVerifier | LoginFailure {
+  /** Within the handshake, so that the client gets the error. @throws QuorumliteError TOO_MANY_REQUESTS */
+  #count(channel: Channel, token: TokenState): void {
+    const { id } = this.#replica.state.access.principal(token.principal)!
+    this.#connections.acquire(id)
+    void channel.closed.then(() => this.#connections.release(id))
+  }
+
+  #verify(id: string, isProven: (verifier: TokenVerifier) => boolean): TokenState | LoginFailure {
     const { state, clock } = this.#replica
     const token = state.access.token(id)
     const isValid = isProven(token ?? DECOY)

@@ -1,5 +1,6 @@
-import { limitExceeded, type QuorumliteError } from '@quorumlite/wire'
+import { limitExceeded, Tally, type QuorumliteError } from '@quorumlite/wire'
 import type { Replica } from '../../replica/replica.ts'
+import { PrincipalQuota } from './principal-quota.ts'
 
 /** How often refused clients cause a log entry that lets sessions expire. */
 const EXPIRY_INTERVAL_MS = 1000
@@ -7,12 +8,17 @@ const EXPIRY_INTERVAL_MS = 1000
 /** Opens sessions within their limits. Sessions whose entries are not applied yet count, too. */
 export class SessionQuota {
   readonly #replica: Replica
-  readonly #openingByPeer = new Map<string, number>()
-  #opening = 0
+  readonly #openingByPeer = new Tally<string>()
+  readonly #openingByPrincipal: PrincipalQuota
   #nextExpiryMs = -Infinity
 
   constructor(replica: Replica) {
     this.#replica = replica
+    this.#openingByPrincipal = new PrincipalQuota(
+      'sessionsPerPrincipalMax',
+      'sessions',
+      replica.limits,
+    )
   }
 
   /**
@@ -23,20 +29,25 @@ export class SessionQuota {
   async open(peer: string, owner: number, ttlMs: number): Promise<number> {
     const { state, limits, writes } = this.#replica
     // Any other node has to answer NOT_LEADER: its table may be outdated.
-    const refusal = writes.isOpen ? this.#refusal(peer) : undefined
+    const refusal = writes.isOpen
+      ? (this.#openingByPrincipal.refusal(owner, state.sessions.byOwner.of(owner)) ??
+        this.#refusal(peer))
+      : undefined
     if (refusal) {
       await this.#expireSessions()
       throw refusal
     }
-    const replacesUnused = state.sessions.count + this.#opening >= limits.sessionsMax
-    this.#addOpening(peer, 1)
+    const replacesUnused = state.sessions.count + this.#openingByPeer.total >= limits.sessionsMax
+    this.#openingByPeer.add(peer, 1)
+    this.#openingByPrincipal.add(owner, 1)
     try {
       return await writes.proposeInternal({
         kind: 'openSession',
         value: { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) },
       })
     } finally {
-      this.#addOpening(peer, -1)
+      this.#openingByPeer.add(peer, -1)
+      this.#openingByPrincipal.release(owner)
     }
   }
 
@@ -54,7 +65,7 @@ export class SessionQuota {
   #refusal(peer: string): QuorumliteError | undefined {
     const { state, limits } = this.#replica
     const { clients, count, unusedCount } = state.sessions
-    const own = (clients.get(peer)?.sessions ?? 0) + (this.#openingByPeer.get(peer) ?? 0)
+    const own = (clients.get(peer)?.sessions ?? 0) + this.#openingByPeer.of(peer)
     const hint =
       'Share one client, and close clients that are no longer needed. Their sessions expire otherwise.'
     if (own >= limits.sessionsPerClientMax) {
@@ -65,14 +76,7 @@ export class SessionQuota {
         { hint },
       )
     }
-    if (count - unusedCount + this.#opening < limits.sessionsMax) return undefined
+    if (count - unusedCount + this.#openingByPeer.total < limits.sessionsMax) return undefined
     return limitExceeded('TOO_MANY_REQUESTS', 'sessionsMax', `${count} sessions are open`, { hint })
-  }
-
-  #addOpening(peer: string, count: number): void {
-    this.#opening += count
-    const ofPeer = (this.#openingByPeer.get(peer) ?? 0) + count
-    if (ofPeer > 0) this.#openingByPeer.set(peer, ofPeer)
-    else this.#openingByPeer.delete(peer)
   }
 }

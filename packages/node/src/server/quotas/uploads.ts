@@ -87,10 +87,10 @@ export class Uploads {
   readonly #limits: NodeLimits
   readonly #uploads = new Map<number, Upload>()
 
-  constructor(nodeQuota: UploadQuota, limits: NodeLimits) {
+  constructor(shared: readonly UploadQuota[], limits: NodeLimits) {
     this.#quotas = [
       new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesMax / 2),
-      nodeQuota,
+      ...shared,
     ]
     this.#limits = limits
   }

@@ -1,0 +1,57 @@
+import { encodeStatement } from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import { DEFAULT_SQL_LIMITS } from '../../../../packages/sql/src/execution/sql-limits.ts'
+import {
+  placeRead,
+  type ReadOwner,
+  type ThreadLoad,
+} from '../../../../packages/sql/src/reader/threads/thread-placement.ts'
+import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
+import { sql } from '../support/sql-worker.ts'
+
+const A: ReadOwner = { stream: 1, database: 1 }
+const B: ReadOwner = { stream: 2, database: 1 }
+
+function thread(owners: ReadOwner[], blockedBy?: ReadOwner): ThreadLoad {
+  return { load: owners.length, blockedBy, hasOwner: (matches) => owners.some(matches) }
+}
+
+test('a client that waits behind the statement of another one gets a new thread, the other one does not', () => {
+  const blocked = thread([A, B], A)
+  expect(placeRead([blocked], B, 1, 1)).toBeUndefined()
+  expect(placeRead([blocked], A, 1, 1)).toBe(blocked)
+})
+
+test('a busy thread is preferred to a blocked one', () => {
+  const threads = [thread([A], A), thread([B, B, B])]
+  expect(placeRead(threads, { stream: 3, database: 1 }, 1, 1)).toBe(threads[1])
+})
+
+test('after half a second, a flood of short queries of a principal goes to reader threads', () => {
+  let nowMs = 0
+  const moved: unknown[] = []
+  const router = new ReadRouter(
+    { traps: 0, setTimeLimit: () => undefined } as never,
+    { limits: DEFAULT_SQL_LIMITS, scheduler: { clock: { nowMs: () => nowMs } } } as never,
+    { tryShort: () => ++nowMs > 0 } as never,
+    {
+      mayBeShort: () => true,
+      query: (_: number, { principal }: ReadOwner) => moved.push(principal),
+    } as never,
+  )
+  const query = (principal: number): void =>
+    router.query(
+      {
+        kind: 'query',
+        requestId: 1,
+        database: 1,
+        statement: encodeStatement(sql('select 1')),
+        principal,
+      },
+      {} as never,
+    )
+  for (let i = 0; i < 5000; i++) query(1)
+  expect(nowMs).toBe(500)
+  query(2)
+  expect(new Set(moved)).toEqual(new Set([1]))
+})
