@@ -191,5 +191,7 @@ export class WireWriter extends protobuf.BufferWriter {
     const grown = Buffer.allocUnsafe(this.buf.length * 2 + bytes)
     grown.set(this.buf.subarray(0, this.pos))
     this.buf = grown
+    // protobufjs caches a DataView of the buffer for packed doubles.
+    this.view = null
   }
 }
