@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { createVirtualClock } from '@quorumlite/testing'
 import {
   acceptHandshake,
@@ -5,6 +7,7 @@ import {
   initiateHandshake,
   openLibp2pTransport,
   STRANGER_LIMITS,
+  toHostPort,
   type Channel,
   type Transport,
 } from '@quorumlite/transport'
@@ -113,4 +116,29 @@ test('over TCP, a handshake frees a connection from the limits for strangers', a
   const echo = new Promise((resolve) => proven.onFrame(() => resolve('echo')))
   proven.send(Uint8Array.of(1))
   expect(await Promise.race([echo, proven.closed])).toBe('echo')
+})
+
+test('silent sockets and other protocols do not reach libp2p, or use up the limit of their address', async () => {
+  const strangerLimits = { timeoutMs: 3_600_000, perAddressMax: 1, totalMax: 2 }
+  await using node = await openLibp2pTransport({ listen: ['/ip4/127.0.0.1/tcp/0'], strangerLimits })
+  await node.handle(CLIENT_PROTOCOL, () => undefined)
+  const { host, port } = toHostPort(node.addresses[0]!)!
+  const dial = async (
+    greeting: string,
+  ): Promise<{ closed: Promise<unknown>; isOpen: () => boolean }> => {
+    const socket = connect(port, host)
+      .resume()
+      .on('error', () => undefined)
+    const closed = new Promise((resolve) => socket.on('close', resolve))
+    await once(socket, 'connect')
+    socket.write(greeting)
+    return { closed, isOpen: () => !socket.closed }
+  }
+  const [oldest, silent, http] = [await dial(''), await dial(''), await dial('GET / HTTP/1.1\r\n')]
+  await Promise.all([oldest.closed, http.closed])
+  await using client = await openLibp2pTransport()
+  await vi.waitFor(() => client.open(node.addresses[0]!, CLIENT_PROTOCOL), 60_000)
+  expect(silent.isOpen()).toBe(true)
+  await node.close()
+  await silent.closed
 })

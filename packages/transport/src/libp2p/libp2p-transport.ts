@@ -13,6 +13,7 @@ import { createLibp2pByteStream } from './libp2p-stream.ts'
 import { batchWindowUpdates, withBatchedWrites } from './libp2p-tuning.ts'
 import { noiseCrypto } from './noise-crypto.ts'
 import { paceDisconnects } from './paced-disconnects.ts'
+import { withScreening } from './socket-screening.ts'
 import { StrangerConnections } from './stranger-connections.ts'
 import {
   CONNECTION_CLOSE_TIMEOUT_MS,
@@ -86,14 +87,18 @@ function startLibp2p(
     privateKey: privateKeyFromProtobuf(identity.privateKey),
     addresses: { listen, announce },
     transports: [
-      tcp({
-        // Idle connections stay open.
-        inboundSocketInactivityTimeout: 0,
-        outboundSocketInactivityTimeout: 0,
-        maxConnections: CONNECTIONS_MAX,
-        dialOpts: socketOptions,
-        listenOpts: socketOptions,
-      }),
+      withScreening(
+        tcp({
+          // Idle connections stay open.
+          inboundSocketInactivityTimeout: 0,
+          outboundSocketInactivityTimeout: 0,
+          maxConnections: CONNECTIONS_MAX,
+          dialOpts: socketOptions,
+          listenOpts: socketOptions,
+        }),
+        strangers?.limits,
+        systemClock,
+      ),
     ],
     connectionEncrypters: [withBatchedWrites(noise({ crypto: noiseCrypto }))],
     streamMuxers: [

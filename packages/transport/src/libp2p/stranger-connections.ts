@@ -14,7 +14,7 @@ interface Stranger {
 
 /** Limits the number and the age of incoming connections on which no stream with a successful handshake is open. */
 export class StrangerConnections {
-  readonly #limits: StrangerLimits
+  readonly limits: StrangerLimits
   readonly #clock: Clock
   /** The oldest first. */
   readonly #strangers = new Set<Stranger>()
@@ -22,13 +22,13 @@ export class StrangerConnections {
   readonly #proven = new Map<string, { readonly socket: MultiaddrConnection; streams: number }>()
 
   constructor(limits: StrangerLimits, clock: Clock) {
-    this.#limits = limits
+    this.limits = limits
     this.#clock = clock
   }
 
   /** Returns false if a new connection has to be refused. */
   admit(socket: MultiaddrConnection): boolean {
-    const { timeoutMs, perAddressMax, totalMax } = this.#limits
+    const { timeoutMs, perAddressMax, totalMax } = this.limits
     const { host, port } = endpointOf(socket.remoteAddr)
     if (this.#from(host).length >= perAddressMax) return false
     const [oldest] = this.#strangers
