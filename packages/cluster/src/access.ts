@@ -71,12 +71,12 @@ export interface ClusterAccess {
    */
   createToken(principal: string, options?: CreateTokenOptions): Promise<CreatedToken>
   /**
-   * Ends a token, and the connections and transactions that use it.
+   * Ends a token, and the connections and transactions that use it. Resolves with its id.
    *
    * @param id its id, or the token itself, which is not sent
    * @throws QuorumliteError TOKEN_NOT_FOUND, INVALID_ARGUMENT
    */
-  revokeToken(id: string, options?: OperationOptions): Promise<void>
+  revokeToken(id: string, options?: OperationOptions): Promise<string>
   /** In the order of their creation. Expired ones are listed for at least a day. */
   tokens(options?: OperationOptions): Promise<readonly TokenInfo[]>
 }
@@ -122,6 +122,7 @@ export function accessOf(client: Client): ClusterAccess {
       if (typeof given !== 'string') throw invalid('the id of a token must be text')
       const id = looksLikeKey(given) ? (await loadToken(given)).id : given
       await change({ kind: 'revokeToken', value: { id } }, options)
+      return id
     },
     async tokens(options) {
       const { tokens } = await accessRequestsOf(client).listAccess(options)

@@ -18,6 +18,7 @@ export { acceptRelay, createRelayedChannel, pipeFrames, requestRelay } from './h
 export { ScramKeys, tokenIdOf } from './handshake/scram.ts'
 export { type KeySource, looksLikeKey } from './keys/generated-key.ts'
 export { isValidSuccession, signSuccession } from './keys/key-succession.ts'
+export { createPrivateFile } from './keys/private-file.ts'
 export { generateToken, loadToken } from './keys/token.ts'
 export {
   addSecret,

@@ -43,6 +43,16 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/data/databases.ts')).databasesCommand,
   },
   {
+    name: 'principals',
+    summary: 'lists principals, and grants and revokes their roles',
+    load: async () => (await import('./commands/access/principals.ts')).principalsCommand,
+  },
+  {
+    name: 'tokens',
+    summary: 'lists, creates and revokes the tokens of clients',
+    load: async () => (await import('./commands/access/tokens.ts')).tokensCommand,
+  },
+  {
     name: 'migrate',
     summary: 'applies numbered SQL files that a database does not have yet',
     load: async () => (await import('./commands/data/migrate.ts')).migrateCommand,
@@ -116,7 +126,7 @@ const HELP = `quorumlite ${PRODUCT_VERSION}: SQLite, replicated by Raft
 
 Usage: quorumlite COMMAND [options]
 
-${COMMANDS.map(({ name, summary }) => `  ${name.padEnd(10)}${summary}`).join('\n')}
+${COMMANDS.map(({ name, summary }) => `  ${name.padEnd(12)}${summary}`).join('\n')}
 
 'quorumlite COMMAND --help' explains a command. '--version' prints the version.`
 
