@@ -11,6 +11,7 @@ import { createProgressLine } from './progress.ts'
 import { formatTable, writeReport } from './report.ts'
 import type { Suite } from './suite.ts'
 import { backup } from './suites/backup.ts'
+import { access } from './suites/access.ts'
 import { bulk } from './suites/bulk.ts'
 import { checkpoint } from './suites/checkpoint.ts'
 import { compare } from './suites/compare.ts'
@@ -59,6 +60,7 @@ const SUITES: readonly Suite[] = [
   many,
   join,
   rejoin,
+  access,
   hostile,
 ]
 
