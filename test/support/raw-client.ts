@@ -62,7 +62,7 @@ export class RawClient {
     })
   }
 
-  /** Opens a stream to the node of machine `i`. `name` is the peer id of the client. */
+  /** Opens a stream to the node of machine `i`. `name` is the peer id of the client. It proves `token`, or the secret. */
   static async open(
     cluster: InlineCluster,
     i: number,

@@ -1,5 +1,6 @@
-// Holders of the secret send malformed and out-of-range messages to a cluster on which another client writes.
+// Holders of the secret or of a token send malformed and out-of-range messages to a cluster on which another client writes.
 
+import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom, type Random } from '@quorumlite/runtime'
 import { initiateHandshake, SNAPSHOT_PROTOCOL } from '@quorumlite/transport'
 import { decodeClientResponse, encodeClientRequest, encodeRaftFrame } from '@quorumlite/wire'
@@ -27,7 +28,8 @@ test.each([
   { what: 'Raft messages', share: 0.57, sendRound: sendRaftMessages },
   { what: 'log entries', share: 0.01, sendRound: sendLogEntries },
   { what: 'snapshot streams', share: 0.02, sendRound: sendSnapshotStreams },
-  { what: 'client requests', share: 0.4, sendRound: sendClientRequests },
+  { what: 'client requests', share: 0.3, sendRound: sendClientRequests },
+  { what: 'requests with a token', share: 0.1, sendRound: sendTokenRequests },
 ])(`invalid $what change nothing, seed ${SEED}`, async ({ share, sendRound }) => {
   const cluster = await InlineCluster.start({ seed: SEED })
   const client = await cluster.connect({ timeoutMs: 2_000 })
@@ -121,14 +123,28 @@ async function sendSnapshotStreams(
   for (let n = 0; n < ROUND_MESSAGES; n++) await cluster.run(send(pick(random, MACHINES)))
 }
 
-async function sendClientRequests(
+async function sendTokenRequests(
   cluster: InlineCluster,
   random: Random,
   name: string,
 ): Promise<void> {
+  const admin = await cluster.connect()
+  const { access } = clusterOf(admin)
+  await cluster.run(access.grant(name, 'admin', SCRATCH))
+  const { token } = await cluster.run(access.createToken(name))
+  await cluster.run(admin.close())
+  await sendClientRequests(cluster, random, name, token)
+}
+
+async function sendClientRequests(
+  cluster: InlineCluster,
+  random: Random,
+  name: string,
+  token?: string,
+): Promise<void> {
   const leader = await cluster.awaitLeader()
   const i = pick(random, [leader, leader, ...MACHINES])
-  const client = await RawClient.open(cluster, i, name)
+  const client = await RawClient.open(cluster, i, name, undefined, token)
   const session = i === leader ? await client.openSession() : 0
   const transaction = await client.begin(SCRATCH, i !== leader || random.next() < 0.6)
   const { timelineId } = replicaOf(cluster, i).state
