@@ -241,9 +241,11 @@ export class InlineCluster {
       resolveAddress: async (name: string) => this.network.resolve(name),
       ...(machine.keyFiles && { keyFiles: () => machine.keyFiles! }),
       readFreeBytes: () => Promise.resolve(machine.disk.freeBytes),
-      loadKey: () => {
+      loadKey: async (_: unknown, redeem?: () => Promise<readonly Uint8Array[]>) => {
+        if (redeem)
+          machine.secretFile ??= (await redeem()).map((key) => Buffer.from(key)).join('\n')
         const load = (): Promise<Uint8Array[]> => loadSecrets(machine.secretFile ?? this.key)
-        return load().then((keys) => new SecretRing(keys, load))
+        return new SecretRing(await load(), load)
       },
     }
     return async () => {

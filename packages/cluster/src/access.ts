@@ -1,5 +1,12 @@
 import { accessRequestsOf, type Client, type OperationOptions } from '@quorumlite/client'
-import { generateToken, loadToken, looksLikeKey } from '@quorumlite/transport'
+import {
+  generateToken,
+  loadToken,
+  looksLikeKey,
+  generateJoinToken,
+  loadJoinToken,
+  type ScramKeys,
+} from '@quorumlite/transport'
 import {
   ACCESS_ROLES,
   ALL_DATABASES,
@@ -9,6 +16,7 @@ import {
   type AccessChange,
   type AccessRole,
   type Grant,
+  JOIN_PRINCIPAL,
 } from '@quorumlite/wire'
 
 export interface PrincipalInfo {
@@ -23,6 +31,8 @@ export interface TokenInfo {
   readonly createdAt: Date
   /** null: never. */
   readonly expiresAt: Date | null
+  /** Of a join token: the peer id of the node that has redeemed it, and is no member yet. */
+  readonly claimedBy?: string
 }
 
 export interface CreatedToken extends Omit<TokenInfo, 'createdAt'> {
@@ -31,7 +41,7 @@ export interface CreatedToken extends Omit<TokenInfo, 'createdAt'> {
 }
 
 export interface CreateTokenOptions extends OperationOptions {
-  /** Each node compares it with its own clock. Default: never. */
+  /** Each node compares it with its own clock. Default: never; for a join token, in an hour. */
   readonly expiresAt?: Date
 }
 
@@ -71,6 +81,13 @@ export interface ClusterAccess {
    */
   createToken(principal: string, options?: CreateTokenOptions): Promise<CreatedToken>
   /**
+   * Generates a token for the option `joinToken` of one new node, which exchanges it for the cluster secret. Until that node is a
+   * member, the token is listed under the principal `(join)`, and can be revoked.
+   *
+   * @throws QuorumliteError TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an expiry in the past
+   */
+  createJoinToken(options?: CreateTokenOptions): Promise<CreatedToken>
+  /**
    * Ends a token, and the connections and transactions that use it. Resolves with its id.
    *
    * @param id its id, or the token itself, which is not sent
@@ -81,12 +98,26 @@ export interface ClusterAccess {
   tokens(options?: OperationOptions): Promise<readonly TokenInfo[]>
 }
 
+const JOIN_TOKEN_LIFETIME_MS = 3_600_000
+
 export function accessOf(client: Client): ClusterAccess {
   const change = (request: AccessChange, options?: OperationOptions): Promise<void> => {
     const { value } = request
     if ('principal' in value) checkPrincipalName(value.principal)
     if ('database' in value && value.database !== ALL_DATABASES) checkDatabaseName(value.database)
     return accessRequestsOf(client).changeAccess(request, options)
+  }
+  const register = async (
+    principal: string,
+    token: string,
+    { expiresAt, ...options }: CreateTokenOptions,
+  ): Promise<CreatedToken> => {
+    const expiresAtMs = expiresAt === undefined ? 0 : toMs(expiresAt)
+    const { id, verifier } = await keysOf(token)
+    const value = { id, principal, createdAtMs: 0, expiresAtMs, ...verifier }
+    await accessRequestsOf(client).changeAccess({ kind: 'createToken', value }, options)
+    const created = { id, principal, expiresAt: expiresAt ?? null, token }
+    return Object.defineProperty(created, 'token', { enumerable: false })
   }
   return {
     async grant(principal, role, database, options) {
@@ -104,36 +135,35 @@ export function accessOf(client: Client): ClusterAccess {
       const { principals } = await accessRequestsOf(client).listAccess(options)
       return principals.map(({ name, grants }) => ({ name, grants }))
     },
-    async createToken(principal, { expiresAt, ...options } = {}) {
-      const expiresAtMs = expiresAt === undefined ? 0 : toMs(expiresAt)
-      const token = generateToken()
-      const { id, verifier } = await loadToken(token)
-      await change(
-        { kind: 'createToken', value: { id, principal, createdAtMs: 0, expiresAtMs, ...verifier } },
-        options,
-      )
-      return Object.defineProperty(
-        { id, principal, expiresAt: expiresAt ?? null, token },
-        'token',
-        { enumerable: false },
-      )
+    async createToken(principal, options = {}) {
+      checkPrincipalName(principal)
+      return register(principal, generateToken(), options)
+    },
+    async createJoinToken(options = {}) {
+      const { expiresAt = new Date(Date.now() + JOIN_TOKEN_LIFETIME_MS) } = options
+      return register(JOIN_PRINCIPAL, generateJoinToken(), { ...options, expiresAt })
     },
     async revokeToken(given, options) {
       if (typeof given !== 'string') throw invalid('the id of a token must be text')
-      const id = looksLikeKey(given) ? (await loadToken(given)).id : given
+      const id = looksLikeKey(given) ? (await keysOf(given)).id : given
       await change({ kind: 'revokeToken', value: { id } }, options)
       return id
     },
     async tokens(options) {
       const { tokens } = await accessRequestsOf(client).listAccess(options)
-      return tokens.map(({ id, principal, createdAtMs, expiresAtMs }) => ({
+      return tokens.map(({ id, principal, createdAtMs, expiresAtMs, claimedBy }) => ({
         id,
         principal,
         createdAt: new Date(createdAtMs),
         expiresAt: expiresAtMs > 0 ? new Date(expiresAtMs) : null,
+        ...(claimedBy && { claimedBy }),
       }))
     },
   }
+}
+
+function keysOf(token: string): Promise<ScramKeys> {
+  return loadJoinToken(token).catch(() => loadToken(token))
 }
 
 function toMs(expiresAt: Date): number {

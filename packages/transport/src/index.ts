@@ -19,7 +19,7 @@ export { ScramKeys, tokenIdOf } from './handshake/scram.ts'
 export { type KeySource, looksLikeKey } from './keys/generated-key.ts'
 export { isValidSuccession, signSuccession } from './keys/key-succession.ts'
 export { createPrivateFile } from './keys/private-file.ts'
-export { generateToken, loadToken } from './keys/token.ts'
+export { generateJoinToken, generateToken, loadJoinToken, loadToken } from './keys/token.ts'
 export {
   addSecret,
   createSecretFile,
@@ -28,6 +28,7 @@ export {
   loadSecret,
   loadSecrets,
   retireSecret,
+  storeSecrets,
 } from './keys/secret.ts'
 export { openSecretRing, SecretRing } from './keys/secret-ring.ts'
 export type { Identity } from './libp2p/identity.ts'
@@ -41,6 +42,7 @@ export {
   CLIENT_PROTOCOL,
   type Dialer,
   DISCOVERY_PROTOCOL,
+  JOIN_PROTOCOL,
   NODE_KEYS_PROTOCOL,
   type OpenOptions,
   RAFT_PROTOCOL,

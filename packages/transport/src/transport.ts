@@ -6,6 +6,7 @@ export const RAFT_PROTOCOL = '/quorumlite/raft/1'
 export const RELAY_PROTOCOL = '/quorumlite/relay/1'
 export const CLIENT_PROTOCOL = '/quorumlite/client/1'
 export const DISCOVERY_PROTOCOL = '/quorumlite/discovery/1'
+export const JOIN_PROTOCOL = '/quorumlite/join/1'
 export const NODE_KEYS_PROTOCOL = '/quorumlite/node-keys/1'
 export const SNAPSHOT_PROTOCOL = '/quorumlite/snapshot/2'
 

@@ -27,7 +27,12 @@ export {
   MAC_BYTES,
   NONCE_BYTES,
 } from './codecs/handshake-codec.ts'
-export { decodeKeyHistory, encodeKeyHistory } from './codecs/keys-codec.ts'
+export {
+  decodeJoinGrant,
+  decodeKeyHistory,
+  encodeJoinGrant,
+  encodeKeyHistory,
+} from './codecs/keys-codec.ts'
 export {
   decodeRaftFrame,
   encodeRaftFrame,

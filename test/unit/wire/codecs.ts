@@ -39,9 +39,15 @@ const keyHistory: Arbitrary<wire.KeyHistory> = fc.record({
   successions: fc.array(succession, { maxLength: 5 }),
 })
 
+const joinGrant: Arbitrary<wire.JoinGrant> = fc.oneof(
+  fc.record({ secrets: fc.array(arbitrary.bytes, { maxLength: 4 }) }),
+  fc.record({ failure: arbitrary.failure }),
+)
+
 export const CODECS: readonly Codec[] = [
   codec('RaftFrame', arbitrary.raftFrame, wire.encodeRaftFrame, wire.decodeRaftFrame),
   codec('EntryPayload', arbitrary.entryPayload, wire.encodeEntryPayload, wire.decodeEntryPayload),
+  codec('JoinGrant', joinGrant, wire.encodeJoinGrant, wire.decodeJoinGrant),
   codec('KeyHistory', keyHistory, wire.encodeKeyHistory, wire.decodeKeyHistory),
   codec('MemberChange', memberChange, wire.encodeMemberChange, wire.decodeMemberChange),
   codec('NodeDescription', nodeDescription, wire.encodeNodeDescription, wire.decodeNodeDescription),

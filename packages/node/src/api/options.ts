@@ -1,3 +1,4 @@
+import type { KeySource } from '@quorumlite/transport'
 import type { FixedRole } from '@quorumlite/wire'
 import {
   invalidOption,
@@ -48,6 +49,11 @@ export interface NodeOptions extends AddressOptions {
    * by white space. Default: `cluster.secret` in the data directory, created at bootstrap.
    */
   readonly secret?: Uint8Array | string | { readonly file: string }
+  /**
+   * For a new node without the secret: a token from `quorumlite join-token`, or its file. The node exchanges it for the secret at one
+   * of `peers`, and writes the file of `secret`. Ignored when the node has a secret.
+   */
+  readonly joinToken?: KeySource
   /** The node replaces its key when it starts with a higher number than before. It keeps its id, data and vote. Default: 1. */
   readonly keyGeneration?: number
   /** `inline` runs everything in the calling thread, for tests. */
@@ -90,6 +96,7 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly failureDomain: string
   readonly name: string
   readonly secret: Uint8Array | string | { readonly file: string } | undefined
+  readonly joinToken: KeySource | undefined
   readonly keyGeneration: number
   readonly readerThreads: number
   readonly timing: RaftTiming
@@ -121,6 +128,9 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
   if (!Number.isInteger(readerThreads) || readerThreads < 0 || readerThreads > READER_THREADS_MAX) {
     throw invalidOption('readerThreads', `must be an integer from 0 to ${READER_THREADS_MAX}`)
   }
+  if (options.joinToken !== undefined && !options.peers?.length) {
+    throw invalidOption('joinToken', 'needs the address of a member in peers')
+  }
   const { keyGeneration = FIRST_KEY_GENERATION } = options
   if (!Number.isSafeInteger(keyGeneration) || keyGeneration < FIRST_KEY_GENERATION) {
     throw invalidOption('keyGeneration', 'must be a positive integer')
@@ -131,6 +141,7 @@ export function resolveNodeOptions(options: NodeOptions, hostname: string): Reso
     ...resolvePlacement(options),
     name: options.name ?? hostname,
     secret: options.secret,
+    joinToken: options.joinToken,
     keyGeneration,
     readerThreads,
     timing,

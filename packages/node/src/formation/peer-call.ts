@@ -6,6 +6,7 @@ import {
   type HandshakeSide,
   type Transport,
   type SecretRing,
+  type ScramKeys,
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { receiveFrame } from '../replica/raft/peer-request.ts'
@@ -16,6 +17,11 @@ export interface Caller {
   readonly random: Random
   /** The cluster secret. */
   readonly key: SecretRing
+}
+
+/** A node that has a join token, and no secret yet. */
+export interface JoiningCaller extends Omit<Caller, 'key'> {
+  readonly token: ScramKeys
 }
 
 export interface PeerCall {
@@ -33,14 +39,18 @@ export interface CallFailure {
 /** The side of a handshake that nodes of every cluster accept, if they have the same secret. */
 export const ANONYMOUS: HandshakeSide = { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' }
 
-/** Opens a stream, proves the cluster secret, and returns the first frame of the other node. */
+/** Opens a stream, proves the cluster secret or a join token, and returns the first frame of the other node. */
 export async function callPeer(
-  { transport, clock, random, key }: Caller,
+  caller: Caller | JoiningCaller,
   { address, protocol, side, request }: PeerCall,
 ): Promise<Uint8Array> {
+  const { transport, clock, random } = caller
   const channel = await transport.open(address, protocol, { anyPeer: true })
   try {
-    const credential = { role: 'member', key }
+    const credential =
+      'token' in caller
+        ? { role: 'joining', token: caller.token }
+        : { role: 'member', key: caller.key }
     const localPeer = transport.peerId
     await initiateHandshake(channel, { localPeer, side, credential, clock, random })
     if (request) channel.send(request)

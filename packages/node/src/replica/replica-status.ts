@@ -43,7 +43,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
   return {
     nodeId: id,
     peerId: network.peerId,
-    secretFingerprints: network.secretFingerprints,
+    secretFingerprints: network.secrets.fingerprints,
     clusterId: state.clusterId,
     timelineId: state.timelineId,
     role,

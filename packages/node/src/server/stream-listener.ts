@@ -4,6 +4,7 @@ import {
   SNAPSHOT_PROTOCOL,
   type Channel,
   type Transport,
+  JOIN_PROTOCOL,
 } from '@quorumlite/transport'
 import { failureToError } from '@quorumlite/wire'
 import { RequestMetrics } from '../monitoring/request-metrics.ts'
@@ -11,6 +12,7 @@ import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import { Authenticator } from './access/authenticator.ts'
+import { answerJoinToken } from './access/join-tokens.ts'
 import type { Login } from './access/login.ts'
 import type { Logins } from './access/logins.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -65,7 +67,7 @@ export class StreamListener {
   }
 
   async listen(): Promise<void> {
-    const { transport, network, replica } = this.#options
+    const { transport, network, replica, audit } = this.#options
     const acceptClient = (channel: Channel): void => void this.serve(channel, false)
     const relay = new ClientRelay(replica, network, this.quotas.relayedStreams, acceptClient)
     await transport.handle(CLIENT_PROTOCOL, acceptClient)
@@ -73,6 +75,11 @@ export class StreamListener {
       RELAY_PROTOCOL,
       (channel) => void this.#admit(channel, (login) => relay.accept(channel, login)),
     )
+    await transport.handle(JOIN_PROTOCOL, (channel) => {
+      const answer = (login: Login): void =>
+        void answerJoinToken(channel, login, replica, network.secrets, audit)
+      void this.#admit(channel, answer)
+    })
     await transport.handle(SNAPSHOT_PROTOCOL, (channel) =>
       this.#admitMember(channel, () => replica.snapshots.accept(channel)),
     )

@@ -7,6 +7,7 @@ import {
   openSecretRing,
   type SecretRing,
   loadOrCreateIdentity,
+  storeSecrets,
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { SECRET_FILE, type ResolvedNodeOptions } from '../api/options.ts'
@@ -51,27 +52,27 @@ export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {
   }
 }
 
-/** Loads the cluster secret from the options or from its file. The first node of a cluster creates it. */
-export async function loadClusterSecret(options: ResolvedNodeOptions): Promise<SecretRing> {
-  const { secret, dataDir, bootstrap } = options
-  if (secret !== undefined) {
-    if (typeof secret === 'object' && 'file' in secret && bootstrap && !existsSync(secret.file)) {
-      await createSecretFile(secret.file)
-    }
-    return openSecretRing(secret)
-  }
-  const file = joinPath(dataDir, SECRET_FILE)
-  if (!existsSync(file)) {
-    if (!bootstrap) {
+export type RedeemJoinToken = () => Promise<readonly Uint8Array[]>
+
+/** Loads the cluster secret from the options or from its file. The first node of a cluster, or one with a join token, creates the file. */
+export async function loadClusterSecret(
+  { secret, dataDir, bootstrap }: ResolvedNodeOptions,
+  redeem?: RedeemJoinToken,
+): Promise<SecretRing> {
+  const source = secret ?? { file: joinPath(dataDir, SECRET_FILE) }
+  if (typeof source === 'object' && 'file' in source && !existsSync(source.file)) {
+    const { file } = source
+    if (bootstrap) await createSecretFile(file)
+    else if (redeem) await storeSecrets(file, await redeem())
+    else if (secret === undefined) {
       throw new QuorumliteError(
         'INVALID_ARGUMENT',
         `the cluster secret is not given, and there is no ${file}`,
         {
-          hint: 'Copy the secret of another node. For a new cluster, create it with `quorumlite secret FILE`.',
+          hint: 'Give a join token, or copy the secret of another node. For a new cluster, create it with `quorumlite secret FILE`.',
         },
       )
     }
-    await createSecretFile(file)
   }
-  return openSecretRing({ file })
+  return openSecretRing(source)
 }

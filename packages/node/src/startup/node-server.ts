@@ -7,7 +7,7 @@ import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
-import { rotateNodeKey, storedClusterVersion } from '../keys/key-rotation.ts'
+import { storedClusterVersion } from '../keys/key-rotation.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
 import { MetricRegistry } from '../monitoring/metrics.ts'
@@ -26,6 +26,7 @@ import {
   toHandshakeSide,
   withRecordedPort,
 } from './node-identity.ts'
+import { prepareKeys } from './node-keys.ts'
 import { systemPlatform, type Platform, type PlatformResources } from './platform.ts'
 
 export interface NodeServerEvents {
@@ -75,12 +76,7 @@ export class NodeServer implements AsyncDisposable {
     try {
       await adoptTimeline(storage)
       assertCanStart(options, storage)
-      const key = await platform.loadKey(options)
-      const keyFiles = platform.keyFiles?.(options)
-      if (keyFiles)
-        await rotateNodeKey(storage, keyFiles, options.keyGeneration, (event) =>
-          events.onEvent?.(event),
-        )
+      const key = await prepareKeys(options, platform, storage, events)
       const listen = withRecordedPort(options.listen, storage)
       transport = await platform.openTransport({ ...options, listen }).catch((cause: unknown) => {
         if (listen.join() === options.listen.join()) throw cause

@@ -24,7 +24,13 @@ import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
-import { KEY_FILE, loadClusterSecret, openNodeStorage, nodeKeyFiles } from './data-directory.ts'
+import {
+  KEY_FILE,
+  loadClusterSecret,
+  openNodeStorage,
+  nodeKeyFiles,
+  type RedeemJoinToken,
+} from './data-directory.ts'
 
 /** Clock, disk and network of a node. Simulations provide their own. */
 export interface Platform {
@@ -39,8 +45,8 @@ export interface Platform {
   /** Absent if the transport has no key. */
   readonly keyFiles?: (options: ResolvedNodeOptions) => NodeKeyFiles
   readonly resolveAddress: ResolveAddress
-  /** Loads the cluster secret. */
-  readonly loadKey: (options: ResolvedNodeOptions) => Promise<SecretRing>
+  /** Loads the cluster secrets. If there are none, stores those of `redeem`. */
+  readonly loadKey: (options: ResolvedNodeOptions, redeem?: RedeemJoinToken) => Promise<SecretRing>
   /** Free bytes on the disk of the data directory. Absent: disk space is not monitored. */
   readonly readFreeBytes?: (options: ResolvedNodeOptions) => Promise<number | undefined>
   readonly readProcessMemory?: () => ProcessMemory

@@ -26,12 +26,19 @@ export function generateSecret(random: Random = systemRandom): string {
  */
 export async function createSecretFile(file: string): Promise<string> {
   const secret = generateSecret()
-  if (!(await createPrivateFile(file, Buffer.from(`${secret}\n`)))) {
+  await storeSecrets(file, [Buffer.from(secret)])
+  return secret
+}
+
+/** As `createSecretFile`, for existing secrets. Invalid ones are refused before the file is created. */
+export async function storeSecrets(file: string, keys: readonly Uint8Array[]): Promise<void> {
+  const content = joinSecrets(keys)
+  await loadSecrets(content)
+  if (!(await createPrivateFile(file, content))) {
     throw new QuorumliteError('INVALID_ARGUMENT', `${file} exists already`, {
       hint: 'Remove it first if no node uses it any more.',
     })
   }
-  return secret
 }
 
 /**

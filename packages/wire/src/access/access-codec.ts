@@ -70,6 +70,7 @@ const CHANGES: {
   }),
   removePrincipal: (value) => ({ principal: readText(value.principal) }),
   createToken: readTokenState,
+  claimToken: (value) => ({ id: readText(value.id), peer: readText(value.peer) }),
   revokeToken: (value) => ({ id: readText(value.id) }),
 }
 
@@ -85,6 +86,7 @@ function readTokenDescription(token: pb.TokenState.$Properties): TokenDescriptio
     principal: readText(token.principal),
     createdAtMs: readNumber(token.createdAtMs),
     expiresAtMs: readNumber(token.expiresAtMs),
+    ...(token.claimedBy && { claimedBy: token.claimedBy }),
   }
 }
 

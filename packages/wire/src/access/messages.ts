@@ -10,6 +10,9 @@ export type AccessRole = (typeof ACCESS_ROLES)[number]
 /** In a grant: all databases, also future ones. No database can have this name. */
 export const ALL_DATABASES = '*'
 
+/** The principal of join tokens. It has no grants, and no other principal can have this name. */
+export const JOIN_PRINCIPAL = '(join)'
+
 export interface Grant {
   /** A name, or `*` for all databases. */
   readonly database: string
@@ -31,6 +34,8 @@ export interface TokenDescription {
   readonly createdAtMs: number
   /** 0: never. */
   readonly expiresAtMs: number
+  /** Of a join token: the peer id of the node that has redeemed it. */
+  readonly claimedBy?: string
 }
 
 export interface TokenState extends TokenDescription, TokenVerifier {}
@@ -46,6 +51,8 @@ export interface AccessChanges {
   /** The leader sets `id` and `createdAtMs`, and ignores those of a request. */
   readonly createToken: TokenState
   readonly revokeToken: { readonly id: string }
+  /** Binds a join token to a node, unless it is bound. Only in the log: clients cannot request it. */
+  readonly claimToken: { readonly id: string; readonly peer: string }
 }
 
 export interface AccessList {

@@ -1,5 +1,10 @@
 // Rotated node keys, and tokens for joining nodes.
 
+import type { Failure } from '../failure.ts'
+
+/** The answer to a node that has proven a join token. */
+export type JoinGrant = { readonly secrets: readonly Uint8Array[] } | { readonly failure: Failure }
+
 export interface KeyHistory {
   readonly nodeId: number
   /** The oldest first; at most `KEY_SUCCESSIONS_MAX`. */

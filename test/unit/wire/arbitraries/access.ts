@@ -3,12 +3,19 @@ import {
   type AccessChange,
   type AccessChanges,
   type AccessList,
+  JOIN_PRINCIPAL,
 } from '@quorumlite/wire'
 import fc, { type Arbitrary } from 'fast-check'
 import { bytesOf, list, natural, oneOf, text } from './fields.ts'
 
 const grant = { database: text, role: fc.constantFrom(...ACCESS_ROLES) }
-const description = { id: text, principal: text, createdAtMs: natural, expiresAtMs: natural }
+const description = {
+  id: text,
+  principal: fc.oneof(text, fc.constant(JOIN_PRINCIPAL)),
+  claimedBy: fc.string({ minLength: 1 }),
+  createdAtMs: natural,
+  expiresAtMs: natural,
+}
 
 export const principalState = fc.record({ id: natural, name: text, grants: list(fc.record(grant)) })
 export const tokenState = fc.record({
@@ -22,6 +29,7 @@ export const accessChange: Arbitrary<AccessChange> = oneOf<AccessChanges>({
   grant: fc.record({ ...grant, principal: text }),
   revokeGrant: fc.record({ principal: text, database: text }),
   removePrincipal: fc.record({ principal: text }),
+  claimToken: fc.record({ id: text, peer: text }),
   createToken: tokenState,
   revokeToken: fc.record({ id: text }),
 })

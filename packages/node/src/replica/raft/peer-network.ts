@@ -52,8 +52,8 @@ export class PeerNetwork {
     return this.#options.transport.peerId
   }
 
-  get secretFingerprints(): readonly string[] {
-    return this.#options.key.fingerprints
+  get secrets(): SecretRing {
+    return this.#options.key
   }
 
   /** Accepts connections of other members from now on, and dials those that `setMembers` has named. */

@@ -9,6 +9,7 @@ import {
   type AccessRole,
   type ReplicatedState,
   type TokenState,
+  JOIN_PRINCIPAL,
 } from '@quorumlite/wire'
 import type { DatabaseCatalog } from './database-catalog.ts'
 
@@ -52,6 +53,12 @@ export class AccessTable {
   ): QuorumliteError | undefined {
     this.#revision = {}
     if (kind === 'grant') return this.#grant(value, index, databases)
+    if (kind === 'createToken' && isJoinToken(value)) return this.#addToken(value)
+    if (kind === 'claimToken') {
+      const token = this.#tokens.get(value.id)
+      if (token && !token.claimedBy) this.#tokens.set(token.id, { ...token, claimedBy: value.peer })
+      return undefined
+    }
     if (kind === 'revokeToken') {
       if (this.#tokens.delete(value.id)) return undefined
       return new QuorumliteError('TOKEN_NOT_FOUND', `there is no token ${value.id}`)
@@ -85,16 +92,22 @@ export class AccessTable {
     for (const principal of this.#principals.values()) this.#deleteGrant(principal, database)
   }
 
+  /** Deletes the join token of a new member. It could otherwise fetch later secrets, also after its removal. */
+  onJoined(peerId: string): void {
+    this.#deleteTokens(({ claimedBy }) => claimedBy === peerId)
+  }
+
   /** Without the verifiers. */
   list(): AccessList {
     const { principals, tokens } = this.encode()
     return {
       principals,
-      tokens: tokens.map(({ id, principal, createdAtMs, expiresAtMs }) => ({
+      tokens: tokens.map(({ id, principal, createdAtMs, expiresAtMs, claimedBy }) => ({
         id,
         principal,
         createdAtMs,
         expiresAtMs,
+        ...(claimedBy && { claimedBy }),
       })),
     }
   }
@@ -180,4 +193,8 @@ const EXPIRED_RETENTION_MS = 24 * 3_600_000
 
 export function isExpired({ expiresAtMs }: TokenState, wallMs: number): boolean {
   return expiresAtMs > 0 && expiresAtMs <= wallMs
+}
+
+export function isJoinToken({ principal }: TokenState): boolean {
+  return principal === JOIN_PRINCIPAL
 }

@@ -352,7 +352,9 @@ export class StateMachine {
     if (!change) throw unknownConfChange(entry)
     this.confState = applyConfChange(change)
     if (change.context.length > 0) {
-      this.members.apply(decodeMemberChange(change.context), entry.index)
+      const context = decodeMemberChange(change.context)
+      this.members.apply(context, entry.index)
+      this.access.onJoined(context.member.peerId)
     }
     for (const single of change.changes) {
       if (single.type === ConfChangeType.remove) this.members.remove(single.nodeId)

@@ -6,7 +6,7 @@ import {
   QuorumliteError,
   type AccessChange,
 } from '@quorumlite/wire'
-import { isExpired } from '../../replica/state-machine/access-table.ts'
+import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
 
 /** The end of the range of a `Date`. */
 const TIME_MS_MAX = 8.64e15
@@ -18,11 +18,14 @@ export function checkedAccessChange(change: AccessChange, wallMs: number): Acces
     if (/^[0-9a-f]{16}$/.test(value.id)) return change
     throw invalid('the id of a token has 16 hex digits')
   }
-  checkPrincipalName(value.principal)
+  if (kind === 'claimToken') throw invalid('only a node that proves a join token can claim it')
+  if (kind !== 'createToken' || !isJoinToken(value)) checkPrincipalName(value.principal)
+  else if (value.expiresAtMs === 0) throw invalid('a join token needs an expiry')
   if (looksLikeKey(value.principal))
     throw invalid('a token or secret was given instead of the name of a principal')
   if ('database' in value && value.database !== ALL_DATABASES) checkDatabaseName(value.database)
   if (kind !== 'createToken') return change
+  if (value.claimedBy) throw invalid('a new token cannot be claimed already')
   if (value.expiresAtMs > TIME_MS_MAX) throw invalid('the expiry is not a valid time')
   if (isExpired(value, wallMs))
     throw invalid('the expiry is in the past, by the clock of the leader')

@@ -15,6 +15,7 @@ const LOGIN_FAILURES = [
   'unknown_token',
   'wrong_proof',
   'expired_token',
+  'used_token',
   'incomplete',
 ] as const
 

@@ -1,12 +1,17 @@
-import { HANDSHAKE_TIMEOUT_MS, type Channel, type FindToken } from '@quorumlite/transport'
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  type Channel,
+  type FindToken,
+  JOIN_PROTOCOL,
+} from '@quorumlite/transport'
 import { MAC_BYTES, QuorumliteError, type TokenState, type TokenVerifier } from '@quorumlite/wire'
 import type { PeerNetwork } from '../../replica/raft/peer-network.ts'
 import { LINEARIZABLE } from '../../replica/reads/read-consistency.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { isExpired } from '../../replica/state-machine/access-table.ts'
+import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
 import type { PrincipalQuota } from '../quotas/principal-quota.ts'
 import type { AuditLog, LoginFailure } from './audit-log.ts'
-import { SECRET_HOLDER, type Login } from './login.ts'
+import { SECRET_HOLDER, type Login, JOINING_NODE } from './login.ts'
 import type { Logins } from './logins.ts'
 
 /** Checked in place of an unknown token, so that the refusal takes the same time. */
@@ -15,7 +20,7 @@ const DECOY: TokenVerifier = {
   serverKey: new Uint8Array(MAC_BYTES),
 }
 
-/** Runs the handshake of client and relay streams, the only ones that accept the tokens of clients. */
+/** Runs the handshake of streams that accept tokens: client and relay streams those of clients, join streams only join tokens. */
 export class Authenticator {
   readonly #replica: Replica
   readonly #network: PeerNetwork
@@ -44,11 +49,11 @@ export class Authenticator {
     const findToken: FindToken = async (id, isProven) => {
       // A spare does not learn of revocations.
       if (this.#replica.spare.isActive) throw cannotVerify()
-      let result = this.#verify(id, isProven)
+      let result = this.#verify(channel, id, isProven)
       // The token may be newer than the state of this node. All refusals wait, so that they cannot be told apart.
       if ('reason' in result) {
         await this.#catchUp()
-        result = this.#verify(id, isProven)
+        result = this.#verify(channel, id, isProven)
       }
       if ('reason' in result) {
         failure = result
@@ -60,6 +65,8 @@ export class Authenticator {
     try {
       const { tokenId } = await this.#network.admit(channel, findToken)
       if (tokenId === undefined) return { peer, principal: SECRET_HOLDER, isRevoked: false }
+      if (channel.protocol === JOIN_PROTOCOL)
+        return { peer, tokenId, principal: JOINING_NODE, isRevoked: false }
       return this.#logins.open(channel, tokenId, this.#replica.state.access)
     } catch (error) {
       const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'
@@ -70,17 +77,26 @@ export class Authenticator {
 
   /** Within the handshake, so that the client gets the error. @throws QuorumliteError TOO_MANY_REQUESTS */
   #count(channel: Channel, token: TokenState): void {
-    const { id } = this.#replica.state.access.principal(token.principal)!
+    const { id } = isJoinToken(token)
+      ? JOINING_NODE
+      : this.#replica.state.access.principal(token.principal)!
     this.#connections.acquire(id)
     void channel.closed.then(() => this.#connections.release(id))
   }
 
-  #verify(id: string, isProven: (verifier: TokenVerifier) => boolean): TokenState | LoginFailure {
+  #verify(
+    { protocol, remotePeer }: Channel,
+    id: string,
+    isProven: (verifier: TokenVerifier) => boolean,
+  ): TokenState | LoginFailure {
     const { state, clock } = this.#replica
     const token = state.access.token(id)
     const isValid = isProven(token ?? DECOY)
-    if (!token) return { reason: 'unknown_token', tokenId: id }
+    if (!token || isJoinToken(token) !== (protocol === JOIN_PROTOCOL))
+      return { reason: 'unknown_token', tokenId: id }
     if (!isValid) return { reason: 'wrong_proof', tokenId: id }
+    if (token.claimedBy && token.claimedBy !== remotePeer)
+      return { reason: 'used_token', tokenId: id, principal: token.principal }
     if (!isExpired(token, clock.wallMs())) return token
     return { reason: 'expired_token', tokenId: id, principal: token.principal }
   }

@@ -1,4 +1,4 @@
-import { ACCESS_ROLES, ALL_DATABASES, type AccessRole } from '@quorumlite/wire'
+import { ACCESS_ROLES, ALL_DATABASES, type AccessRole, JOIN_PRINCIPAL } from '@quorumlite/wire'
 import type { Principal } from '../../replica/state-machine/access-table.ts'
 
 /** Who is at the other end of a stream. `Logins` keeps it up to date. */
@@ -18,6 +18,9 @@ export const SECRET_HOLDER: Principal = {
   name: '(secret)',
   grants: new Map([[ALL_DATABASES, 'admin']]),
 }
+
+/** Stands for the holders of join tokens, which open no client stream. */
+export const JOINING_NODE: Principal = { id: -1, name: JOIN_PRINCIPAL, grants: new Map() }
 
 /** Whether the principal has at least this role for a database, or with `ALL_DATABASES` for all of them. */
 export function hasRole({ grants }: Principal, role: AccessRole, database: string): boolean {

@@ -25,6 +25,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       --fixed-role ROLE    a new node stays a standby or a spare (default: the policy decides); --role learner means standby
   -n, --name NAME          shown in status (default: the host's name)
   -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
+      --join-token FILE    for a new node without the secret: a token of 'quorumlite join-token' (default: $QUORUMLITE_JOIN_TOKEN)
       --key-generation N   the node replaces its key when N is higher than at its earlier starts (default: 1)
       --checkpoint-mib N   log size that starts a checkpoint (default: 16); a restart replays about that much at most
       --memory-mib N       memory for all databases (default: 4096); they can grow to 7/8 of it. Must be the same on all nodes
@@ -50,6 +51,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     'failure-domain': { type: 'string' },
     name: { type: 'string', short: 'n' },
     secret: { type: 'string', short: 's' },
+    'join-token': { type: 'string' },
     'key-generation': { type: 'string' },
     'checkpoint-mib': { type: 'string' },
     'evict-idle-seconds': { type: 'string' },
@@ -68,6 +70,9 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     if (dataDir === undefined) throw usage('--data DIR is missing', 'start')
     const listen = texts(options, 'listen')
     const secret = text(options, 'secret')
+    const tokenFile = text(options, 'join-token')
+    const joinToken =
+      tokenFile === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file: tokenFile }
     const name = text(options, 'name')
     const health = text(options, 'health')
     await using node = await openNode({
@@ -81,6 +86,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       ...(listen.length > 0 && { listen }),
       ...(secret !== undefined && { secret: { file: secret } }),
       ...(name !== undefined && { name }),
+      ...(joinToken && { joinToken }),
       keyGeneration: count(options, 'key-generation', 1, 'start'),
       limits: toLimits(options),
       onProgress: ({ pages, pagesTotal }) =>
