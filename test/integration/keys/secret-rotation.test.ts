@@ -62,6 +62,27 @@ test('a retired secret opens no stream, and its streams end; those of the new on
   await expect(cluster.connect({ secret: old })).rejects.toMatchObject(REFUSED)
 })
 
+test('a client moves to the new secret by itself, so that no transaction is lost', async () => {
+  const client = await cluster.connect({ secret: both })
+  await replicate(cluster, client)
+  await install(both, 0, 1, 2)
+  let isRetired = false
+  const transact = async (): Promise<void> => {
+    for (;;) {
+      await client.transaction(async (transaction) => {
+        await new Promise<void>((resolve) => cluster.clock.setTimer(900, resolve))
+        await transaction.execute('insert into probe values (1)')
+      })
+      if (isRetired) return
+    }
+  }
+  const failure = transact().catch((error: unknown) => error)
+  await cluster.clock.advance(35_000)
+  await install(fresh, 0, 1, 2)
+  isRetired = true
+  expect(await cluster.run(failure)).toBeUndefined()
+})
+
 test.each(['running', 'down'])(
   'a member that was %s and has only the retired secret gets nothing until it has the new one',
   async (was) => {

@@ -10,6 +10,7 @@ import {
   requestRelay,
   type Dialer,
   withoutPeer,
+  SecretRing,
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -40,6 +41,8 @@ export class ConnectionPool {
   readonly #connections = new Map<number, NodeConnection>()
   /** Used while there is no direct connection. Kept beside one, because transactions may be open on them. */
   readonly #relayed = new Map<number, NodeConnection>()
+  /** All open connections, also those that `renew` has replaced. */
+  readonly #channels = new Map<NodeConnection, Channel>()
   readonly #dialing = new Map<string, Promise<NodeConnection>>()
   readonly #silenceListeners: ((connection: NodeConnection) => void)[] = []
   readonly #closing = new AbortController()
@@ -138,11 +141,31 @@ export class ConnectionPool {
     }
   }
 
+  /**
+   * During a rotation of the secret, replaces connections that would end with the old one. They stay open, because transactions and
+   * results may be using them.
+   */
+  async renew(): Promise<void> {
+    const credential = await this.#options.credential()
+    if (!('key' in credential && credential.key instanceof SecretRing)) return
+    const secrets = credential.key
+    const replace = async (old: NodeConnection): Promise<void> => {
+      if (!secrets.isOutdated(this.#channels.get(old)!)) return
+      const channel = await this.#openChannel(old.address, CLIENT_PROTOCOL)
+      // The node may not have the new secret yet.
+      await this.#add(
+        channel,
+        old.address,
+        'direct',
+        (current) => current === old && !secrets.isOutdated(channel),
+      )
+    }
+    await Promise.allSettled(this.open.map(replace))
+  }
+
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all(
-      [...this.open, ...this.#relayed.values()].map((connection) => connection.close()),
-    )
+    await Promise.all([...this.#channels.keys()].map((connection) => connection.close()))
   }
 
   async #connect({ name, nodeId, addresses }: Target): Promise<NodeConnection> {
@@ -204,6 +227,7 @@ export class ConnectionPool {
     channel: Channel,
     address: string,
     route: 'direct' | 'relayed',
+    replaces?: (current: NodeConnection) => boolean,
   ): Promise<NodeConnection> {
     const { clock } = this.#options
     const connections = route === 'direct' ? this.#connections : this.#relayed
@@ -213,7 +237,7 @@ export class ConnectionPool {
       throw closed()
     }
     const current = this.#connections.get(nodeId) ?? connections.get(nodeId)
-    if (current) {
+    if (current && !replaces?.(current)) {
       // A configured address can belong to a node that is connected already.
       discard(channel)
       return current
@@ -223,7 +247,9 @@ export class ConnectionPool {
     }
     const connection = new NodeConnection({ channel, nodeId, address, protocol, clock, onSilent })
     connections.set(nodeId, connection)
+    this.#channels.set(connection, channel)
     connection.onClosed(() => {
+      this.#channels.delete(connection)
       if (connections.get(nodeId) === connection) connections.delete(nodeId)
     })
     return connection
@@ -274,7 +300,7 @@ export class ConnectionPool {
     }
     topology.timeline = remote.timeline
     const reason = new QuorumliteError('UNAVAILABLE', 'the cluster was recovered without this node')
-    for (const connection of [...this.open, ...this.#relayed.values()]) connection.abort(reason)
+    for (const connection of this.#channels.keys()) connection.abort(reason)
   }
 }
 

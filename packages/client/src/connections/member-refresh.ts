@@ -48,6 +48,7 @@ export class MemberRefresh {
       }
       succeeded = await this.refresh()
       this.#pool.bypassRelays()
+      void this.#pool.renew()
       void openSpareConnections()
     }
   }

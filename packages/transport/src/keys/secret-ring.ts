@@ -52,6 +52,12 @@ export class SecretRing {
     void channel.closed.then(() => this.#channels.delete(channel))
   }
 
+  /** Whether the ring has a newer secret than the one that was proven on a channel. */
+  isOutdated(channel: Channel): boolean {
+    const key = this.#channels.get(channel)
+    return key !== undefined && Buffer.compare(key, this.#keys.at(-1)!) !== 0
+  }
+
   #replace(keys: readonly Uint8Array[]): void {
     const before = this.#keys
     this.#keys = keys

@@ -18,7 +18,7 @@ Generates the secret of a new cluster from 32 random bytes. Writes it to FILE wi
 Nodes and clients accept only generated secrets, because a chosen phrase could be guessed.
 
 To rotate the secret: --add, and copy FILE to all nodes and to the clients that use it. When 'quorumlite status' shows the new
-fingerprint for every node, --retire the old one, and copy FILE again. Nothing has to be restarted.
+fingerprint for every node, wait a minute, --retire the old one, and copy FILE again. Nothing has to be restarted.
 
       --add                appends a new secret to FILE
       --retire FINGERPRINT removes a secret from FILE
