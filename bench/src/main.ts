@@ -32,6 +32,7 @@ import { reads } from './suites/reads.ts'
 import { recover } from './suites/recover.ts'
 import { rejoin } from './suites/rejoin.ts'
 import { restart } from './suites/restart.ts'
+import { rotation } from './suites/rotation.ts'
 import { sqlite } from './suites/sqlite.ts'
 import { testing } from './suites/testing.ts'
 import { writes } from './suites/writes.ts'
@@ -54,6 +55,7 @@ const SUITES: readonly Suite[] = [
   move,
   recover,
   backup,
+  rotation,
   testing,
   databases,
   fork,

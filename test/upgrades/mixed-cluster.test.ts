@@ -1,10 +1,12 @@
 // Processes of this build and of the previous release in one cluster. Started by run.mjs.
 
-import { rmSync } from 'node:fs'
+import { rmSync, copyFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
+import { addSecret } from '@quorumlite/transport'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
@@ -50,6 +52,23 @@ test(
   },
   (ROUNDS + 5) * ROUND_TIMEOUT_MS,
 )
+
+test('nodes and drivers of the previous release accept a side that has a second secret', async () => {
+  const file = join(cluster.directory, 'two.secret')
+  copyFileSync(cluster.secretFile, file)
+  await addSecret(file)
+  const rotating = { args: ['--secret', file] }
+  await found(OLD, rotating, rotating)
+  await lead(0)
+  await (await cluster.connect({ secret: { file } })).execute('create table t (a)')
+  await lead(1)
+  await using old = await previous.connect({
+    addresses: cluster.addresses,
+    secret: { file: cluster.secretFile },
+    timeoutMs: ROUND_TIMEOUT_MS,
+  })
+  expect(await old.execute('insert into t values (1)')).toMatchObject({ changes: 1 })
+})
 
 test('each release joins by a snapshot of the other', async () => {
   await found(OLD, NEW, OLD)

@@ -69,9 +69,9 @@ export class BenchCluster implements AsyncDisposable {
     })
   }
 
-  async startNode(i: number): Promise<void> {
+  async startNode(i: number, flags: readonly string[] = []): Promise<void> {
     const directory = join(this.directory, `node-${i}`)
-    const args = ['start', '--data', directory, ...this.#flags]
+    const args = ['start', '--data', directory, ...this.#flags, ...flags]
     args.push('--peers', this.peers.join(), '--secret', this.secretFile)
     args.push('--listen', this.peers[i] ?? '127.0.0.1:0')
     const child = spawn(process.execPath, [...nodeFlags(), ...this.#execArgv, CLI, ...args], {

@@ -42,7 +42,10 @@ export class LocalTransport implements Dialer {
   }
 
   async open(address: string, protocol: string, options?: OpenOptions): Promise<Channel> {
-    const own = address.endsWith(`/p2p/${this.#node.info.peerId}`)
+    const { nodeId, peerId, members } = this.#node.info
+    // After a rotation, the list of members has the old key of this node until the leader has recorded the new one.
+    const recorded = members.find((member) => member.nodeId === nodeId)?.peerId ?? peerId
+    const own = [peerId, recorded].some((id) => address.endsWith(`/p2p/${id}`))
     if (own && protocol === CLIENT_PROTOCOL) return this.#node.connect(this.peerId)
     return (await this.network()).open(address, protocol, options)
   }

@@ -172,6 +172,9 @@ export namespace quorumlite {
         /** TokenState serverKey. */
         serverKey: Uint8Array;
 
+        /** TokenState claimedBy. */
+        claimedBy: string;
+
         /**
          * Encodes the specified TokenState message. Does not implicitly {@link quorumlite.TokenState.verify|verify} messages.
          * @param message TokenState message or plain object to encode
@@ -213,6 +216,9 @@ export namespace quorumlite {
 
             /** TokenState serverKey */
             serverKey?: (Uint8Array|null|undefined);
+
+            /** TokenState claimedBy */
+            claimedBy?: (string|null|undefined);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -256,8 +262,11 @@ export namespace quorumlite {
         /** AccessChange revokeToken. */
         revokeToken?: (quorumlite.RevokeToken.$Properties|null|undefined);
 
+        /** AccessChange claimToken. */
+        claimToken?: (quorumlite.ClaimToken.$Properties|null|undefined);
+
         /** AccessChange change. */
-        change?: ("grant"|"revokeGrant"|"removePrincipal"|"createToken"|"revokeToken");
+        change?: ("grant"|"revokeGrant"|"removePrincipal"|"createToken"|"revokeToken"|"claimToken");
 
         /**
          * Encodes the specified AccessChange message. Does not implicitly {@link quorumlite.AccessChange.verify|verify} messages.
@@ -298,8 +307,11 @@ export namespace quorumlite {
             /** AccessChange revokeToken */
             revokeToken?: (quorumlite.RevokeToken.$Properties|null|undefined);
 
+            /** AccessChange claimToken */
+            claimToken?: (quorumlite.ClaimToken.$Properties|null|undefined);
+
             /** AccessChange change */
-            change?: ("grant"|"revokeGrant"|"removePrincipal"|"createToken"|"revokeToken");
+            change?: ("grant"|"revokeGrant"|"removePrincipal"|"createToken"|"revokeToken"|"claimToken");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -312,9 +324,10 @@ export namespace quorumlite {
           removePrincipal?: quorumlite.RemovePrincipal.$Shape|null;
           createToken?: quorumlite.TokenState.$Shape|null;
           revokeToken?: quorumlite.RevokeToken.$Shape|null;
+          claimToken?: quorumlite.ClaimToken.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ change?: undefined; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null }|{ change?: "grant"; grant: quorumlite.GrantRole.$Shape; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null }|{ change?: "revokeGrant"; grant?: null; revokeGrant: quorumlite.RevokeGrant.$Shape; removePrincipal?: null; createToken?: null; revokeToken?: null }|{ change?: "removePrincipal"; grant?: null; revokeGrant?: null; removePrincipal: quorumlite.RemovePrincipal.$Shape; createToken?: null; revokeToken?: null }|{ change?: "createToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken: quorumlite.TokenState.$Shape; revokeToken?: null }|{ change?: "revokeToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken: quorumlite.RevokeToken.$Shape })
+          ({ change?: undefined; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null; claimToken?: null }|{ change?: "grant"; grant: quorumlite.GrantRole.$Shape; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null; claimToken?: null }|{ change?: "revokeGrant"; grant?: null; revokeGrant: quorumlite.RevokeGrant.$Shape; removePrincipal?: null; createToken?: null; revokeToken?: null; claimToken?: null }|{ change?: "removePrincipal"; grant?: null; revokeGrant?: null; removePrincipal: quorumlite.RemovePrincipal.$Shape; createToken?: null; revokeToken?: null; claimToken?: null }|{ change?: "createToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken: quorumlite.TokenState.$Shape; revokeToken?: null; claimToken?: null }|{ change?: "revokeToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken: quorumlite.RevokeToken.$Shape; claimToken?: null }|{ change?: "claimToken"; grant?: null; revokeGrant?: null; removePrincipal?: null; createToken?: null; revokeToken?: null; claimToken: quorumlite.ClaimToken.$Shape })
         );
     }
 
@@ -562,6 +575,69 @@ export namespace quorumlite {
 
         /** Shape of a RevokeToken. */
         type $Shape = quorumlite.RevokeToken.$Properties;
+    }
+
+    /**
+     * Properties of a ClaimToken.
+     * @deprecated Use quorumlite.ClaimToken.$Properties instead.
+     */
+    interface IClaimToken extends quorumlite.ClaimToken.$Properties {
+    }
+
+    /** Represents a ClaimToken. */
+    class ClaimToken {
+
+        /**
+         * Constructs a new ClaimToken.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.ClaimToken.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** ClaimToken id. */
+        id: string;
+
+        /** ClaimToken peer. */
+        peer: string;
+
+        /**
+         * Encodes the specified ClaimToken message. Does not implicitly {@link quorumlite.ClaimToken.verify|verify} messages.
+         * @param message ClaimToken message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.ClaimToken.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a ClaimToken message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.ClaimToken & quorumlite.ClaimToken.$Shape} ClaimToken
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.ClaimToken & quorumlite.ClaimToken.$Shape;
+    }
+
+    namespace ClaimToken {
+
+        /** Properties of a ClaimToken. */
+        interface $Properties {
+
+            /** ClaimToken id */
+            id?: (string|null|undefined);
+
+            /** ClaimToken peer */
+            peer?: (string|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a ClaimToken. */
+        type $Shape = quorumlite.ClaimToken.$Properties;
     }
 
     /**
@@ -8693,6 +8769,69 @@ export namespace quorumlite {
 
         /** Shape of a KeySuccession. */
         type $Shape = quorumlite.KeySuccession.$Properties;
+    }
+
+    /**
+     * Properties of a JoinGrant.
+     * @deprecated Use quorumlite.JoinGrant.$Properties instead.
+     */
+    interface IJoinGrant extends quorumlite.JoinGrant.$Properties {
+    }
+
+    /** Represents a JoinGrant. */
+    class JoinGrant {
+
+        /**
+         * Constructs a new JoinGrant.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: quorumlite.JoinGrant.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** JoinGrant secrets. */
+        secrets: Uint8Array[];
+
+        /** JoinGrant failure. */
+        failure?: (quorumlite.Failure.$Properties|null|undefined);
+
+        /**
+         * Encodes the specified JoinGrant message. Does not implicitly {@link quorumlite.JoinGrant.verify|verify} messages.
+         * @param message JoinGrant message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: quorumlite.JoinGrant.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a JoinGrant message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {quorumlite.JoinGrant & quorumlite.JoinGrant.$Shape} JoinGrant
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): quorumlite.JoinGrant & quorumlite.JoinGrant.$Shape;
+    }
+
+    namespace JoinGrant {
+
+        /** Properties of a JoinGrant. */
+        interface $Properties {
+
+            /** JoinGrant secrets */
+            secrets?: (readonly Uint8Array[]|null|undefined);
+
+            /** JoinGrant failure */
+            failure?: (quorumlite.Failure.$Properties|null|undefined);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a JoinGrant. */
+        type $Shape = quorumlite.JoinGrant.$Properties;
     }
 
     /**

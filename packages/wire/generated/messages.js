@@ -241,6 +241,7 @@ export const quorumlite = $root.quorumlite = (() => {
         TokenState.prototype.expiresAtMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
         TokenState.prototype.storedKey = $util.newBuffer([]);
         TokenState.prototype.serverKey = $util.newBuffer([]);
+        TokenState.prototype.claimedBy = "";
 
         TokenState.encode = function (message, writer, _depth) {
             if (!writer)
@@ -261,6 +262,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 writer.uint32(42).bytes(message.storedKey);
             if (message.serverKey != null && $Object.hasOwnProperty.call(message, "serverKey") && message.serverKey.length)
                 writer.uint32(50).bytes(message.serverKey);
+            if (message.claimedBy != null && $Object.hasOwnProperty.call(message, "claimedBy") && message.claimedBy !== "")
+                writer.uint32(482).string(message.claimedBy);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -348,6 +351,15 @@ export const quorumlite = $root.quorumlite = (() => {
                             delete message.serverKey;
                         continue;
                     }
+                case 60: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.claimedBy = value;
+                        else
+                            delete message.claimedBy;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -382,11 +394,12 @@ export const quorumlite = $root.quorumlite = (() => {
         AccessChange.prototype.removePrincipal = null;
         AccessChange.prototype.createToken = null;
         AccessChange.prototype.revokeToken = null;
+        AccessChange.prototype.claimToken = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(AccessChange.prototype, "change", {
-            get: $oneOfGetter($oneOfFields = ["grant", "revokeGrant", "removePrincipal", "createToken", "revokeToken"]),
+            get: $oneOfGetter($oneOfFields = ["grant", "revokeGrant", "removePrincipal", "createToken", "revokeToken", "claimToken"]),
             set: $oneOfSetter($oneOfFields)
         });
 
@@ -407,6 +420,8 @@ export const quorumlite = $root.quorumlite = (() => {
                 $root.quorumlite.TokenState.encode(message.createToken, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.revokeToken != null && $Object.hasOwnProperty.call(message, "revokeToken"))
                 $root.quorumlite.RevokeToken.encode(message.revokeToken, writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.claimToken != null && $Object.hasOwnProperty.call(message, "claimToken"))
+                $root.quorumlite.ClaimToken.encode(message.claimToken, writer.uint32(482).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -473,6 +488,13 @@ export const quorumlite = $root.quorumlite = (() => {
                             break;
                         message.revokeToken = $root.quorumlite.RevokeToken.decode(reader, reader.size(), $undefined, _depth + 1, message.revokeToken);
                         message.change = "revokeToken";
+                        continue;
+                    }
+                case 60: {
+                        if (wireType !== 2)
+                            break;
+                        message.claimToken = $root.quorumlite.ClaimToken.decode(reader, reader.size(), $undefined, _depth + 1, message.claimToken);
+                        message.change = "claimToken";
                         continue;
                     }
                 }
@@ -857,6 +879,100 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return RevokeToken;
+    })();
+
+    quorumlite.ClaimToken = (function() {
+
+        const ClaimToken = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        ClaimToken.prototype.id = "";
+        ClaimToken.prototype.peer = "";
+
+        ClaimToken.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== "")
+                writer.uint32(10).string(message.id);
+            if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== "")
+                writer.uint32(18).string(message.peer);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        ClaimToken.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.ClaimToken();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.id = value;
+                        else
+                            delete message.id;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.peer = value;
+                        else
+                            delete message.peer;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return ClaimToken;
     })();
 
     quorumlite.ListAccessRequest = (function() {
@@ -13439,6 +13555,98 @@ export const quorumlite = $root.quorumlite = (() => {
         };
 
         return KeySuccession;
+    })();
+
+    quorumlite.JoinGrant = (function() {
+
+        const JoinGrant = function (properties) {
+            this.secrets = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        JoinGrant.prototype.secrets = $util.emptyArray;
+        JoinGrant.prototype.failure = null;
+
+        JoinGrant.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.secrets != null && message.secrets.length)
+                for (let i = 0; i < message.secrets.length; ++i)
+                    writer.uint32(10).bytes(message.secrets[i]);
+            if (message.failure != null && $Object.hasOwnProperty.call(message, "failure"))
+                $root.quorumlite.Failure.encode(message.failure, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        JoinGrant.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.quorumlite.JoinGrant();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.secrets && message.secrets.length))
+                            message.secrets = [];
+                        message.secrets.push(reader.bytes());
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.failure = $root.quorumlite.Failure.decode(reader, reader.size(), $undefined, _depth + 1, message.failure);
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return JoinGrant;
     })();
 
     quorumlite.SnapshotFrame = (function() {

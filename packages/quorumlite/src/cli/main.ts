@@ -68,6 +68,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/data/export.ts')).exportCommand,
   },
   {
+    name: 'join-token',
+    summary: 'creates a token with which one new node joins',
+    load: async () => (await import('./commands/access/join-token.ts')).joinTokenCommand,
+  },
+  {
     name: 'policy',
     summary: 'shows or changes the number of voters and standbys',
     load: async () => (await import('./commands/cluster/policy.ts')).policyCommand,
