@@ -94,6 +94,9 @@ test.each(['running', 'down'])(
     if (was === 'down') await cluster.startNode(2)
     await underWrites(cluster, client, () => cluster.clock.advance(3_000))
     expect(cluster.node(2).server.replica.state.appliedIndex).toBeLessThan(appliedIndex + 3)
+    expect(cluster.machines[2]!.health?.reason).toContain(
+      `none of the cluster secrets of this node (${fingerprint(old)})`,
+    )
     await install(fresh, 2)
     await replicate(cluster, client)
   },

@@ -100,6 +100,10 @@ export class ReplicaHealth {
   #whyNoLeader(): string {
     const { raft, spare, network } = this.#options
     const { voters, votersOutgoing } = spare.view.confState
+    const refusing = network.peers.find(({ nodeId }) => network.refusesSecrets(nodeId))
+    if (refusing) {
+      return `no leader is known, and node ${refusing.nodeId} has none of the cluster secrets of this node (${network.secrets.fingerprints.join(', ')}). Give both the current secret`
+    }
     // A joint configuration needs both majorities.
     for (const group of [voters, votersOutgoing]) {
       const missing = network.peers

@@ -39,6 +39,8 @@ export class PeerNetwork {
   readonly #rotated = new RotatedKeys()
   /** Open streams to and from members, with their node ids. */
   readonly #streams = new Map<Channel, number>()
+  /** Members that have refused the secrets of this node since they were last connected. */
+  readonly #refusing = new Set<number>()
   readonly #wrongPeerListeners: ((peer: Peer) => void)[] = []
   /** Undefined before `connect`: recovery replays the log without peers. */
   #connections: PeerConnections | undefined
@@ -63,7 +65,12 @@ export class PeerNetwork {
       isRemoved: (nodeId) => this.#members.isRemoved(nodeId),
       events: {
         ...events,
+        onConnected: (nodeId) => {
+          this.#refusing.delete(nodeId)
+          events.onConnected?.(nodeId)
+        },
         onRefused: (nodeId, error) => {
+          if (error.code === 'AUTHENTICATION_FAILED') this.#refusing.add(nodeId)
           const peer = error.code === 'WRONG_PEER' && this.#peer(nodeId)
           if (peer) for (const listener of this.#wrongPeerListeners) listener(peer)
           events.onRefused?.(nodeId, error)
@@ -189,6 +196,10 @@ export class PeerNetwork {
   /** What a node has said about itself. Undefined while it is not connected. */
   remoteOf(nodeId: number): HandshakeSide | undefined {
     return this.#connections?.remoteOf(nodeId)
+  }
+
+  refusesSecrets(nodeId: number): boolean {
+    return this.#refusing.has(nodeId)
   }
 
   sentBytes(nodeId: number): number {
