@@ -1,7 +1,6 @@
 // Processes of this build and of the previous release in one cluster. Started by run.mjs.
 
 import { rmSync, copyFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
