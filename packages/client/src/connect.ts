@@ -98,6 +98,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     timeoutMs,
     integers: options.integers ?? 'number',
     rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,
+    tracing: options.tracing ?? true,
     paramsInErrors: options.paramsInErrors ?? false,
     topology,
     pool,

@@ -69,3 +69,4 @@ export {
   splitStatements,
   StatementSplitter,
 } from './scripts/statement-splitter.ts'
+export { findOpenTelemetryProvider } from './tracing/open-telemetry.ts'

@@ -40,6 +40,7 @@ import { INLINE_BATCH_BYTES } from './limits.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { Deadline } from './timing/deadline.ts'
+import { CallTracer, traced } from './tracing/call-tracer.ts'
 import type { TransactionDefaults, TransactionRunner } from './transactions/transaction-runner.ts'
 import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
 import { executeMany } from './writes/execute-many.ts'
@@ -58,17 +59,20 @@ export interface ClientContext {
   readonly integers: IntegerMode
   readonly rowsBytesMax: number
   readonly paramsInErrors: boolean
+  readonly tracing: boolean
 }
 
 export class RemoteDatabase implements Database {
   readonly name: string
   protected readonly context: ClientContext
+  readonly #tracer: CallTracer
 
   /** @throws QuorumliteError INVALID_NAME */
   constructor(name: string, context: ClientContext) {
     checkDatabaseName(name)
     this.name = name
     this.context = context
+    this.#tracer = new CallTracer(name, context.tracing)
   }
 
   async execute<T = Row>(
@@ -77,7 +81,9 @@ export class RemoteDatabase implements Database {
     options: ExecuteOptions = {},
   ): Promise<ExecuteResult<T>> {
     try {
-      const [result] = await this.#executeBatch([encodeStatement(statement, params)], options)
+      const encoded = encodeStatement(statement, params)
+      const span = this.#tracer.startStatement(encoded.sql)
+      const [result] = await traced(span, this.#executeBatch([encoded], options))
       return result as ExecuteResult<T>
     } catch (error) {
       throw callError(error, this.context, statement, params)
@@ -96,7 +102,8 @@ export class RemoteDatabase implements Database {
     const encoded: Statement[] = []
     try {
       for (const statement of statements) encoded.push(encodeStatement(statement))
-      return (await this.#executeBatch(encoded, options)) as ExecuteResult<T>[]
+      const span = this.#tracer.startBatch(encoded)
+      return (await traced(span, this.#executeBatch(encoded, options))) as ExecuteResult<T>[]
     } catch (error) {
       const index = error instanceof QuorumliteError ? error.details.statementIndex : undefined
       throw callError(error, this.context, statements[index ?? encoded.length])
@@ -110,7 +117,11 @@ export class RemoteDatabase implements Database {
   ): Promise<ExecuteManyResult> {
     checkOptions(options)
     try {
-      return await executeMany(sql, rows, options, (chunks) => this.#executeBatch(chunks, options))
+      const span = this.#tracer.startStatement(sql)
+      return await traced(
+        span,
+        executeMany(sql, rows, options, (chunks) => this.#executeBatch(chunks, options)),
+      )
     } catch (error) {
       throw callError(error, this.context, sql)
     }
@@ -126,13 +137,9 @@ export class RemoteDatabase implements Database {
     // `using` would do the same. The code that it is compiled to takes a microsecond.
     try {
       const encoded = encodeQuery(statement, params)
-      return (await this.context.reads.query(
-        this.name,
-        encoded,
-        options,
-        format,
-        deadline,
-      )) as Rows<T>
+      const span = this.#tracer.startStatement(statement)
+      const rows = this.context.reads.query(this.name, encoded, options, format, deadline)
+      return (await traced(span, rows)) as Rows<T>
     } catch (error) {
       throw callError(error, this.context, statement, params)
     } finally {
@@ -153,6 +160,7 @@ export class RemoteDatabase implements Database {
       this.#format(options),
       (position) => reads.observe(position),
       (error) => callError(error, this.context, statement, params),
+      () => this.#tracer.startStatement(statement),
     )
   }
 
@@ -169,7 +177,9 @@ export class RemoteDatabase implements Database {
     using scope = this.#createScope(options)
     scope.throwIfEnded()
     const defaults = this.#transactionDefaults(options)
-    return await this.context.transactions.run(this.name, work, options, defaults, scope)
+    return await this.#tracer.traceTransaction(() =>
+      this.context.transactions.run(this.name, work, options, defaults, scope),
+    )
   }
 
   async begin(options: BeginOptions = {}): Promise<OpenTransaction> {
@@ -255,6 +265,7 @@ export class RemoteDatabase implements Database {
       timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
+      tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
     }
   }

@@ -24,6 +24,7 @@ import { QuorumliteError, type SqlParameters, spareRefusal } from '@quorumlite/w
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
+import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 
 export interface OpenOptions extends NodeOptions {
   /** The default database, `db`. Default: `main`, which exists in every cluster. */
@@ -110,7 +111,13 @@ export async function connectToNode(
   options: OpenOptions,
   signal: AbortSignal,
 ): Promise<Quorumlite> {
+  let stopObserving: (() => void) | undefined
+  const release = (): Promise<void> => {
+    stopObserving?.()
+    return transport.close()
+  }
   try {
+    stopObserving = await observeNodeMetrics(node)
     const { database = DEFAULT_DATABASE, client: clientOptions = {} } = options
     const { info } = node
     const others = info.members.filter(({ nodeId }) => nodeId !== info.nodeId)
@@ -123,9 +130,9 @@ export async function connectToNode(
       transport,
       database,
     })
-    return new EmbeddedNode(node, client, databases, options, () => transport.close())
+    return new EmbeddedNode(node, client, databases, options, release)
   } catch (cause) {
-    await transport.close()
+    await release()
     throw cause
   }
 }
@@ -155,7 +162,7 @@ class EmbeddedNode implements Quorumlite {
   readonly #inProcessReads: InProcessReads
   readonly #options: OpenOptions
   readonly #databases = new Map<string, EmbeddedDatabase>()
-  readonly #closeNetwork: () => Promise<void>
+  readonly #release: () => Promise<void>
   #closing: Promise<void> | undefined
 
   constructor(
@@ -163,13 +170,13 @@ class EmbeddedNode implements Quorumlite {
     client: Client,
     localDatabases: LocalDatabases,
     options: OpenOptions,
-    closeNetwork: () => Promise<void>,
+    release: () => Promise<void>,
   ) {
     this.#node = node
     this.#localDatabases = localDatabases
     this.#inProcessReads = new InProcessReads(node, localDatabases, client)
     this.#options = options
-    this.#closeNetwork = closeNetwork
+    this.#release = release
     this.client = client
     this.cluster = clusterOf(client)
     this.db = this.database(options.database ?? DEFAULT_DATABASE)
@@ -242,7 +249,7 @@ class EmbeddedNode implements Quorumlite {
   async #close(): Promise<void> {
     this.#localDatabases.close()
     await this.client.close()
-    await this.#closeNetwork()
+    await this.#release()
     await this.#node.stop()
   }
 }

@@ -41,6 +41,8 @@ export interface ConnectOptions {
   readonly rowsBytesMax?: number
   /** Whether errors have the `params` of their statement beside its `sql`. Default: false, because errors are often logged. */
   readonly paramsInErrors?: boolean
+  /** Whether calls are spans of OpenTelemetry, if the application has registered a tracer provider. Default: true. */
+  readonly tracing?: boolean
   /** Cancels connecting. */
   readonly signal?: AbortSignal
   /** A shared transport, which the client does not close. Default: its own, with a temporary key. */

@@ -13,6 +13,7 @@ import {
   type StreamHead,
 } from '../api/streams.ts'
 import { formatRows, type RowFormat } from '../encoding/decode-result.ts'
+import type { CallSpan } from '../tracing/call-tracer.ts'
 import type { ChunkStream } from './chunk-stream.ts'
 
 /** Records the position of an answer and returns it. */
@@ -80,16 +81,21 @@ export class RemoteRowStream<T>
 {
   readonly #format: RowFormat
   readonly #withStatement: (error: unknown) => unknown
+  readonly #startSpan: () => CallSpan | undefined
+  /** From the first read to the end of the stream. */
+  #span: CallSpan | undefined
 
   constructor(
     chunks: ChunkStream<RowsChunk>,
     format: RowFormat,
     observe: ObservePosition,
     withStatement: (error: unknown) => unknown,
+    startSpan: () => CallSpan | undefined,
   ) {
     super(chunks, observe, 'rows')
     this.#format = format
     this.#withStatement = withStatement
+    this.#startSpan = startSpan
   }
 
   [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
@@ -102,11 +108,23 @@ export class RemoteRowStream<T>
     return this.#batches()
   }
 
+  override close(): Promise<void> {
+    this.#span?.end()
+    return super.close()
+  }
+
+  protected override peek(): Promise<RowsChunk | undefined> {
+    this.#span ??= this.#startSpan()
+    return super.peek()
+  }
+
   protected toHead({ columns, nodeId }: RowsChunk, position: LogPosition): StreamHead {
     return { columns, nodeId, position }
   }
 
   protected override toStreamError(error: unknown): unknown {
+    this.#span?.fail(error)
+    this.#span?.end()
     return this.#withStatement(super.toStreamError(error))
   }
 
@@ -121,7 +139,7 @@ export class RemoteRowStream<T>
         }
       }
     } finally {
-      this.chunks.close()
+      void this.close()
     }
     return undefined
   }
@@ -134,7 +152,7 @@ export class RemoteRowStream<T>
         yield batch
       }
     } finally {
-      this.chunks.close()
+      void this.close()
     }
     return undefined
   }

@@ -14,6 +14,7 @@ import { ConnectionLostError, type NodeConnection } from '../connections/node-co
 import { tooLarge } from '../encoding/row-assembler.ts'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
+import { traced } from '../tracing/call-tracer.ts'
 import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requests.ts'
 import { toRereadable, withUpload } from '../writes/upload.ts'
 import { closed } from './statement-queue.ts'
@@ -81,7 +82,7 @@ export class InteractiveTransaction extends TransactionLevel {
     using deadline = this.#deadline()
     deadline.endWith(this.#context.majority.calls)
     try {
-      await this.#sendCommit(deadline)
+      await traced(this.#context.tracer.startStatement('COMMIT'), this.#sendCommit(deadline))
       this.queue.end(closed('it was committed'))
     } catch (error) {
       this.abandon(toQuorumliteError(error))

@@ -20,6 +20,7 @@ import {
 } from '../encoding/decode-result.ts'
 import { encodeStatement } from '../encoding/encode-statement.ts'
 import type { Deadline } from '../timing/deadline.ts'
+import { type CallTracer, traced } from '../tracing/call-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
 import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
@@ -29,6 +30,7 @@ export interface LevelContext {
   readonly position: LogPosition
   readonly format: RowFormat
   readonly paramsInErrors: boolean
+  readonly tracer: CallTracer
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
 }
@@ -69,7 +71,8 @@ export abstract class TransactionLevel implements Transaction {
     options?: Pick<ExecuteManyOptions, 'chunkRows'>,
   ): Promise<Omit<ExecuteManyResult, 'position'>> {
     const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
-      const result = await this.send(encodeForWire(chunk!))
+      const encoded = encodeForWire(chunk!)
+      const result = await traced(this.#context.tracer.startStatement(sql), this.send(encoded))
       return [decodeStatementResult(result, this.position, this.#format())]
     }
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
@@ -129,7 +132,8 @@ export abstract class TransactionLevel implements Transaction {
     }
     return this.enqueue(async () => {
       try {
-        return decode(await this.send(statement))
+        const span = this.#context.tracer.startStatement(input)
+        return decode(await traced(span, this.send(statement)))
       } catch (error) {
         throw callError(error, this.#context, input, params)
       }

@@ -12,6 +12,7 @@ import { WAITING_BEGINS_MAX } from '../limits.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
+import { type CallTracer, traced } from '../tracing/call-tracer.ts'
 import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
 import { ExplicitTransaction } from './explicit-transaction.ts'
@@ -34,6 +35,7 @@ export interface TransactionDefaults {
   readonly format: RowFormat
   readonly rowsBytesMax: number
   readonly paramsInErrors: boolean
+  readonly tracer: CallTracer
 }
 
 /** Opens interactive transactions, and runs those that are functions. */
@@ -136,11 +138,11 @@ export class TransactionRunner {
     // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks other writers.
     if (!readOnly) await commitSessions.prepare(deadline)
     const value = { database, readOnly, ...reads.requirement(options) }
-    const { connection, begun } = await this.#sendBegin(value, options, deadline).catch(
-      (error: unknown) => {
-        throw callError(error, defaults, 'BEGIN')
-      },
-    )
+    const span = defaults.tracer.startStatement('BEGIN')
+    const beginning = traced(span, this.#sendBegin(value, options, deadline))
+    const { connection, begun } = await beginning.catch((error: unknown) => {
+      throw callError(error, defaults, 'BEGIN')
+    })
     const position = reads.observe(begun.position)
     return { ...defaults, connection, begun, position, readOnly, clock, scope, commits, majority }
   }

@@ -1,0 +1,119 @@
+import type {
+  Attributes,
+  Span,
+  SpanKind,
+  SpanStatusCode,
+  Tracer,
+  TracerProvider,
+} from '@opentelemetry/api'
+import { QuorumliteError, redactSql } from '@quorumlite/wire'
+import type { StatementInput } from '../api/statement.ts'
+import { findOpenTelemetryProvider } from './open-telemetry.ts'
+
+const CLIENT: SpanKind.CLIENT = 2
+const ERROR: SpanStatusCode.ERROR = 2
+
+export interface CallSpan {
+  /** Records the code of the error. Its message is left out, because it can quote values. */
+  fail(error: unknown): void
+  /** Idempotent. */
+  end(): void
+}
+
+/**
+ * Creates the spans of calls to one database, as children of the active context, by
+ * https://opentelemetry.io/docs/specs/semconv/database/database-spans/. Without a registered provider, there are none.
+ */
+export class CallTracer {
+  readonly #database: string
+  readonly #isEnabled: boolean
+
+  constructor(database: string, isEnabled: boolean) {
+    this.#database = database
+    this.#isEnabled = isEnabled
+  }
+
+  startStatement(statement: StatementInput): CallSpan | undefined {
+    if (!this.#findProvider()) return undefined
+    // The call may not have validated it yet.
+    const sql: unknown = typeof statement === 'string' ? statement : statement?.sql
+    const text = typeof sql === 'string' ? redactSql(sql) : ''
+    const operation = /^[a-z]{1,12}\b/i.exec(text)?.[0].toUpperCase() ?? 'SQL'
+    return this.#start(operation, { 'db.query.text': text })
+  }
+
+  startBatch(statements: readonly StatementInput[]): CallSpan | undefined {
+    if (statements.length === 1) return this.startStatement(statements[0]!)
+    return this.#start('BATCH', { 'db.operation.batch.size': statements.length })
+  }
+
+  /** Runs a transaction in a span, which becomes the parent of the spans of its statements. */
+  traceTransaction<T>(run: () => Promise<T>): Promise<T> {
+    const tracer = this.#findTracer()
+    if (!tracer) return run()
+    const attributes = this.#attributes('TRANSACTION')
+    return tracer.startActiveSpan(`TRANSACTION ${this.#database}`, { attributes }, (span) =>
+      traced(toCallSpan(span), run()),
+    )
+  }
+
+  #start(operation: string, own: Attributes): CallSpan | undefined {
+    const tracer = this.#findTracer()
+    if (!tracer) return undefined
+    const attributes = { ...this.#attributes(operation), ...own }
+    return toCallSpan(
+      tracer.startSpan(`${operation} ${this.#database}`, { kind: CLIENT, attributes }),
+    )
+  }
+
+  #attributes(operation: string): Attributes {
+    return {
+      'db.system.name': 'sqlite',
+      'db.namespace': this.#database,
+      'db.operation.name': operation,
+    }
+  }
+
+  #findTracer(): Tracer | undefined {
+    return this.#findProvider()?.getTracer('quorumlite')
+  }
+
+  #findProvider(): TracerProvider | undefined {
+    return this.#isEnabled ? (findOpenTelemetryProvider('trace') as TracerProvider) : undefined
+  }
+}
+
+/** Ends the span when the call has ended. */
+export function traced<T>(span: CallSpan | undefined, call: Promise<T>): Promise<T> {
+  return span ? endAfter(span, call) : call
+}
+
+async function endAfter<T>(span: CallSpan, call: Promise<T>): Promise<T> {
+  try {
+    return await call
+  } catch (error) {
+    span.fail(error)
+    throw error
+  } finally {
+    span.end()
+  }
+}
+
+function toCallSpan(span: Span): CallSpan {
+  return {
+    fail(error) {
+      if (!span.isRecording()) return
+      const code = error instanceof QuorumliteError ? error.code : undefined
+      span.setAttribute('error.type', code ?? (error instanceof Error ? error.name : '_OTHER'))
+      if (code) span.setAttribute('db.response.status_code', code)
+      span.setStatus({ code: ERROR })
+    },
+    end() {
+      try {
+        if (span.isRecording()) span.end()
+      } catch {
+        // A broken span processor must not make a committed write look failed.
+      }
+    },
+  }
+}
