@@ -33,6 +33,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import('./commands/node/health.ts')).healthCommand,
   },
   {
+    name: 'top',
+    summary: 'shows load, latencies, memory and slow statements of all nodes, live',
+    load: async () => (await import('./top/top.ts')).topCommand,
+  },
+  {
     name: 'sql',
     summary: 'runs SQL, or opens a shell',
     load: async () => (await import('./commands/data/sql.ts')).sqlCommand,
