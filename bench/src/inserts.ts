@@ -43,7 +43,7 @@ export async function measureInserts(
       ...others.map((peer) => measurementOf(peer, load.callers, options)),
       {
         label: labelOf({ name: 'insert', ...load }),
-        once: () => measure(cluster, client, load, (firstKey += KEYS_PER_RUN), options),
+        once: () => measureLoad(cluster, client, load, (firstKey += KEYS_PER_RUN), options),
       },
     ])
     const reference = isShared ? referenceOf(load.callers, measured) : undefined
@@ -82,7 +82,8 @@ function referenceOf(callers: number, measured: readonly Result[]): string | und
     .join(', ')
 }
 
-async function measure(
+/** One repeat of a load, into the table of `CREATE_TABLE`. */
+export async function measureLoad(
   cluster: BenchCluster,
   client: Client,
   { callers, connections }: InsertLoad,

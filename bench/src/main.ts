@@ -24,6 +24,7 @@ import { hostile } from './suites/hostile.ts'
 import { join } from './suites/join.ts'
 import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
+import { metrics } from './suites/metrics.ts'
 import { mixed } from './suites/mixed.ts'
 import { move } from './suites/move.ts'
 import { peers } from './suites/peers.ts'
@@ -45,6 +46,7 @@ const SUITES: readonly Suite[] = [
   failover,
   freeze,
   mixed,
+  metrics,
   sqlite,
   peers,
   raft,

@@ -1,0 +1,63 @@
+import { clusterOf } from '@quorumlite/cluster'
+import { BenchCluster } from '../cluster/cluster.ts'
+import { measureLoad } from '../inserts.ts'
+import { CREATE_TABLE } from '../load/rows.ts'
+import { median, type Result, type Suite, type SuiteOptions } from '../suite.ts'
+
+const LOAD = { callers: 64, connections: 1 }
+const KEYS_PER_RUN = 100_000_000
+/** Far more often than Prometheus usually asks. */
+const COLLECT_INTERVAL_MS = 1_000
+/** The last ratio shows the noise of the machine. */
+const NAMES = ['metrics off', 'metrics on', 'metrics off again']
+
+export const metrics: Suite = {
+  name: 'metrics',
+  summary: 'inserts of 64 callers with metrics on against off, beside off against off',
+  async run(options) {
+    if (!NAMES.some((name) => options.selects(name))) return []
+    await using off = await BenchCluster.start(3, ['--no-metrics'])
+    await using on = await BenchCluster.start(3)
+    await using offAgain = await BenchCluster.start(3, ['--no-metrics'])
+    const clusters = [off, on, offAgain]
+    const runs = clusters.map((): Result[] => [])
+    for (let repeat = 0; repeat < options.repeats; repeat++) {
+      for (const turn of clusters.keys()) {
+        // Each cluster is the first one in turn.
+        const i = (repeat + turn) % clusters.length
+        options.progress(`${NAMES[i]}: repeat ${repeat + 1} of ${options.repeats}`)
+        runs[i]!.push(await measure(clusters[i]!, clusters[i] === on, repeat, options))
+      }
+    }
+    const total = (results: Result[]): number =>
+      results.reduce((sum, { opsPerSecond = 0 }) => sum + opsPerSecond, 0)
+    return runs.map((results, i) => {
+      const result = median(results)
+      const extra = {
+        ratioOfAllRepeats: total(results) / total(runs[0]!),
+        nodesCpuMicrosPerOp: result.extra!['nodesCpuMicrosPerOp']!,
+      }
+      return { ...result, name: NAMES[i]!, extra }
+    })
+  },
+}
+
+async function measure(
+  cluster: BenchCluster,
+  collects: boolean,
+  repeat: number,
+  options: SuiteOptions,
+): Promise<Result> {
+  await using client = await cluster.connect()
+  if (repeat === 0) await client.execute(CREATE_TABLE)
+  let collecting: Promise<unknown> | undefined
+  const timer = setInterval(() => {
+    if (collects) collecting = clusterOf(client).metrics()
+  }, COLLECT_INTERVAL_MS)
+  try {
+    return await measureLoad(cluster, client, LOAD, repeat * KEYS_PER_RUN, options)
+  } finally {
+    clearInterval(timer)
+    await collecting
+  }
+}
