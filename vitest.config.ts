@@ -4,7 +4,7 @@ import { defaultExclude, defineConfig } from 'vitest/config'
 // build. Process tests start the built files: `npm test` builds first.
 export default defineConfig({
   resolve: { conditions: ['@quorumlite/source'] },
-  ssr: { resolve: { conditions: ['@quorumlite/source', 'node', 'import', 'module', 'default'] } },
+  ssr: { resolve: { conditions: ['@quorumlite/source', 'node', 'import', 'default'] } },
   test: {
     include: ['test/**/*.test.ts'],
     // test/upgrades/run.mjs builds the previous release for this test.

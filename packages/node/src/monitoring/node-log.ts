@@ -60,7 +60,7 @@ export class NodeLog {
 
   onEvent(event: NodeEvent): void {
     if (!this.#logger) return
-    const kind: string = event.kind
+    const { kind } = event
     if (kind === 'audit' || this.#hasStopped) return this.#writeEvent(event)
     let window = this.#windows.get(kind)
     if (!window) {

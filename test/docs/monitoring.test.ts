@@ -1,0 +1,62 @@
+// Compares docs/monitoring.md, its alarms and its dashboard with the metrics of a running leader.
+
+import { expect, test } from 'vitest'
+import { read } from '../architecture/sources.ts'
+import { InlineCluster } from '../support/inline-cluster.ts'
+
+const cluster = await InlineCluster.start({ seed: 1 })
+const { metrics } = await cluster.run(cluster.node(0).collectMetrics())
+await cluster.close()
+
+const namesIn = (cell = ''): string[] => cell.match(/\w+/g) ?? []
+const tables = read('docs/monitoring.md')
+  .split('\n')
+  .map((line) => line.split('|').slice(1).map(namesIn))
+const rows = tables.flatMap(([[name = ''] = [], [type = ''] = [], labels, , alarms = []]) =>
+  name.startsWith('quorumlite_') ? [{ name, type, labels, alarms }] : [],
+)
+const rules = new Map(
+  [...read('docs/monitoring/alerts.yml').matchAll(/alert: (\w+)\n +expr: (.*)/g)].map(
+    ([, name, query]) => [name!, query!],
+  ),
+)
+
+test('the page has a row for each metric, with its type and its labels', () => {
+  expect(rows.map(({ name }) => name).toSorted()).toEqual(Object.keys(metrics).toSorted())
+  for (const { name, type, labels } of rows) {
+    expect(type, name).toBe(metrics[name]!.type)
+    for (const sample of metrics[name]!.samples)
+      expect(labels, name).toEqual(Object.keys(sample.labels))
+  }
+})
+
+test('the page explains each rule, and the alarm of a metric uses that metric', () => {
+  const explained = tables.flatMap(([[name = ''] = []]) =>
+    name.startsWith('Quorumlite') ? [name] : [],
+  )
+  expect(explained).toEqual([...rules.keys()])
+  for (const { name, alarms } of rows)
+    for (const alarm of alarms) expect(rules.get(alarm), alarm).toContain(name)
+})
+
+test('rules and dashboard select only series that exist', () => {
+  const { panels } = JSON.parse(read('docs/monitoring/dashboard.json')) as {
+    panels: { targets: { expr: string }[] }[]
+  }
+  const queries = [
+    ...rules.values(),
+    ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr)),
+  ]
+  for (const [selector, name = '', matchers = ''] of queries
+    .join(' ')
+    .matchAll(/(quorumlite_\w+)(\{.*?\})?/g)) {
+    const metric = metrics[name.replace(/(?<=_seconds)_(bucket|count)$/, '')]
+    expect(metric, selector).toBeDefined()
+    for (const [, label = '', values = ''] of matchers.matchAll(/(\w+)=~?"([\w|]+)"/g)) {
+      expect(
+        metric!.samples.map(({ labels }) => labels[label]),
+        selector,
+      ).toEqual(expect.arrayContaining(values.split('|')))
+    }
+  }
+})
