@@ -1,4 +1,9 @@
-import { redactSql, toPrometheusText } from '@quorumlite/wire'
+import {
+  decodeClientResponse,
+  encodeClientResponse,
+  redactSql,
+  toPrometheusText,
+} from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { MetricRegistry, SERIES_MAX } from '../../../packages/node/src/monitoring/metrics.ts'
 import { toFigures } from '../../../packages/quorumlite/src/cli/top/node-figures.ts'
@@ -21,6 +26,18 @@ test('the text for Prometheus has cumulative buckets in seconds, and escaped lab
       String.raw`quorumlite_b{text="\"\\\n"} +Inf`,
     ]),
   )
+})
+
+test('histograms are encoded correctly wherever the buffer has to grow', () => {
+  for (let length = 0; length < 1_000; length += 50) {
+    const metrics = new MetricRegistry()
+    for (const name of ['a_seconds', 'b_seconds']) metrics.histogram(name, 'x'.repeat(length))
+    const body = {
+      kind: 'metrics',
+      value: { metrics: metrics.collect(), slowStatements: [] },
+    } as const
+    expect(decodeClientResponse(encodeClientResponse({ id: 1, body })).body).toEqual(body)
+  }
 })
 
 test('the series of a metric are limited, and no count is lost', () => {
