@@ -2,93 +2,102 @@
 
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
-import { pino } from 'pino'
-import { freeAddresses, open } from 'quorumlite'
-import { afterAll, expect, test } from 'vitest'
+import { connect, freeAddresses, open } from 'quorumlite'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { ROOT } from '../../architecture/sources.ts'
 
 const CLI = join(ROOT, 'packages/quorumlite/dist/cli/main.js')
-const TIMEOUT_MS = 120_000
+const timeout = 120_000
 const directory = mkdtempSync(join(tmpdir(), 'quorumlite-test-'))
 afterAll(() => rmSync(directory, { recursive: true }))
 
-test(
-  'a slow query of a reader thread reaches the log and top, but not /metrics',
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const [health = ''] = await freeAddresses(1)
-    const dataDir = join(directory, 'embedded')
-    let log = ''
-    const logger = pino({}, { write: (line) => void (log += line) })
-    const client = { timeoutMs: TIMEOUT_MS }
-    await using ql = await open({
-      dataDir,
-      bootstrap: true,
-      health,
-      logger,
-      client,
-      limits: { slowStatementMs: 5 },
-    })
-    await ql.client.createDatabase('tenant')
-    const sql =
-      'with n(i) as (select 1 union all select i + 1 from n limit 300000) select max(i), ? from n'
-    await ql.database('tenant').transaction((tx) => tx.query(sql, ['private']), { readOnly: true })
-    await expect.poll(() => log, { timeout: TIMEOUT_MS }).toContain('max(i)')
+const runNode = (...args: string[]): Promise<{ stdout: string }> =>
+  promisify(execFile)(process.execPath, args, { timeout, killSignal: 'SIGKILL' })
 
-    const text = await (await fetch(`http://${health}/metrics`)).text()
-    expect(text).toContain('quorumlite_databases 2\n')
-    expect(text).toMatch(/quorumlite_memory_resident_bytes [1-9]/)
-    expect(text).not.toMatch(/tenant|select/)
+test('a slow query of a reader thread reaches the log and top, but not /metrics', async () => {
+  const [listen = '', health = ''] = await freeAddresses(2)
+  const dataDir = join(directory, 'process')
+  const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-ms', '5', '--json']
+  const child = spawn(process.execPath, [CLI, 'start', ...args])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const exited = once(child, 'exit')
+  let log = ''
+  child.stderr.on('data', (text) => (log += text))
+  await expect.poll(() => log, { timeout }).toMatch(/"ready".*\n/)
+  expect(JSON.parse(/.*"ready".*/.exec(log)![0])).toMatchObject({
+    time: expect.any(String),
+    level: 'info',
+    msg: 'the node is ready',
+    node: 1,
+  })
 
-    const secret = join(dataDir, 'cluster.secret')
-    const args = [
-      '-c',
-      ql.node.addresses[0]!,
-      '-s',
-      secret,
-      '-i',
-      '100',
-      '--timeout-ms',
-      `${TIMEOUT_MS}`,
-    ]
-    const { stdout } = await promisify(execFile)(process.execPath, [CLI, 'top', ...args])
-    expect(stdout).toMatch(/1 of 1 nodes ready[^]* leader [^]*tenant: with n/)
+  const file = join(dataDir, 'cluster.secret')
+  await using client = await connect({ addresses: [listen], secret: { file }, timeoutMs: timeout })
+  await client.createDatabase('tenant')
+  const sql =
+    'with n(i) as (select 1 union all select i + 1 from n limit 300000) select max(i), ? from n'
+  await client
+    .database('tenant')
+    .transaction((tx) => tx.query(sql, ['private']), { readOnly: true })
+  await client.close()
+  await expect.poll(() => log, { timeout }).toContain('max(i)')
+  expect(log).not.toContain('private')
+  expect(log).not.toContain(readFileSync(file, 'utf8').trim())
 
-    await expect(ql.metrics('xml' as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
-    await ql.close()
-    await expect(ql.metrics()).rejects.toMatchObject({ code: 'CLOSED' })
-    expect(log).toMatch(/"started"[^]*"ready"[^]*"slowStatement"[^]*"stopped"/)
-    expect(log).not.toContain('private')
-    expect(log).not.toContain(readFileSync(secret, 'utf8').trim())
-  },
-)
+  const text = await (await fetch(`http://${health}/metrics`)).text()
+  expect(text).toContain('quorumlite_databases 2\n')
+  expect(text).toMatch(/quorumlite_memory_resident_bytes [1-9]/)
+  expect(text).not.toMatch(/tenant|select/)
 
-test(
-  'start --json logs objects, and outlives the reader of its log',
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const args = [CLI, 'start', '--data', join(directory, 'process'), '--bootstrap', '--json']
-    const child = spawn(process.execPath, args, { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' })
-    const exited = once(child, 'exit')
-    let last: { event?: string } = {}
-    for await (const line of createInterface({ input: child.stderr })) {
-      last = JSON.parse(line)
-      if (last.event === 'ready') break
-    }
-    await once(child.stderr.destroy(), 'close')
-    child.kill('SIGTERM')
-    expect(await exited).toEqual([0, null])
-    expect(last).toEqual({
-      time: expect.any(String),
-      level: 'info',
-      msg: 'the node is ready',
-      node: 1,
-      event: 'ready',
-    })
-  },
-)
+  const top = await runNode(
+    CLI,
+    'top',
+    '-c',
+    listen,
+    '-s',
+    file,
+    '-i100',
+    `--timeout-ms=${timeout}`,
+  )
+  expect(top.stdout).toMatch(/1 of 1 nodes ready[^]* leader [^]*tenant: with n/)
+
+  // The last lines of the log have no reader, which must not fail the node.
+  await once(child.stderr.destroy(), 'close')
+  child.kill('SIGTERM')
+  expect(await exited).toEqual([0, null])
+})
+
+test('an embedded node logs its life, and has metrics until it is closed', async () => {
+  const write = vi.fn()
+  const logger = { debug: write, info: write, warn: write, error: write }
+  const dataDir = join(directory, 'embedded')
+  await using ql = await open({ dataDir, bootstrap: true, threads: 'inline', logger })
+  expect(await ql.metrics('prometheus')).toContain('quorumlite_ready 1\n')
+  await expect(ql.metrics('xml' as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+  await ql.close()
+  await expect(ql.metrics()).rejects.toMatchObject({ code: 'CLOSED' })
+  expect(write.mock.calls.map(([{ event }]) => event).join()).toMatch(/started.*ready.*stopped$/)
+})
+
+test('a start whose replica worker exits ends, and logs why', async () => {
+  const preload = join(directory, 'preload.cjs')
+  writeFileSync(preload, "if (require('worker_threads').workerData?.hostPort) process.exit(7)")
+  const starting = runNode(
+    '-r',
+    preload,
+    CLI,
+    'start',
+    '-b',
+    '-d',
+    join(directory, 'broken'),
+    '--json',
+  )
+  await expect(starting).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('could not start: a worker exited: its exit code is 7'),
+  })
+})

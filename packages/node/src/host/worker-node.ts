@@ -116,7 +116,8 @@ class WorkerNode implements Node {
   async #stop(): Promise<void> {
     const stopped = new Promise<void>((resolve) => (this.#onStopped = resolve))
     this.#hostPort.postMessage([{ kind: 'stop' } satisfies HostCommand])
-    await stopped
+    // A worker that has exited has this id, and does not answer.
+    if (this.#replicaWorker.threadId !== -1) await stopped
     await Promise.all([this.#sqlWorker.terminate(), this.#replicaWorker.terminate()])
     this.#hostPort.close()
     this.#localPort.close()
