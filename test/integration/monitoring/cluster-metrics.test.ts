@@ -62,14 +62,12 @@ test('the loss and the return of the leader show in metrics, events and top', as
   cluster.routineEvents.length = 0
   cluster.crash(0)
   const leader = await cluster.awaitLeader()
-  const before = await scrape(leader)
   for (const value of [1, 2, 3]) await cluster.run(insert(value))
-  const lag = 'peer_lag_entries{peer="1"}'
+  expect(await scrape(leader)).not.toHaveProperty(['peer_lag_entries{peer="1"}'])
   expect(await scrape(leader)).toMatchObject({
     is_leader: 1,
     elections_total: 2,
     'peer_connected{peer="1"}': 0,
-    [lag]: before[lag]! + 3,
   })
   const members = await cluster.run(clusterOf(client).metrics())
   const view = renderView(toFigures([], members), new Date()).map(({ text }) => text)
@@ -90,6 +88,25 @@ test('the loss and the return of the leader show in metrics, events and top', as
       'snapshotSent',
     ]),
   )
+})
+
+test('the lag of a follower is the entries that it has missed', async () => {
+  await start()
+  await cluster.clock.advance(200)
+  cluster.crash(2)
+  for (const value of [1, 2, 3]) await cluster.run(insert(value))
+  expect(await scrape(0)).toMatchObject({
+    'peer_lag_entries{peer="2"}': 0,
+    'peer_lag_entries{peer="3"}': 3,
+  })
+})
+
+test('a client cannot occupy a node with requests for metrics', async () => {
+  await start({ nodes: 1 })
+  const calls = Array.from({ length: 20 }, () => client.metrics(1))
+  await cluster.run(Promise.allSettled(calls))
+  await expect(calls.at(-1)).rejects.toThrow('metricsPerStreamMax')
+  expect(await scrape(0)).toMatchObject({ ready: 1 })
 })
 
 test('refusals are counted by their limit, whose name a client cannot choose', async () => {

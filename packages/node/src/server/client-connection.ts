@@ -27,6 +27,9 @@ import { WriteHandler } from './write-handler.ts'
 /** Of requests up to this size, only the number is limited. */
 const SMALL_REQUEST_BYTES = 16 * 1024
 
+/** A request for metrics is tiny, and its response is large. */
+const METRICS_PER_STREAM_MAX = 4
+
 export interface ClientConnectionOptions {
   /** Unique on this node. */
   readonly id: number
@@ -55,6 +58,7 @@ export class ClientConnection {
   readonly #reads: ReadHandler
   readonly #transactions: TransactionHandler
   #isClosed = false
+  #metricsInFlight = 0
 
   constructor({
     id,
@@ -226,10 +230,7 @@ export class ClientConnection {
         this.#reads.cancel(body.value.requestId)
         return responder.send({ kind: 'done', value: { position: undefined } })
       case 'metrics':
-        return void this.#replica
-          .collectMetrics()
-          .then((value) => responder.send({ kind: 'metrics', value }))
-          .catch((cause: unknown) => responder.fail(cause))
+        return this.#sendMetrics(responder)
       case 'status':
       case 'join':
       case 'changeRole':
@@ -244,6 +245,19 @@ export class ClientConnection {
           responder,
         )
     }
+  }
+
+  #sendMetrics(responder: Responder): void {
+    if (this.#metricsInFlight >= METRICS_PER_STREAM_MAX) {
+      const message = `${METRICS_PER_STREAM_MAX} requests for metrics are in flight on this stream`
+      throw limitExceeded('TOO_MANY_REQUESTS', 'metricsPerStreamMax', message)
+    }
+    this.#metricsInFlight++
+    responder.whenAnswered(() => this.#metricsInFlight--)
+    this.#replica
+      .collectMetrics()
+      .then((value) => responder.send({ kind: 'metrics', value }))
+      .catch((cause: unknown) => responder.fail(cause))
   }
 
   #onClosed(): void {

@@ -51,6 +51,8 @@ function registerPeers({ metrics, raft, state, network }: MetricSources): void {
     return eachPeer((nodeId) => {
       const peer = peers.find(({ id }) => id === nodeId)
       if (state.members.get(nodeId)?.spare) return undefined
+      // A new leader does not know the log of a peer that has not answered yet.
+      if (peer?.match === 0 && !network.isConnected(nodeId)) return undefined
       return peer && Math.max(0, commit - peer.match)
     })
   })

@@ -9,8 +9,8 @@ import { renderView } from './top-view.ts'
 
 const INTERVAL_MS_MIN = 100
 const INTERVAL_MS_MAX = 3_600_000
-/** A node that is down delays each view by this time. */
-const NODE_TIMEOUT_MS = 1_000
+/** A silent node delays each view by this time. */
+const NODE_TIMEOUT_MS = 2_000
 
 export const topCommand: Command = {
   name: 'top',
@@ -20,7 +20,7 @@ Shows the load, latencies, queues, memory and slow statements of all nodes, live
 Rates and latencies (99th percentiles) are those of the last interval. lag: committed entries that a node lacks.
 queued: writes without an outcome. to apply: committed entries that reads do not see yet.
 Without a terminal, or with --json, it measures one interval and prints it.
-A node that does not answer within a second, or within a given --timeout-ms, is shown with the reason.
+A node that does not answer within two seconds, or within a given --timeout-ms, is shown with the reason.
 
   -i, --interval-ms N      time between two views (default: 1000)
   -n, --count N            prints so many views, one below the other; 0: until it is interrupted
