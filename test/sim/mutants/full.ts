@@ -301,8 +301,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a read-only BEGIN has no timeout': [
     'client/src/transactions/transaction-runner.ts',
-    'const { connection, begun } = await this.#sendBegin(',
-    'if (readOnly) deadline[Symbol.dispose]()\n    const { connection, begun } = await this.#sendBegin(',
+    'const beginning = ',
+    'if (readOnly) deadline[Symbol.dispose]()\n    const beginning = ',
   ],
   'an unresponsive node blocks reads that any node may answer': [
     'client/src/connections/connection-pool.ts',
