@@ -16,7 +16,6 @@ const USAGE = `Usage: node server.js --data DIR --port PORT --peers ADDRESS,... 
   --listen ADDRESS     the entry of this process, if several run on one machine`
 
 const SCHEMA_TIMEOUT_MS = 60_000
-const TRANSFER_TIMEOUT_MS = 2_000
 
 /** @returns {{ port: number, node: import('quorumlite').OpenOptions }} */
 function readCommandLine() {
@@ -68,12 +67,6 @@ async function shutDown() {
   const closed = new Promise((resolve) => server.close(resolve))
   server.closeIdleConnections()
   await closed
-  if (ql.client.leaderId === ql.node.nodeId && ql.client.members.length > 1) {
-    // Otherwise writes would wait until the other nodes have noticed that the leader is gone, and elected another one.
-    await ql.cluster
-      .transferLeadership(undefined, { timeoutMs: TRANSFER_TIMEOUT_MS })
-      .catch(() => undefined)
-  }
   await ql.close()
 }
 

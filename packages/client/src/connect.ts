@@ -13,6 +13,7 @@ import { PositionTracker } from './connections/position-tracker.ts'
 import { Router } from './connections/router.ts'
 import { openCredentialSource } from './credential-source.ts'
 import { DIALS_MAX, OPERATION_TIMEOUT_MS, OUTCOME_GRACE_MS, ROWS_BYTES_MAX } from './limits.ts'
+import { OpenCalls } from './open-calls.ts'
 import { ReadRequests } from './reads/read-requests.ts'
 import { RemoteClient } from './remote-client.ts'
 import { Deadline } from './timing/deadline.ts'
@@ -93,8 +94,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     reads,
     writes: writes.requests,
     transactions,
-    operations,
-    majority,
+    calls: new OpenCalls(operations, majority),
     timeoutMs,
     integers: options.integers ?? 'number',
     rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,

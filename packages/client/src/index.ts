@@ -6,6 +6,7 @@ export type { Database } from './api/database.ts'
 export type {
   BeginOptions,
   ChunkedReadOptions,
+  CloseOptions,
   ConnectOptions,
   ConsistencyLevel,
   CopyDatabaseOptions,

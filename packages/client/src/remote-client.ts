@@ -29,6 +29,7 @@ import type {
   OperationOptions,
   QueryOptions,
   SizeLimitOptions,
+  CloseOptions,
 } from './api/options.ts'
 import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
 import type { StatementInput } from './api/statement.ts'
@@ -59,7 +60,7 @@ export interface RemoteClientOptions extends ClientContext {
   readonly outcomes: OutcomeResolver
   readonly commits: ExactlyOnceRequests
   readonly sessions: readonly WriteSessions[]
-  /** Ends when no more requests are sent, after `operations`. */
+  /** Ends when no more requests are sent, after `calls`. */
   readonly lifetime: Deadline
   /** Undefined if the caller closes the transport. */
   readonly ownTransport: Dialer | undefined
@@ -229,8 +230,8 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return assembler.finish(position)
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close()
+  close({ drainMs = 0 }: CloseOptions = {}): Promise<void> {
+    this.#closing ??= this.#close(drainMs)
     return this.#closing
   }
 
@@ -243,10 +244,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
     await this.context.writes.write(operation, deadline)
   }
 
-  async #close(): Promise<void> {
-    const { operations, writes, commits, sessions, pool, lifetime, ownTransport } = this.#options
+  async #close(drainMs: number): Promise<void> {
+    const { calls, writes, commits, sessions, pool, lifetime, ownTransport } = this.#options
     const reason = new QuorumliteError('CLOSED', 'the client was closed')
-    operations.end(reason)
+    await calls.close(reason, drainMs)
     // Pending writes ask for their outcomes before they reject, which takes open connections.
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, writes.whenIdle())
     await this.#waitAtMost(CLOSE_OUTCOMES_MS, commits.whenIdle())

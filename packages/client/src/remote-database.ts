@@ -32,11 +32,11 @@ import type { RowSource, StatementInput } from './api/statement.ts'
 import type { ExportStream, RowStream } from './api/streams.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
-import type { MajorityWatch } from './connections/majority-watch.ts'
 import { decodeStatementResult, type RowFormat } from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
 import { INLINE_BATCH_BYTES } from './limits.ts'
+import type { OpenCalls } from './open-calls.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { Deadline } from './timing/deadline.ts'
@@ -52,9 +52,7 @@ export interface ClientContext {
   readonly reads: ReadRequests
   readonly writes: ExactlyOnceRequests
   readonly transactions: TransactionRunner
-  /** Ends when the client starts to close. */
-  readonly operations: Deadline
-  readonly majority: MajorityWatch
+  readonly calls: OpenCalls
   readonly timeoutMs: number
   readonly integers: IntegerMode
   readonly rowsBytesMax: number
@@ -115,7 +113,8 @@ export class RemoteDatabase implements Database {
     rows: RowSource,
     options: ExecuteManyOptions = {},
   ): Promise<ExecuteManyResult> {
-    checkOptions(options)
+    // A client that drains waits for all commits.
+    using _scope = this.#createScope(options)
     try {
       const span = this.#tracer.startStatement(sql)
       return await traced(
@@ -201,9 +200,9 @@ export class RemoteDatabase implements Database {
     needsMajority?: boolean,
   ): Deadline {
     checkOptions(options)
-    const { clock, operations, majority } = this.context
+    const { clock, calls } = this.context
     const { timeoutMs = this.context.timeoutMs, signal } = options
-    const parent = (needsMajority ?? options.consistency !== 'stale') ? majority.calls : operations
+    const parent = calls.callParent(needsMajority ?? options.consistency !== 'stale')
     return new Deadline({ clock, timeoutMs, signal, parent })
   }
 
@@ -279,8 +278,8 @@ export class RemoteDatabase implements Database {
   /** The deadline of a stream or a transaction, which has no time limit of its own. */
   #createScope(options: ChunkedReadOptions | BeginOptions): Deadline {
     checkOptions(options)
-    const { clock, operations } = this.context
-    return new Deadline({ clock, signal: options.signal, parent: operations })
+    const { clock, calls } = this.context
+    return new Deadline({ clock, signal: options.signal, parent: calls.scopeParent })
   }
 }
 

@@ -77,7 +77,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
     problems: [
       ...conflicts,
       ...(leader ? [] : ['there is no leader: nothing can be written']),
-      ...failures(nodes),
+      ...failures(nodes, leader),
       ...joining(nodes, leader),
       ...outOfService(statuses),
       ...differentSecrets(statuses),
@@ -152,8 +152,11 @@ function differentChecksums(statuses: readonly NodeStatus[]): string[] {
   return problems
 }
 
-function failures(nodes: readonly NodeReport[]): string[] {
-  return nodes.flatMap(({ member: { nodeId }, status, error }) => {
+function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
+  return nodes.flatMap(({ member: { nodeId }, role, status, error }) => {
+    // A spare refuses clients with a token.
+    const isConnected = leader?.peers.some((peer) => peer.nodeId === nodeId && peer.connected)
+    if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected) return []
     if (error) return [`node ${nodeId} does not answer: ${error.message}`]
     return status?.failure ? [`node ${nodeId} has failed: ${status.failure}`] : []
   })

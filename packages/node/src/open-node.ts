@@ -9,6 +9,7 @@ import {
   type NodeOptions,
   type ResolvedNodeOptions,
 } from './api/options.ts'
+import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 import { createMetricsReader } from './host/metrics-reader.ts'
 import { openWorkerNode } from './host/worker-node.ts'
@@ -53,15 +54,22 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
   const metrics = createMetricsReader(node, monitor)
   server?.serveMetrics(() => metrics('prometheus'))
   const stopNode = node.stop.bind(node)
+  let stopping: Promise<void> | undefined
+  const stop = async (stopOptions: StopOptions): Promise<void> => {
+    monitor.beginStop()
+    try {
+      await node.drain(stopOptions)
+    } finally {
+      monitor.end(new QuorumliteError('CLOSED', 'the node was stopped'))
+      await Promise.all([stopNode(), server?.close()])
+      log.onStopped()
+    }
+  }
   return Object.assign(node, {
     health,
     metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
-    stop: async () => {
-      monitor.end(new QuorumliteError('CLOSED', 'the node was stopped'))
-      await Promise.all([stopNode(), server?.close()])
-      log.onStopped()
-    },
+    stop: async (stopOptions?: StopOptions) => (stopping ??= stop(resolveStopOptions(stopOptions))),
   })
 }
 

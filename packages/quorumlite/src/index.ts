@@ -3,6 +3,7 @@ export {
   type ChunkedReadOptions,
   type Client,
   connect,
+  type CloseOptions,
   type ConnectOptions,
   type ConsistencyLevel,
   type CopyDatabaseOptions,
@@ -67,6 +68,7 @@ export type {
   NodeHealth,
   NodeInfo,
   NodeOptions,
+  StopOptions,
 } from '@quorumlite/node'
 export { addSecret, generateSecret, retireSecret } from '@quorumlite/transport'
 export {

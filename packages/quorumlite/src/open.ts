@@ -18,6 +18,8 @@ import {
   openNode,
   type ReadMetrics,
   SECRET_FILE,
+  resolveStopOptions,
+  type StopOptions,
 } from '@quorumlite/node'
 import { createIdentity, type Dialer } from '@quorumlite/transport'
 import { QuorumliteError, type SqlParameters, spareRefusal } from '@quorumlite/wire'
@@ -61,8 +63,15 @@ export interface Quorumlite extends AsyncDisposable {
   readonly metrics: ReadMetrics
   /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
   database(name: string): EmbeddedDatabase
-  /** Closes the client, then stops the node. Idempotent. */
-  close(): Promise<void>
+  /**
+   * Stops without failing a call. Waits for the pending calls of this process, transfers the leadership, and waits for those of other
+   * clients; each for at most `drainMs`. Later calls of `close` share the first one.
+   *
+   * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may still be a member
+   * @example
+   * process.once('SIGTERM', () => void ql.close())
+   */
+  close(options?: StopOptions): Promise<void>
 }
 
 /**
@@ -209,8 +218,8 @@ class EmbeddedNode implements Quorumlite {
     return database
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close()
+  async close(options?: StopOptions): Promise<void> {
+    this.#closing ??= this.#close(resolveStopOptions(options))
     return this.#closing
   }
 
@@ -246,10 +255,10 @@ class EmbeddedNode implements Quorumlite {
     return Object.assign(remote, { local, query: query as Database['query'] })
   }
 
-  async #close(): Promise<void> {
+  async #close(options: Required<StopOptions>): Promise<void> {
+    await this.client.close(options)
     this.#localDatabases.close()
-    await this.client.close()
     await this.#release()
-    await this.#node.stop()
+    await this.#node.stop(options)
   }
 }

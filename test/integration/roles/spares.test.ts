@@ -1,3 +1,4 @@
+import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'
 import { address } from '../../support/inline-cluster.ts'
 import { RoleCluster } from './role-cluster.ts'
@@ -72,4 +73,21 @@ test('a spare learns of new members, has its own changes recorded, and can be ma
   ])
   await cluster.run(cluster.admin.setRole(4, 'voter'))
   expect(cluster.roles).toBe('voter voter voter voter standby')
+})
+
+test('a spare accepts no token, because it would not learn of its revocation', async () => {
+  const cluster = await RoleCluster.start()
+  const { inline, admin } = cluster
+  await cluster.join()
+  await cluster.run(admin.access.grant('app', 'read', '*'))
+  const { token } = await cluster.run(admin.access.createToken('app'))
+  const options = { secret: undefined, token, addresses: [address('peer-3')], timeoutMs: 1_000 }
+  const client = await inline.connect(options)
+  await cluster.run(admin.setRole(4, 'spare'))
+  await inline.clock.advance(1_000)
+  await expect(cluster.run(client.status(4))).rejects.toThrow('is a spare')
+  await expect(inline.connect(options)).rejects.toThrow('cannot verify the token')
+  expect(await cluster.run(client.query(COUNT, [], { readFrom: 'any' }))).toEqual([{ n: 0 }])
+  expect((await cluster.run(clusterOf(client).status())).problems).toEqual([])
+  await cluster.run(client.close())
 })

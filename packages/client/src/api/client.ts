@@ -7,6 +7,7 @@ import type {
   ImportOptions,
   OperationOptions,
   SizeLimitOptions,
+  CloseOptions,
 } from './options.ts'
 import type { WriteHandle, WriteOutcome } from './result.ts'
 
@@ -90,10 +91,10 @@ export interface Client extends Database, AsyncDisposable {
   waitForLeader(options?: OperationOptions): Promise<number>
 
   /**
-   * Closes the sessions and connections, in a few seconds at most. Pending calls reject with CLOSED; the errors of writes state
+   * Closes the sessions and connections, in a few seconds at most. Calls that outlast `drainMs` reject with CLOSED; the errors of writes state
    * the outcome. Idempotent.
    */
-  close(): Promise<void>
+  close(options?: CloseOptions): Promise<void>
 }
 
 export interface DatabaseInfo {

@@ -175,3 +175,8 @@ export interface ImportOptions extends OperationOptions {
   /** Creates the database if it does not exist. Default: true. */
   readonly create?: boolean
 }
+
+export interface CloseOptions {
+  /** How long pending calls, transactions and streams may take before they are aborted. Default: 0 ms. */
+  readonly drainMs?: number
+}

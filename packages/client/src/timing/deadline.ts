@@ -48,6 +48,11 @@ export class Deadline implements Disposable {
     return this.#reason
   }
 
+  /** Whether no child or listener is left. */
+  get isUnused(): boolean {
+    return this.#listeners.isEmpty
+  }
+
   /** Not negative; Infinity without a time limit. */
   get remainingMs(): number {
     return Math.max(0, this.#atMs - this.clock.nowMs())

@@ -8,6 +8,10 @@ export class Listeners {
   #first: Listener | undefined
   #last: Listener | undefined
 
+  get isEmpty(): boolean {
+    return this.#first === undefined
+  }
+
   /** Returns a function that removes the listener. */
   add(call: () => void): () => void {
     const listener: Listener = { call, previous: this.#last, next: undefined, isRemoved: false }

@@ -105,7 +105,7 @@ export interface NodeLimits {
   readonly uploadBytesPerPrincipalMax: number
   /** Sessions that one request may keep alive. */
   readonly keptSessionsMax: number
-  /** How long a leadership transfer waits for writes in flight. */
+  /** How long a leadership transfer waits for open transactions, and then for writes in flight. */
   readonly transferDrainMs: number
   /** A node that has joined and never caught up is removed when it has not answered a leader for this time. */
   readonly joinExpiryMs: number

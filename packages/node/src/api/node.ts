@@ -2,6 +2,7 @@ import type { Connection } from '@quorumlite/sqlite'
 import type { PointRows } from '@quorumlite/sql'
 import type { Channel } from '@quorumlite/transport'
 import type { LogPosition, Member, NodeMetrics, Statement, Role } from '@quorumlite/wire'
+import type { StopOptions } from './stop-options.ts'
 
 /** A running node of a cluster. Disposing stops it. */
 export interface Node extends AsyncDisposable {
@@ -21,12 +22,20 @@ export interface Node extends AsyncDisposable {
   openLocalDatabases(options?: LocalDatabasesOptions): Promise<LocalDatabases>
   /** May never resolve after the node has ended. */
   collectMetrics(): Promise<NodeMetrics>
+  /**
+   * Prepares `stop`, so that no call of a client fails: transfers the leadership, and waits for transactions and reads.
+   *
+   * @throws QuorumliteError only with `leave`, if the node may still be a member
+   */
+  drain(options?: StopOptions): Promise<void>
   /** Closes all streams, finishes what is being written and releases the data directory. Idempotent. */
   stop(): Promise<void>
 }
 
 /** A node as `openNode` returns it. */
 export interface MonitoredNode extends Node {
+  /** Drains the node, then stops it. Later calls share the first one. @throws as `drain`, after the node has stopped */
+  stop(options?: StopOptions): Promise<void>
   /** The last health that the node has reported. Sends nothing. */
   health(): NodeHealth
   readonly metrics: ReadMetrics

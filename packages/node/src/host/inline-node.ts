@@ -6,6 +6,7 @@ import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
+import { resolveStopOptions, type StopOptions } from '../api/stop-options.ts'
 import { NodeServer, type NodeServerEvents } from '../startup/node-server.ts'
 import { systemPlatform, type Platform } from '../startup/platform.ts'
 import { InlineDatabases } from './local-databases.ts'
@@ -81,6 +82,10 @@ export class InlineNode implements Node {
 
   openLocalDatabases(): Promise<LocalDatabases> {
     return Promise.resolve(this.#databases)
+  }
+
+  drain(options?: StopOptions): Promise<void> {
+    return this.server.drain(resolveStopOptions(options))
   }
 
   async stop(): Promise<void> {

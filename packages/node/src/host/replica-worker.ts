@@ -12,6 +12,7 @@ import { errorToFailure, type Failure, type NodeMetrics } from '@quorumlite/wire
 import type { NodeEvent } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
+import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { NodeServer } from '../startup/node-server.ts'
 import { systemPlatform } from '../startup/platform.ts'
 import { AppliedPosition } from './applied-position.ts'
@@ -25,6 +26,7 @@ export type HostCommand =
   | { readonly kind: 'collectMetrics' }
   /** Ends the wait for other nodes. */
   | { readonly kind: 'abortStart' }
+  | { readonly kind: 'drain'; readonly options: ResolvedStopOptions }
   | { readonly kind: 'stop' }
 
 /** Messages from the replica worker to the host thread. */
@@ -36,6 +38,7 @@ export type HostReport =
   | { readonly kind: 'metrics'; readonly metrics: NodeMetrics }
   /** The node did not start, or has failed since. No other report follows. */
   | { readonly kind: 'failed'; readonly failure: Failure }
+  | { readonly kind: 'drained'; readonly failure: Failure | undefined }
   | { readonly kind: 'stopped' }
 
 /** The `workerData` of the replica worker. */
@@ -98,6 +101,10 @@ export function startReplicaWorker({
     if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
     if (command.kind === 'abortStart') return
     const server = await started
+    if (command.kind === 'drain') {
+      const failure = await server?.drain(command.options).then(() => undefined, errorToFailure)
+      return host.post({ kind: 'drained', failure })
+    }
     if (command.kind === 'stop') {
       await server?.stop()
       sqlPort.close()

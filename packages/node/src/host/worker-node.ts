@@ -5,6 +5,11 @@ import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
+import {
+  resolveStopOptions,
+  type ResolvedStopOptions,
+  type StopOptions,
+} from '../api/stop-options.ts'
 import type { NodeServerEvents } from '../startup/node-server.ts'
 import { AppliedPosition } from './applied-position.ts'
 import { installationFault } from './installed-files.ts'
@@ -52,6 +57,8 @@ class WorkerNode implements Node {
   readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
   #fail: (cause: Error) => void = () => undefined
   #onStopped: () => void = () => undefined
+  #onDrained: (error: Error | undefined) => void = () => undefined
+  #draining: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
   constructor(options: ResolvedNodeOptions, listeners: Listeners) {
@@ -104,6 +111,11 @@ class WorkerNode implements Node {
     this.#hostPort.postMessage([{ kind: 'abortStart' } satisfies HostCommand])
   }
 
+  drain(options?: StopOptions): Promise<void> {
+    this.#draining ??= this.#drain(resolveStopOptions(options))
+    return this.#draining
+  }
+
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
@@ -111,6 +123,13 @@ class WorkerNode implements Node {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop()
+  }
+
+  async #drain(options: ResolvedStopOptions): Promise<void> {
+    const drained = new Promise<Error | undefined>((resolve) => (this.#onDrained = resolve))
+    this.#hostPort.postMessage([{ kind: 'drain', options } satisfies HostCommand])
+    const error = await Promise.race([drained, this.failed])
+    if (error && options.leave && (error as QuorumliteError).code !== 'REMOVED') throw error
   }
 
   async #stop(): Promise<void> {
@@ -130,6 +149,8 @@ class WorkerNode implements Node {
         return onReady()
       case 'failed':
         return this.#fail(failureToError(report.failure))
+      case 'drained':
+        return this.#onDrained(report.failure && failureToError(report.failure))
       case 'stopped':
         return this.#onStopped()
       case 'progress':

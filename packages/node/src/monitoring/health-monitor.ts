@@ -14,6 +14,7 @@ export class HealthMonitor {
   readonly #waiters = new Set<() => void>()
   #health: NodeHealth = { live: true, ready: false, leader: false, reason: 'the node is starting' }
   #ended: Error | undefined
+  #isStopping = false
   #reportTimer: Timer | undefined
 
   constructor(clock: Clock, onWaiting: ((reason: string) => void) | undefined) {
@@ -26,10 +27,19 @@ export class HealthMonitor {
   }
 
   update(health: NodeHealth): void {
-    if (!this.#ended) this.#set(health)
+    if (this.#ended) return
+    this.#set(
+      this.#isStopping ? { ...health, ready: false, reason: 'the node is stopping' } : health,
+    )
   }
 
-  /** The node has failed or is stopping. */
+  /** Load balancers send no more requests while the node drains. */
+  beginStop(): void {
+    this.#isStopping = true
+    this.update(this.#health)
+  }
+
+  /** The node has failed or has stopped. */
   end(cause: Error): void {
     this.#ended ??= cause
     this.#set({ live: false, ready: false, leader: false, reason: this.#ended.message })

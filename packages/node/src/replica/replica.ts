@@ -7,6 +7,7 @@ import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
 import type { LeaderWaiters } from './leadership/leader-waiters.ts'
 import type { LeadershipTransfer } from './leadership/leadership-transfer.ts'
+import type { Decommission } from './membership/decommission.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
 import type { SpareMode } from './membership/spare-mode.ts'
 import type { RaftMessageReceiver } from './raft/message-receiver.ts'
@@ -44,6 +45,7 @@ export interface Replica {
   readonly messages: RaftMessageReceiver
   readonly membership: MembershipChanges
   readonly spare: SpareMode
+  readonly decommission: Decommission
   readonly leadership: LeadershipTransfer
   readonly leaderWaiters: LeaderWaiters
   readonly snapshots: SnapshotExchange

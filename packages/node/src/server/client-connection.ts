@@ -59,6 +59,7 @@ export class ClientConnection {
   readonly #transactions: TransactionHandler
   #isClosed = false
   #metricsInFlight = 0
+  #isDraining = false
 
   constructor({
     id,
@@ -100,6 +101,18 @@ export class ClientConnection {
     )
     channel.onFrame((frame) => this.#onFrame(frame))
     void channel.closed.then(() => this.#onClosed())
+  }
+
+  get isReading(): boolean {
+    return this.#reads.isBusy
+  }
+
+  refuseNewWork(): void {
+    this.#isDraining = true
+  }
+
+  flush(): Promise<void> {
+    return this.#channel.close()
   }
 
   /** The node stops or has failed. */
@@ -204,6 +217,8 @@ export class ClientConnection {
     if (group !== this.#replica.group) throw unknownGroup(group)
     const { outOfService } = this.#replica
     if (outOfService && !NEEDS_NO_PAGES.has(body.kind)) throw outOfService
+    if (this.#isDraining && this.#beginsWork(body))
+      throw new QuorumliteError('UNAVAILABLE', 'the node is stopping')
     switch (body.kind) {
       case 'openSession':
       case 'keepSessions':
@@ -258,6 +273,13 @@ export class ClientConnection {
       .collectMetrics()
       .then((value) => responder.send({ kind: 'metrics', value }))
       .catch((cause: unknown) => responder.fail(cause))
+  }
+
+  /** A follower answers writes with the address of the leader, which is more useful than a refusal. */
+  #beginsWork({ kind, value }: ClientRequest['body']): boolean {
+    if (kind === 'write' || (kind === 'begin' && !value.readOnly))
+      return this.#replica.writes.isOpen
+    return kind === 'begin' || kind === 'query' || kind === 'export'
   }
 
   #onClosed(): void {

@@ -29,6 +29,10 @@ export class ReadHandler {
     this.#quotas = quotas
   }
 
+  get isBusy(): boolean {
+    return this.#streams.size > 0
+  }
+
   handle(requestId: number, body: Body, timeoutMs: number, responder: Responder): void {
     const { reads } = this.#replica
     const fail = (error: unknown): void => responder.fail(error)

@@ -37,6 +37,7 @@ export class StreamListener {
   readonly #connections = new Set<ClientConnection>()
   readonly #metrics: RequestMetrics | undefined
   #nextStreamId = 1
+  #isDraining = false
   #closed: Error | undefined
 
   constructor(options: StreamListenerOptions) {
@@ -105,8 +106,27 @@ export class StreamListener {
       isInProcess,
     }
     const connection = new ClientConnection(options)
+    if (this.#isDraining) connection.refuseNewWork()
     this.#connections.add(connection)
     void channel.closed.then(() => this.#connections.delete(connection))
+  }
+
+  /** No transaction or read is open. */
+  get isIdle(): boolean {
+    return (
+      this.transactions.count === 0 && [...this.#connections].every(({ isReading }) => !isReading)
+    )
+  }
+
+  /** The node is about to stop. Clients can finish what they have begun, and begin everything else on other nodes. */
+  refuseNewWork(): void {
+    this.#isDraining = true
+    for (const connection of this.#connections) connection.refuseNewWork()
+  }
+
+  /** Closes the client streams after their queued responses, which `close` would drop. */
+  async flush(): Promise<void> {
+    await Promise.all([...this.#connections].map((connection) => connection.flush()))
   }
 
   close(reason: Error): void {

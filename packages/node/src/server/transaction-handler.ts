@@ -123,6 +123,7 @@ export class TransactionHandler {
     else this.#admitWriter(database)
     const transaction = this.#registry.open((error) => this.#onEnded(transaction, error))
     this.#open.set(transaction, { database, readOnly, steps: 0 })
+    if (!readOnly) this.#replica.writes.openTransactions.add(transaction)
     let timedOut = false
     const requestId: number = sql.ask(
       { kind: 'begin', transaction, database, readOnly, stream, principal },
@@ -230,6 +231,7 @@ export class TransactionHandler {
     if (open?.readOnly) this.#quotas.openReads.release(this.#stream, 1, open.database)
     else if (open) this.#quotas.transactions.release(this.#stream.principal)
     this.#open.delete(transaction)
+    this.#replica.writes.openTransactions.delete(transaction)
     this.#registry.close(transaction)
   }
 }

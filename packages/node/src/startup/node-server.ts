@@ -4,6 +4,7 @@ import type { Channel, Transport } from '@quorumlite/transport'
 import type { NodeEventListener } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
+import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
@@ -18,6 +19,7 @@ import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
 import { Logins } from '../server/access/logins.ts'
 import { StreamListener } from '../server/stream-listener.ts'
+import { drainNode } from './drain.ts'
 import {
   adoptTimeline,
   assertCanStart,
@@ -165,6 +167,10 @@ export class NodeServer implements AsyncDisposable {
   /** Serves a client of this process, which proves the cluster secret like any other. */
   async serveLocal(channel: Channel): Promise<void> {
     await this.listener.serve(channel, true)
+  }
+
+  drain(options: ResolvedStopOptions): Promise<void> {
+    return drainNode(this.replica, this.listener, this.#network, options)
   }
 
   stop(): Promise<void> {

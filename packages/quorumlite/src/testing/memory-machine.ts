@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import {
   createMetricsReader,
   HealthMonitor,
@@ -8,6 +9,7 @@ import {
   openInlineNode,
   type RaftTiming,
   resolveNodeOptions,
+  type StopOptions,
 } from '@quorumlite/node'
 import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
@@ -101,7 +103,7 @@ export class MemoryMachine {
   async kill(): Promise<void> {
     const service = this.#service
     this.#life?.abort()
-    await service?.close()
+    await service?.close({ drainMs: 0 })
   }
 
   async #openNode(clock: Clock, life: AbortController): Promise<MonitoredNode> {
@@ -130,8 +132,13 @@ export class MemoryMachine {
       health: () => monitor.health,
       metrics: createMetricsReader(node, monitor),
       whenReady: () => monitor.whenReady(),
-      // An orderly stop would need the clock of a node that may be killed already.
-      stop: async () => life.abort(),
+      stop: async (stopOptions?: StopOptions) => {
+        // The clock of a killed node has stopped, so that it never finishes draining.
+        if (life.signal.aborted) return
+        await Promise.race([node.drain(stopOptions), once(life.signal, 'abort')]).finally(() =>
+          life.abort(),
+        )
+      },
     })
   }
 

@@ -1,8 +1,10 @@
 import type { RawNode } from '@quorumlite/raft'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
+import type { RaftTiming } from '../../api/options.ts'
 import type { AdminQueue } from '../membership/admin-queue.ts'
 import { notLeader } from '../raft/not-leader.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
@@ -13,6 +15,8 @@ export interface LeadershipTransferOptions {
   readonly queue: AdminQueue
   readonly writes: WriteService
   readonly loop: ReadyLoop
+  readonly network: PeerNetwork
+  readonly timing: RaftTiming
   readonly limits: Pick<NodeLimits, 'transferDrainMs'>
 }
 
@@ -28,34 +32,80 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Transfers the leadership to a voter; 0: to the one with the highest match index. New writes are held back, and writes in
-   * flight are waited for, for at most `transferDrainMs`. If the transfer fails, this node continues as the leader.
+   * Transfers the leadership to a voter; 0: to the one with the highest match index. Waits for open transactions, then holds new
+   * writes back and waits for those in flight; each for at most `transferDrainMs`. If the transfer fails, this node continues as the leader.
    */
   transfer(target: number): Promise<void> {
-    const { queue, raft, state, writes, loop, limits } = this.#options
+    const { queue, raft, state, writes, limits } = this.#options
     return queue.run(async () => {
       if (!writes.isOpen) throw notLeader(raft, state)
-      const nodeId = target === 0 ? this.#mostRecentVoter() : target
+      const nodeId = target === 0 ? this.#successors()[0] : target
+      if (nodeId === undefined)
+        throw new QuorumliteError('UNAVAILABLE', 'there is no other voter that is reachable')
       if (nodeId === raft.id) return
       state.members.require(nodeId)
-      writes.closeQueues()
-      try {
-        await queue.waitUntil(() => writes.isDrained, limits.transferDrainMs)
-        const outcome = raft.transferLeader(nodeId)
-        if (outcome !== 'started') throw notTransferred(nodeId, outcome)
-        loop.wake()
-        const isDone = await queue.waitUntil(() => raft.role !== 'leader', TRANSFER_TIMEOUT_MS)
-        if (!isDone) throw notTransferred(nodeId, 'the target did not take over in time')
-      } finally {
-        writes.reopenQueues()
-      }
+      await this.#whileDrained(limits.transferDrainMs, async () => {
+        const why = await this.#transferTo(nodeId)
+        if (why) throw notTransferred(nodeId, why)
+      })
     })
   }
 
-  #mostRecentVoter(): number {
-    const [best] = votersByProgress(this.#options.raft, this.#options.state)
-    if (best !== undefined) return best
-    throw new QuorumliteError('UNAVAILABLE', 'there is no other voter that is reachable')
+  /**
+   * For a node that stops: tries each other voter, after it has waited at most `drainMs` for open transactions. Does nothing on a
+   * follower, and never throws. It does not wait for changes of members, which the next leader continues.
+   */
+  async resign(drainMs: number): Promise<void> {
+    const { queue, raft, timing } = this.#options
+    if (this.#successors().length === 0) return
+    await this.#whileDrained(drainMs, async () => {
+      for (const nodeId of this.#successors()) await this.#transferTo(nodeId)
+    })
+    // The successor may need the vote of this node.
+    const isDecided = (): boolean => raft.leader !== 0 || !this.#reachesMajority()
+    await queue.waitUntil(isDecided, timing.electionTimeoutMs)
+  }
+
+  async #whileDrained(transactionsMs: number, transfer: () => Promise<void>): Promise<void> {
+    const { queue, writes, limits } = this.#options
+    try {
+      // Other writes continue meanwhile, so that one slow transaction does not pause all databases.
+      writes.refuseTransactions()
+      await queue.waitUntil(() => writes.openTransactions.size === 0, transactionsMs)
+      writes.closeQueues()
+      await queue.waitUntil(() => writes.isDrained, limits.transferDrainMs)
+      await transfer()
+    } finally {
+      writes.reopenQueues()
+    }
+  }
+
+  /** Returns why it has failed. */
+  async #transferTo(nodeId: number): Promise<string | undefined> {
+    const { queue, raft, loop, network } = this.#options
+    const leads = (): boolean => raft.role === 'leader'
+    if (!leads()) return 'this node has lost it meanwhile'
+    const outcome = raft.transferLeader(nodeId)
+    if (outcome !== 'started') return outcome
+    loop.wake()
+    const isOver = (): boolean =>
+      !leads() || raft.status().transferTarget !== nodeId || !network.isConnected(nodeId)
+    await queue.waitUntil(isOver, TRANSFER_TIMEOUT_MS)
+    return leads() ? 'the target did not take over in time' : undefined
+  }
+
+  /** Empty on a follower. */
+  #successors(): number[] {
+    const { raft, state, network } = this.#options
+    return votersByProgress(raft, state).filter((nodeId) => network.isConnected(nodeId))
+  }
+
+  #reachesMajority(): boolean {
+    const { raft, state, network } = this.#options
+    const { voters } = state.confState
+    return (
+      voters.filter((id) => id === raft.id || network.isConnected(id)).length * 2 > voters.length
+    )
   }
 }
 

@@ -23,6 +23,8 @@ export class Decommission {
   readonly #onRemoved: (error: QuorumliteError) => void
   readonly #refusedBy = new Set<number>()
   #refusedSinceMs = Infinity
+  #isExpected = false
+  #isComplete = false
   /** When another voter was connected last; undefined while this node is a member. */
   #connectedMs: number | undefined
 
@@ -38,6 +40,16 @@ export class Decommission {
     this.#network = network
     this.#clock = clock
     this.#onRemoved = onRemoved
+  }
+
+  /** Whether this node was removed, and the others do not need it any more. */
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
+  /** The node leaves at its own request, and stops by itself: its removal is no failure. */
+  expectRemoval(): void {
+    this.#isExpected = true
   }
 
   /** A member has refused the connection because this node was removed. This node may not have applied that yet. */
@@ -58,7 +70,8 @@ export class Decommission {
     const isKnown = informed.length * 2 > voters.length
     const isOverdue =
       nowMs - this.#connectedMs > DISCONNECTED_MS || nowMs - this.#refusedSinceMs > REFUSED_MS
-    if (isKnown || isOverdue) this.#onRemoved(removed())
+    this.#isComplete ||= isKnown || isOverdue
+    if (this.#isComplete && !this.#isExpected) this.#onRemoved(removed())
   }
 }
 

@@ -43,9 +43,12 @@ export interface WriteServiceOptions {
  * `PendingWrites` responds. Writes that arrive before the leader has applied the entries of its predecessors are held back.
  */
 export class WriteService {
+  /** Ids of the interactive transactions that hold or wait for a writer. A change of the leader rolls them back. */
+  readonly openTransactions: Set<number> = new Set()
   readonly #options: WriteServiceOptions
   #held: PendingWrite[] = []
   #isDraining = false
+  #refusesTransactions = false
 
   constructor(options: WriteServiceOptions) {
     this.#options = options
@@ -83,7 +86,8 @@ export class WriteService {
 
   /** @throws QuorumliteError NOT_LEADER, NO_LEADER, DISK_LOW if an interactive transaction cannot begin here */
   assertCanBegin(): void {
-    const refusal = this.isOpen ? this.#options.admission.diskRefusal('begin') : this.#notLeader()
+    const canBegin = this.isOpen && !this.#refusesTransactions
+    const refusal = canBegin ? this.#options.admission.diskRefusal('begin') : this.#notLeader()
     if (refusal) throw refusal
   }
 
@@ -137,13 +141,19 @@ export class WriteService {
     pending.failAll(this.#notLeader())
   }
 
+  /** Before a leadership transfer: no transaction begins until `reopenQueues`. The driver repeats BEGIN. */
+  refuseTransactions(): void {
+    this.#refusesTransactions = true
+  }
+
   /** Before a leadership transfer: new writes are held back, running ones continue. */
   closeQueues(): void {
     this.#isDraining = true
   }
 
-  /** The leadership transfer failed. */
+  /** The leadership transfer has ended. */
   reopenQueues(): void {
+    this.#refusesTransactions = false
     if (!this.#isDraining) return
     this.#isDraining = false
     if (this.term > 0) this.#releaseHeld()

@@ -1,4 +1,10 @@
-import { DEFAULT_NODE_LIMITS, openNode, type NodeLimits, type NodeOptions } from '@quorumlite/node'
+import {
+  DEFAULT_NODE_LIMITS,
+  openNode,
+  type NodeLimits,
+  type NodeOptions,
+  resolveStopOptions,
+} from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { count, text, texts, usage, type Command, type OptionValues } from '../../command.ts'
 import { toJson } from '../../output.ts'
@@ -12,7 +18,8 @@ Runs a node that stores its data in DIR. Use the same --peers on every machine, 
 all of them answer, each with an empty directory. If one has data, the others join it. An ADDRESS is host:port or a multiaddr.
 When the node is a member, with or without a leader, it prints one line of JSON: {"started":true,"nodeId":..,"addresses":[..],..}.
 Its log goes to standard error: what it waits for, leaders, members, snapshots, slow statements, corruption.
-SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
+SIGINT and SIGTERM stop the node, after it has transferred the leadership and finished open calls. The same signal again ends it at once.
+The exit code is 1 if the node has failed.
 
   -d, --data DIR           the node's directory; created if it does not exist
   -p, --peers ADDRESS,...  all nodes, including this one; repeatable
@@ -23,6 +30,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       --health ADDRESS     answers /live, /ready and /leader over HTTP with 200 or 503, from the beginning; and /metrics
       --failure-domain NAME  the zone, rack or host of this node; voters are spread over failure domains
       --fixed-role ROLE    a new node stays a standby or a spare (default: the policy decides); --role learner means standby
+      --drain-ms N         how long a stop waits for open transactions and reads (default: 5000)
+      --leave-on-stop      for a node that will not return: a stop hands its vote over, and removes it from the cluster
   -n, --name NAME          shown in status (default: the host's name)
   -s, --secret FILE        the cluster's secret (default: cluster.secret in DIR)
       --join-token FILE    for a new node without the secret: a token of 'quorumlite join-token' (default: $QUORUMLITE_JOIN_TOKEN)
@@ -49,6 +58,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
     role: { type: 'string' },
     'fixed-role': { type: 'string' },
     'failure-domain': { type: 'string' },
+    'drain-ms': { type: 'string' },
+    'leave-on-stop': { type: 'boolean' },
     name: { type: 'string', short: 'n' },
     secret: { type: 'string', short: 's' },
     'join-token': { type: 'string' },
@@ -75,7 +86,8 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       tokenFile === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file: tokenFile }
     const name = text(options, 'name')
     const health = text(options, 'health')
-    await using node = await openNode({
+    const drainMs = count(options, 'drain-ms', resolveStopOptions().drainMs, 'start')
+    const node = await openNode({
       dataDir,
       advertise: texts(options, 'advertise'),
       bootstrap: options['bootstrap'] === true,
@@ -107,6 +119,7 @@ SIGINT and SIGTERM stop the node. The exit code is 1 if the node has failed.
       io.signal.addEventListener('abort', () => resolve(undefined))
     })
     const failure = await Promise.race([node.failed, stopped])
+    await node.stop({ drainMs, leave: !failure && options['leave-on-stop'] === true })
     if (failure) throw failure
     return 0
   },

@@ -1,0 +1,50 @@
+import type { QuorumliteError } from '@quorumlite/wire'
+import type { MajorityWatch } from './connections/majority-watch.ts'
+import { Deadline } from './timing/deadline.ts'
+
+const POLL_MS = 5
+
+/** The parents of the deadlines of all calls of a client. A call is open for as long as its deadline is a child of one. */
+export class OpenCalls {
+  readonly #operations: Deadline
+  readonly #majority: MajorityWatch
+  readonly #withoutMajority: Deadline
+  #scopes: Deadline
+  /** An ended deadline, once new calls are refused. */
+  #refusal: Deadline | undefined
+
+  constructor(operations: Deadline, majority: MajorityWatch) {
+    const { clock } = operations
+    this.#operations = operations
+    this.#majority = majority
+    this.#withoutMajority = new Deadline({ clock, parent: operations })
+    this.#scopes = new Deadline({ clock, parent: operations })
+  }
+
+  /** For transactions, streams and bulk writes. */
+  get scopeParent(): Deadline {
+    return this.#scopes
+  }
+
+  callParent(needsMajority: boolean): Deadline {
+    return this.#refusal ?? (needsMajority ? this.#majority.calls : this.#withoutMajority)
+  }
+
+  /** Refuses new calls, and aborts those that are still open after `drainMs`. */
+  async close(reason: QuorumliteError, drainMs: number): Promise<void> {
+    const { clock } = this.#operations
+    const endMs = clock.nowMs() + drainMs
+    const isOpen = (...parents: Deadline[]): boolean =>
+      clock.nowMs() < endMs && parents.some(({ isUnused }) => !isUnused)
+    const refusal = new Deadline({ clock })
+    refusal.end(reason)
+    const scopes = this.#scopes
+    this.#scopes = refusal
+    // Single calls are still accepted: the code within a transaction or a stream may depend on them.
+    while (isOpen(scopes)) await this.#operations.sleep(POLL_MS)
+    this.#refusal = refusal
+    while (isOpen(this.#majority.calls, this.#withoutMajority))
+      await this.#operations.sleep(POLL_MS)
+    this.#operations.end(reason)
+  }
+}

@@ -1,0 +1,80 @@
+// What a node does before an orderly stop.
+
+import { errorToFailure, failureToError, QuorumliteError } from '@quorumlite/wire'
+import type { ResolvedStopOptions } from '../api/stop-options.ts'
+import { pause } from '../formation/peer-call.ts'
+import { notLeader } from '../replica/raft/not-leader.ts'
+import type { PeerNetwork } from '../replica/raft/peer-network.ts'
+import { requestPeer } from '../replica/raft/peer-request.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { StreamListener } from '../server/stream-listener.ts'
+
+const POLL_MS = 10
+const RETRY_MS = 100
+/** For clients to read their last responses. */
+const FLUSH_MS = 1_000
+
+/** Ends early if the replica fails. @throws QuorumliteError only with `leave`, if the node may still be a member */
+export async function drainNode(
+  replica: Replica,
+  listener: StreamListener,
+  network: PeerNetwork,
+  { drainMs, leave, leaveTimeoutMs }: ResolvedStopOptions,
+): Promise<void> {
+  // The timers of a replica end with it.
+  const closed = new Promise<QuorumliteError>((resolve) => replica.beforeClose(resolve))
+  const failure = await Promise.race([closed, drainClients(replica, listener, drainMs)])
+  if (!leave) return
+  const cause =
+    failure ?? (await Promise.race([closed, leaveCluster(replica, network, leaveTimeoutMs)]))
+  if (!cause) return
+  throw new QuorumliteError(cause.code, `the node may still be a member: ${cause.message}`, {
+    cause,
+    hint: `Keep its directory until 'quorumlite remove ${replica.nodeId}' has succeeded.`,
+  })
+}
+
+async function drainClients(
+  { leadership, writes, clock }: Replica,
+  listener: StreamListener,
+  drainMs: number,
+): Promise<undefined> {
+  const deadlineMs = clock.nowMs() + drainMs
+  await leadership.resign(drainMs)
+  listener.refuseNewWork()
+  while ((writes.isBusy || !listener.isIdle) && clock.nowMs() < deadlineMs)
+    await pause(clock, POLL_MS)
+  // Another node that stops may have made this one the leader meanwhile.
+  await leadership.resign(0)
+  await Promise.race([listener.flush(), pause(clock, FLUSH_MS)])
+}
+
+/** Returns the last error if the node was not removed in time. */
+async function leaveCluster(
+  replica: Replica,
+  network: PeerNetwork,
+  timeoutMs: number,
+): Promise<QuorumliteError | undefined> {
+  const { nodeId, group, raft, state, spare, membership, decommission, clock } = replica
+  if (spare.view.members.all().every((member) => member.nodeId === nodeId)) {
+    return new QuorumliteError('INVALID_ARGUMENT', 'the last node cannot leave its cluster')
+  }
+  decommission.expectRemoval()
+  const deadlineMs = clock.nowMs() + timeoutMs
+  const value = { nodeId, force: false }
+  while (!decommission.isComplete) {
+    // A draining leader would refuse all writes.
+    await replica.leadership.resign(0)
+    try {
+      if (raft.leader === 0) throw notLeader(raft, state)
+      if (raft.leader === nodeId) await membership.remove(value)
+      else await requestPeer({ group, network, clock }, raft.leader, { kind: 'removeNode', value })
+      return undefined
+    } catch (cause) {
+      const error = failureToError(errorToFailure(cause))
+      if (error.code === 'LOWER_AVAILABILITY' || clock.nowMs() >= deadlineMs) return error
+    }
+    await pause(clock, RETRY_MS)
+  }
+  return undefined
+}
