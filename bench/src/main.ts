@@ -32,8 +32,10 @@ import { raft } from './suites/raft.ts'
 import { reads } from './suites/reads.ts'
 import { recover } from './suites/recover.ts'
 import { rejoin } from './suites/rejoin.ts'
+import { replace } from './suites/replace.ts'
 import { restart } from './suites/restart.ts'
 import { rotation } from './suites/rotation.ts'
+import { rolling } from './suites/rolling.ts'
 import { sqlite } from './suites/sqlite.ts'
 import { testing } from './suites/testing.ts'
 import { writes } from './suites/writes.ts'
@@ -44,6 +46,8 @@ const SUITES: readonly Suite[] = [
   compare,
   reads,
   failover,
+  rolling,
+  replace,
   freeze,
   mixed,
   metrics,
