@@ -9,13 +9,18 @@ const COUNTERS = [
   'crash at a disk write',
   'disk wiped',
   'disk wiped during the founding',
+  'domain lost',
   'hosts permuted',
   'hosts replaced',
   'majority lost',
+  'orderly stop',
   'partition',
+  'policy changed',
   'recovered',
   'server moved',
+  'spare promoted',
   'voter replaced',
+  'voters spread',
 ]
 
 export const formationLayer: Layer = {

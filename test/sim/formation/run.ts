@@ -12,9 +12,11 @@ import { createSharedMemory } from '../full/cluster/shared-memory.ts'
 import { createTracedClock } from '../full/cluster/traced-clock.ts'
 import { SeededRandom } from '../random.ts'
 import type { Trace } from '../trace.ts'
+import { RolePhase } from './role-phase.ts'
 
 const ROUNDS = 3
 const FAULTS_PER_ROUND = 8
+const ROLE_PHASE_CHANCE = 0.3
 const RECOVERY_MS = 40_000
 
 export class FormationRun {
@@ -72,6 +74,9 @@ export class FormationRun {
         }
         if (!(await this.#recover())) return
         await this.#write()
+      }
+      if (this.#random.chance(ROLE_PHASE_CHANCE)) {
+        await new RolePhase(this.#cluster, this.#random, this.#note.bind(this)).run()
       }
     } finally {
       for (const server of servers) this.#cluster.kill(server)

@@ -16,6 +16,16 @@ export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
     'if (lost) return replace(',
     'if (lost && policy.voters === 0) return replace(',
   ],
+  'voters move between equally crowded failure domains': [
+    'node/src/replica/membership/membership-plan.ts',
+    'sharing(candidate, voters) + 1 <',
+    'sharing(candidate, voters) <',
+  ],
+  'a spare serves reads': [
+    'node/src/replica/reads/read-consistency.ts',
+    'if (refusal) throw refusal',
+    'void refusal',
+  ],
   'a replacement takes two changes': [
     'node/src/replica/membership/membership-changes.ts',
     '[step, step.replaces]',
