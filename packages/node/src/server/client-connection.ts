@@ -279,7 +279,7 @@ export class ClientConnection {
   #beginsWork({ kind, value }: ClientRequest['body']): boolean {
     if (kind === 'write' || (kind === 'begin' && !value.readOnly))
       return this.#replica.writes.isOpen
-    return kind === 'begin' || kind === 'query' || kind === 'export'
+    return kind === 'begin' || kind === 'query' || kind === 'export' || kind === 'backup'
   }
 
   #onClosed(): void {
