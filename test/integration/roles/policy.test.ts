@@ -1,3 +1,4 @@
+import { toPrometheusText } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { inDomains, RoleCluster } from './role-cluster.ts'
 
@@ -13,6 +14,9 @@ test('a standby of the missing domain replaces a dead voter, and all nodes learn
     criticalNodes: [1, 2],
     criticalDomains: ['a', 'b'],
   })
+  const { metrics } = await cluster.run(cluster.replica(0).collectMetrics())
+  expect(toPrometheusText(metrics)).toContain('quorumlite_tolerated_failures 0')
+  expect(toPrometheusText(metrics)).toContain('quorumlite_members{role="standby"} 2')
   await cluster.untilRoles('voter voter standby standby voter', 12_000)
   await inline.clock.advance(1_000)
 

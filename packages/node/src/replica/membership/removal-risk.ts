@@ -21,7 +21,7 @@ export function findRemovalRisk(
 }
 
 /** The number of voters that may fail in addition. Negative: there is no majority. */
-function toleratedFailures(voters: readonly number[], up: ReadonlySet<number>): number {
+export function toleratedFailures(voters: readonly number[], up: ReadonlySet<number>): number {
   const majority = Math.floor(voters.length / 2) + 1
   return voters.filter((voter) => up.has(voter)).length - majority
 }

@@ -1,7 +1,8 @@
 import type { PublishedIndex, SqlClient } from '@quorumlite/sql'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { PAGE_BYTES, roleOf } from '@quorumlite/wire'
 import { PRODUCT_VERSION } from '../../api/version.ts'
 import type { MetricRegistry, Reading } from '../../monitoring/metrics.ts'
+import { toleratedFailures } from '../membership/removal-risk.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
 import type { StatusSources } from '../replica-status.ts'
@@ -20,6 +21,7 @@ export interface MetricSources extends StatusSources {
 export function registerStateMetrics(sources: MetricSources): void {
   registerRaft(sources)
   registerPeers(sources)
+  registerRoles(sources)
   registerLoad(sources)
   registerStorage(sources)
   registerMemory(sources)
@@ -59,6 +61,23 @@ function registerPeers({ metrics, raft, state, network }: MetricSources): void {
   metrics.observedCounter('peer_sent_bytes_total', 'Raft messages sent to the peer.', () =>
     eachPeer((nodeId) => network.sentBytes(nodeId)),
   )
+}
+
+function registerRoles({ metrics, raft, spare, network }: MetricSources): void {
+  metrics.gauge('members', 'Members of the cluster, by role.', () => {
+    const { members, confState } = spare.view
+    const roles = members.all().map((member) => roleOf(member, confState.voters))
+    return ['voter', 'standby', 'spare'].map((role) => [
+      { role },
+      roles.filter((each) => each === role).length,
+    ])
+  })
+  metrics.gauge('tolerated_failures', 'On the leader: further voters that may fail.', () => {
+    const { role, peers, confState } = raft.status()
+    if (role !== 'leader') return undefined
+    const up = peers.filter(({ id, recentlyActive }) => recentlyActive && network.isConnected(id))
+    return toleratedFailures(confState.voters, new Set([raft.id, ...up.map(({ id }) => id)]))
+  })
 }
 
 function registerLoad(sources: MetricSources): void {
