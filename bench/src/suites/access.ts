@@ -55,7 +55,7 @@ export const access: Suite = {
       'writes with a token': (name) => write(name, client, seconds),
       'writes under a flood': underFlood,
     }
-    await write('warm-up', client, warmUpSeconds)
+    await Promise.all([write('warm-up', client, warmUpSeconds), flood(FLOOD, warmUpSeconds)])
     return await inTurns(
       options,
       Object.entries(measurements).map(([label, measure]) => ({

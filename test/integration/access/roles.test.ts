@@ -171,7 +171,7 @@ test('a grant does not pass to the next database of the same name', async () => 
   expect(await run(access.principals())).toEqual([{ name: 'app', grants: [] }])
 })
 
-test('a write that runs while its database is replaced does not run again on the new one', async () => {
+test('a write that is held while its database is replaced does not run on the new one', async () => {
   const { cluster, root, run, codeOf, tokenFor, connect } = await startTenants()
   const db = await connect(await tokenFor('app', 'write', 'shop'))
   await run(db.execute(INSERT))
@@ -179,7 +179,12 @@ test('a write that runs while its database is replaced does not run again on the
   cluster.network.setDelay({ minMs: 50, maxMs: 50 }, 'peer-2', 'peer-0')
   const replaced = Promise.all([root.dropDatabase('shop'), root.copyDatabase('bank', 'shop')])
   await cluster.clock.advance(20)
-  expect(await codeOf(db.execute(INSERT))).toBe('PERMISSION_DENIED')
+  // As during a leadership transfer that fails.
+  const { writes } = cluster.node(0).server.replica
+  writes.closeQueues()
+  const held = db.execute(INSERT)
   await run(replaced)
+  writes.reopenQueues()
+  expect(await codeOf(held)).toBe('PERMISSION_DENIED')
   expect(await run(root.database('shop').query('select * from t'))).toHaveLength(0)
 })
