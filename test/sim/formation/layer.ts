@@ -20,12 +20,14 @@ const COUNTERS = [
   'server moved',
   'spare promoted',
   'voter replaced',
-  'voters spread',
 ]
 
 export const formationLayer: Layer = {
   name: 'formation',
-  coverage: [{ seeds: 100, counters: COUNTERS }],
+  coverage: [
+    { seeds: 100, counters: COUNTERS },
+    { seeds: 500, counters: ['voters spread'] },
+  ],
   floors: { 'cluster founded': 1 },
   seedLimitMs: 120_000,
   async run(seed, write) {
