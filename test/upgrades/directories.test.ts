@@ -52,6 +52,9 @@ test.each(VERSIONS)(
       { kind: 'executed', results: [{ lastInsertRowid: 1 }] },
       { kind: 'executed', results: [{ lastInsertRowid: 2 }] },
     ])
+    expect(await opened.cluster.access.tokens()).toMatchObject(
+      version > 1 ? [{ principal: 'shop' }] : [],
+    )
     await client.execute('delete from filler')
     expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
   },

@@ -36,6 +36,8 @@ async function leaveResult(text) {
 
 await client.batch(['create table notes (id integer primary key, text)', 'create table filler (v)'])
 await client.createDatabase('dropped')
+// From cluster version 2 on.
+await quorumlite.cluster.access?.grant('shop', 'write', 'main')
 const writes = [await leaveResult('in the checkpoint')]
 await client.execute("insert into filler values (printf('%.*c', 200000, 'a'))")
 while ((await status()).storage.checkpoints === 0) await pause(10)
@@ -46,6 +48,7 @@ await Promise.all([1, 2, 3].map((v) => client.execute('insert into filler values
 await client.copyDatabase('main', 'copy')
 await client.createDatabase('empty')
 await client.dropDatabase('dropped')
+await quorumlite.cluster.access?.createToken('shop')
 await client.setSizeLimit(8 << 20)
 
 const { checkpointIndex, clusterVersion } = await status()

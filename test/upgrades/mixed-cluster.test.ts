@@ -8,6 +8,7 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
 import { InsertLoad } from '../support/insert-load.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
@@ -21,8 +22,9 @@ const previous = (await import(join(PREVIOUS, 'client/src/index.ts'))) as {
   connect: typeof connect
 }
 
-const NEW = { args: ['--checkpoint-mib', '1'] }
-const OLD = { ...NEW, main: join(PREVIOUS, 'quorumlite/dist/cli/main.js') }
+const ARGS = ['--checkpoint-mib', '1']
+const NEW = { args: [...ARGS, '--failure-domain', 'zone'] }
+const OLD = { args: ARGS, main: join(PREVIOUS, 'quorumlite/dist/cli/main.js') }
 type Build = typeof NEW
 
 let cluster: ProcessCluster
@@ -103,16 +105,25 @@ test('a rolling upgrade with a rollback fails no call of an old driver, and cann
     await lead(i)
     await acknowledgeMore(cluster, load, 50)
   }
+  const grant = (): Promise<void> => clusterOf(client).access.grant('shop', 'read', 'main')
   await replace(0, NEW)
   await writeCheckpoint(0)
   await replace(0, OLD)
   await replace(0, NEW)
   await replace(1, NEW)
-  expect((await clusterOf(client).status({ timeoutMs: 60_000 })).problems).toContain(
+  for (const leader of [2, 1]) {
+    await lead(leader)
+    await expect(grant()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+  }
+  const status = await clusterOf(client).status({ timeoutMs: 60_000 })
+  expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
+  expect(describeStatus(status)).toContain(
     `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: it runs an older release`,
   )
   await replace(2, NEW)
   await untilAll(({ clusterVersion }) => clusterVersion.current === CLUSTER_VERSION)
+  await untilAll(({ members }) => members.every(({ failureDomain }) => failureDomain === 'zone'))
+  await grant()
   await replace(2, NEW)
   await expectExactlyOnce(cluster, load, client)
   await oldClient.transaction((tx) => tx.execute('delete from inserted'))
