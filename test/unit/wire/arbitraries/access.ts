@@ -12,17 +12,16 @@ const grant = { database: text, role: fc.constantFrom(...ACCESS_ROLES) }
 const description = {
   id: text,
   principal: fc.oneof(text, fc.constant(JOIN_PRINCIPAL)),
-  claimedBy: fc.string({ minLength: 1 }),
   createdAtMs: natural,
   expiresAtMs: natural,
 }
 
 export const principalState = fc.record({ id: natural, name: text, grants: list(fc.record(grant)) })
-export const tokenState = fc.record({
-  ...description,
-  storedKey: bytesOf(32),
-  serverKey: bytesOf(32),
-})
+const token = { ...description, storedKey: bytesOf(32), serverKey: bytesOf(32) }
+export const tokenState = fc.oneof(
+  fc.record(token),
+  fc.record({ ...token, claimedBy: fc.string({ minLength: 1 }) }),
+)
 export const sessionOwner = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export const accessChange: Arbitrary<AccessChange> = oneOf<AccessChanges>({
