@@ -6,10 +6,11 @@ import { dirname, join, resolve } from 'node:path'
 
 import { QuorumliteError } from '@quorumlite/wire'
 
-import { openFailed } from './errors.ts'
+import { locked, openFailed } from './errors.ts'
 import { journalDirectory, syncDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
+import { holdsLock } from './leveldb/own-lock.ts'
 import { LevelNodeStorage } from './node-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
@@ -50,11 +51,13 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
   }
 }
 
-/** Directories that this process has opened: a file lock does not apply to the process that holds it. */
+/** Directories that this thread has opened: a file lock does not apply to the process that holds it. */
 const openHere = new Set<string>()
 
-export function isOpenHere(location: string): boolean {
-  return openHere.has(resolve(location))
+/** Throws STORAGE_LOCKED. */
+export async function assertNotOpenHere(location: string): Promise<void> {
+  if (openHere.has(resolve(location)) || (await holdsLock(location)))
+    throw locked(location, new Error('this process has opened it'))
 }
 
 /** LevelDB ignores this subdirectory. */
@@ -65,6 +68,7 @@ export function journalLocation(location: string): string {
 async function openDirectory(
   location: string,
 ): Promise<{ readonly level: StorageLevel; readonly files: JournalFiles }> {
+  await assertNotOpenHere(location)
   const journal = journalLocation(location)
   try {
     const created = await mkdir(journal, { recursive: true, mode: 0o700 })

@@ -13,7 +13,7 @@ import { fingerprint, inspectLevelFiles } from './leveldb/leveldb-directory.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { LevelNodeStorage } from './node-storage.ts'
-import { isOpenHere, journalLocation, openLevelDirectory } from './open-storage.ts'
+import { assertNotOpenHere, journalLocation, openLevelDirectory } from './open-storage.ts'
 import { parseKey, unexpectedKey } from './rows/keys.ts'
 import { readRange } from './rows/read-rows.ts'
 import {
@@ -66,7 +66,7 @@ export async function inspectStorage(
   location: string,
   options: InspectionOptions = {},
 ): Promise<StorageInspection> {
-  if (isOpenHere(location)) throw locked(location, new Error('this process has opened it'))
+  await assertNotOpenHere(location)
   const names = await readdir(location).catch((error: unknown) => {
     throw notThere(location, error)
   })

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -28,8 +28,14 @@ test('recover continues from the best directory, and keeps the data of the other
   await best.db.execute('create table t as select 1 as a')
   await behind.close()
   await best.db.execute('insert into t values (2)')
-  expect((await quorumlite('recover', '--data', dirs[1], '--yes')).err).toContain('STORAGE_LOCKED')
+  // An attempt in the process of the node must not release its lock.
   await expect(setDataAside(dirs[1])).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
+  if (process.platform === 'linux') {
+    const alias = join(directory, 'alias')
+    symlinkSync(dirs[1], alias)
+    await expect(setDataAside(alias)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' })
+  }
+  expect((await quorumlite('recover', '--data', dirs[1], '--yes')).err).toContain('STORAGE_LOCKED')
   await Promise.all([best.close(), late.close()])
 
   const inspected = await quorumlite('recover', '--data', dirs[1], '--inspect')
