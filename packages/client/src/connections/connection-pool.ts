@@ -231,7 +231,9 @@ export class ConnectionPool {
   ): Promise<NodeConnection> {
     const { clock } = this.#options
     const connections = route === 'direct' ? this.#connections : this.#relayed
-    const { nodeId, protocol } = await this.#handshake(channel, address)
+    const { remote, version: protocol } = await this.#handshake(channel, address)
+    const { nodeId } = remote
+    this.#followTimeline(channel, remote, protocol)
     if (this.#closing.signal.aborted) {
       channel.abort(closed())
       throw closed()
@@ -258,7 +260,7 @@ export class ConnectionPool {
   async #handshake(
     channel: Channel,
     address: string,
-  ): Promise<Pick<NodeConnection, 'nodeId' | 'protocol'>> {
+  ): Promise<Pick<HandshakeResult, 'remote' | 'version'>> {
     const { transport, credential, topology, clock, random } = this.#options
     const { remote, version } = await initiateHandshake(channel, {
       localPeer: transport.peerId,
@@ -280,8 +282,7 @@ export class ConnectionPool {
       })
     }
     topology.pinCluster(remote.clusterId)
-    this.#followTimeline(channel, remote, version)
-    return { nodeId: remote.nodeId, protocol: version }
+    return { remote, version }
   }
 
   /** After a recovery, gives up the connections to the old timeline, whose nodes may still answer. */
