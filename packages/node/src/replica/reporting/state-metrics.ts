@@ -1,5 +1,5 @@
 import type { PublishedIndex, SqlClient } from '@quorumlite/sql'
-import { PAGE_BYTES, roleOf } from '@quorumlite/wire'
+import { PAGE_BYTES, timelineNumber, timelineOf, roleOf } from '@quorumlite/wire'
 import { PRODUCT_VERSION } from '../../api/version.ts'
 import type { MetricRegistry, Reading } from '../../monitoring/metrics.ts'
 import { toleratedFailures } from '../membership/removal-risk.ts'
@@ -27,7 +27,7 @@ export function registerStateMetrics(sources: MetricSources): void {
   registerMemory(sources)
 }
 
-function registerRaft({ metrics, raft, published, clock, startMs }: MetricSources): void {
+function registerRaft({ metrics, raft, state, published, clock, startMs }: MetricSources): void {
   const labels = { node: String(raft.id), version: PRODUCT_VERSION }
   metrics.gauge('node_info', 'The id and the version of the node.', () => [[labels, 1]])
   metrics.gauge(
@@ -37,6 +37,9 @@ function registerRaft({ metrics, raft, published, clock, startMs }: MetricSource
   )
   metrics.gauge('is_leader', '1 if this node leads.', () => Number(raft.role === 'leader'))
   metrics.gauge('has_leader', '1 if this node knows a leader.', () => Number(raft.leader !== 0))
+  metrics.gauge('timeline', 'Rises from 1 with each recovery of a lost majority.', () =>
+    state.appliedIndex > 0 ? timelineNumber(timelineOf(state)) : undefined,
+  )
   metrics.gauge('raft_term', 'The current term.', () => raft.term)
   metrics.gauge('published_index', 'The log index that reads see.', () => published.index)
 }
