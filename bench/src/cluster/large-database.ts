@@ -8,7 +8,8 @@ import type { NodeStatus, SnapshotProgress } from '@quorumlite/wire'
 const PAGE_BYTES = 4096
 /** One row for each page. */
 const ROW_BYTES = 4000
-const ROWS_PER_WRITE = 4_096
+/** Few enough for the time limit of a statement on a busy machine. */
+const ROWS_PER_WRITE = 1_024
 
 export const MIB: number = 2 ** 20
 
@@ -25,7 +26,7 @@ export async function fillDatabase(
   const rows = rowsOf(databaseMib)
   await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v BLOB)')
   for (let from = 0; from < rows; from += ROWS_PER_WRITE) {
-    if (from % (16 * ROWS_PER_WRITE) === 0)
+    if (from % (64 * ROWS_PER_WRITE) === 0)
       progress(`filling: ${Math.round((100 * from) / rows)} %`)
     const last = Math.min(from + ROWS_PER_WRITE, rows) - 1
     await client.execute(
