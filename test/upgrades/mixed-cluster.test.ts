@@ -1,12 +1,15 @@
 // Processes of this build and of the previous release in one cluster. Started by run.mjs.
 
-import { rmSync, copyFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import type { Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
 import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
+import { recover } from 'quorumlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
@@ -143,6 +146,31 @@ test('a cluster that new nodes have founded refuses an old one', async () => {
   await found(NEW, NEW, NEW)
   await wipe(0)
   await expect(start(0, OLD)).rejects.toThrow('too old for cluster version')
+})
+
+test('a directory of the previous release is recovered: its driver continues, and its members stop', async () => {
+  await found(OLD, OLD, OLD)
+  await using oldClient = await previous.connect({
+    addresses: cluster.addresses,
+    secret: { file: cluster.secretFile },
+    timeoutMs: ROUND_TIMEOUT_MS,
+    waitForMajority: true,
+  })
+  await oldClient.execute('create table t as select 1 as a')
+  await oldClient.query('select a from t', [], { readFrom: idOf(0) })
+  await Promise.all(cluster.nodes.map((node) => node.kill()))
+  await recover([join(cluster.directory, 'node-0')], { confirm: () => true })
+  await start(0, NEW)
+  await oldClient.execute('insert into t values (2)')
+  const returning = [1, 2].map((i) =>
+    expect(
+      promisify(execFile)(process.execPath, [OLD.main, 'start', ...cluster.argumentsOf(i)], {
+        timeout: ROUND_TIMEOUT_MS,
+      }),
+    ).rejects.toThrow(`node ${idOf(i)} is on timeline 1, but the cluster was recovered without it`),
+  )
+  await Promise.all(returning)
+  expect([...(await client.query('select a from t'))]).toEqual([{ a: 1 }, { a: 2 }])
 })
 
 async function found(...builds: Build[]): Promise<void> {
