@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { streamBackup, type ExportStream } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
 import { createEngine } from '@quorumlite/sqlite'
 import { BACKUP_RECORD_BYTES, decodeReplicatedState, PAGE_BYTES } from '@quorumlite/wire'
 import { expect, onTestFinished, test } from 'vitest'
@@ -35,8 +36,9 @@ async function setUp(nodes: number) {
 test('a backup has evicted databases, and nothing of later writes, drops and checkpoints', async () => {
   const { cluster, client, read } = await setUp(1)
   await cluster.run(client.copyDatabase('main', 'copy'))
+  await cluster.run(clusterOf(client).access.createJoinToken())
   const before = await read()
-  expect(before.state).toMatchObject({ sessions: [], members: [] })
+  expect(before.state).toMatchObject({ sessions: [], members: [], tokens: [] })
   const inMemory = () => cluster.machines[0]!.stores.filter(({ closed }) => !closed)
   await cluster.until(() => inMemory().length === 0, 'eviction')
   const stream = streamBackup(client, { window: 1 })

@@ -94,6 +94,20 @@ test('a node whose log has its own removal can be recovered', async () => {
   expect(await values()).toEqual([1])
 })
 
+test('tokens of clients stay, but join tokens, whose use may be among the lost writes, do not', async () => {
+  const { cluster, inline, client, leader, survivor, third, recover } = await setUp()
+  const { access } = clusterOf(client)
+  await inline.run(access.grant('api', 'read', 'main'))
+  const { token } = await inline.run(access.createToken('api'))
+  await inline.run(access.createJoinToken())
+  await inline.clock.advance(200)
+  for (const server of [leader, third]) cluster.wipe(server)
+  await recover(survivor)
+  const reader = await inline.connect({ addresses: cluster.peers, secret: undefined, token })
+  expect(await inline.run(valuesOf(reader))).toEqual([1])
+  expect(inline.node(survivor.machine).server.replica.state.access.encode().tokens).toHaveLength(1)
+})
+
 test('an old position fails with TIMELINE_CHANGED: the position of the client itself only once', async () => {
   const { cluster, inline, client, leader, survivor, third, insert, recover } = await setUp()
   cluster.kill(survivor)

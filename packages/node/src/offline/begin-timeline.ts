@@ -9,6 +9,7 @@ import {
   timelineOf,
 } from '@quorumlite/wire'
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
+import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { installState, setOnlyVoter, type InstallOptions } from './install-state.ts'
 import { LogReplay } from './log-replay.ts'
@@ -59,6 +60,8 @@ function toNextTimeline(last: StateMachine, storage: NodeStorage, random: Random
       nextDatabaseId: old.nextDatabaseId > 1 ? old.nextDatabaseId + TIMELINE_GAP : 1,
       nextNodeId: old.nextNodeId + TIMELINE_GAP,
       sessions: [],
+      // A join token works once, and its use may be among the lost writes.
+      tokens: old.tokens.filter((token) => !isJoinToken(token)),
       members: [],
       removedNodes: formerNodes.filter((id) => id !== nodeId),
     }),

@@ -1,5 +1,6 @@
 import type { PinnedCheckpoint } from '@quorumlite/storage'
 import { BACKUP_RECORD_BYTES, EXPORT_CHUNK_BYTES_MAX, PAGE_BYTES } from '@quorumlite/wire'
+import { AccessTable, isJoinToken } from '../state-machine/access-table.ts'
 import { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface EncodedBackup {
@@ -24,12 +25,16 @@ export function encodeBackup(pinned: PinnedCheckpoint): EncodedBackup {
   }
 }
 
-/** Only the tables that are named here leave the cluster. Recorded results and the credentials of nodes do not. */
+/** Only the tables that are named here leave the cluster. Recorded results and join tokens do not. */
 function encodeHead(state: StateMachine): Uint8Array {
   const shown = new StateMachine(state.clusterId, state.timelineId)
   shown.clusterVersion = state.clusterVersion
   shown.databases = state.databases
-  shown.access = state.access
+  const { principals, tokens } = state.access.encode()
+  shown.access = AccessTable.decode({
+    principals,
+    tokens: tokens.filter((token) => !isJoinToken(token)),
+  })
   const encoded = shown.encode()
   const length = Buffer.alloc(4)
   length.writeUInt32LE(encoded.length)
