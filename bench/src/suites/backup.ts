@@ -88,7 +88,8 @@ async function assertRestored(
   assert(included.length < indexes.length, 'writes have continued during the backup')
   await using client = await cluster.connect()
   for (const { nodeId } of cluster.nodes) {
-    await untilCaughtUp(client, nodeId, performance.now())
+    if (nodeId !== (await client.waitForLeader()))
+      await untilCaughtUp(client, nodeId, performance.now())
     for (const [i, name] of NAMES.entries()) {
       const rows = await client.database(name).query('SELECT k FROM t', [], { readFrom: nodeId })
       assert.deepEqual(
