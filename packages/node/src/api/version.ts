@@ -1,2 +1,2 @@
 /** The version of the quorumlite packages, which are released together. */
-export const PRODUCT_VERSION = '0.1.0'
+export const PRODUCT_VERSION = '0.2.0'

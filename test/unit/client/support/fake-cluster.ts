@@ -123,7 +123,7 @@ export class FakeCluster {
       limits: [],
       clusterVersion: { current: 2, supported: 2, accepted: 2 },
       uptimeMs: 1,
-      version: '0.1.0',
+      version: '0.2.0',
       checkpointIndex: 0,
       failure: '',
       storage: {
