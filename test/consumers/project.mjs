@@ -25,7 +25,10 @@ export class Project {
   constructor(folder, packages) {
     this.folder = folder
     // Yarn 1 installs every resolution, and would miss the tools that the adapters need.
-    const needed = packages.filter(({ manifest }) => !manifest.peerDependencies)
+    const needed = packages.filter(
+      ({ manifest: { peerDependencies = {}, peerDependenciesMeta } }) =>
+        Object.keys(peerDependencies).every((name) => peerDependenciesMeta?.[name]?.optional),
+    )
     const tarballs = Object.fromEntries(
       needed.map(({ name, tarball }) => [name, `file:${tarball}`]),
     )
