@@ -181,7 +181,7 @@ test('neither the token of a client nor a secret is exchanged for the secrets', 
   await expect(cluster.run(claim)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
 })
 
-test('a member of another cluster learns only versions and a nonce, on every protocol', async () => {
+test('a member of another cluster learns only versions and a nonce, and is reported, on every protocol', async () => {
   const credential = { role: 'member', key: await loadSecret(generateSecret()) }
   const side = { clusterId: new Uint8Array(16).fill(7), nodeId: 2, storageId: 'other' }
   for (const protocol of [JOIN_PROTOCOL, ...OTHER_PROTOCOLS]) {
@@ -195,5 +195,9 @@ test('a member of another cluster learns only versions and a nonce, on every pro
         value: { message: `peer stranger-${strangers - 1} does not know the secret` },
       },
     ])
+    const reports = cluster.events.filter(
+      ({ event }) => event.kind === 'audit' && event.peer === `stranger-${strangers - 1}`,
+    )
+    expect(reports, protocol).toMatchObject([{ event: { details: { reason: 'wrong_secret' } } }])
   }
 })

@@ -182,7 +182,7 @@ export class Discovery {
   }
 
   async #answer(channel: Channel): Promise<void> {
-    const { transport, clock, random, key } = this.#caller
+    const { transport, clock, random, key, onWrongProof } = this.#caller
     const credentials = [{ role: 'member', key }]
     const localPeer = transport.peerId
     // A founder that was rolled back meanwhile would write a first checkpoint of another version than the others.
@@ -195,6 +195,7 @@ export class Discovery {
       clock,
       random,
       admit,
+      onWrongProof,
     })
     channel.onFrame(() => undefined)
     channel.send(encodeNodeDescription(this.#describe()))

@@ -17,6 +17,8 @@ export interface Caller {
   readonly random: Random
   /** The cluster secret. */
   readonly key: SecretRing
+  /** Called with the peer id of a stranger that fails to prove it. */
+  readonly onWrongProof?: (peer: string) => void
 }
 
 /** A node that has a join token, and no secret yet. */

@@ -105,7 +105,10 @@ export class NodeServer implements AsyncDisposable {
     const { options, platform, clock, storage, transport, key } = resources
     const { size } = options
     const { signal, onHealth, onEvent = () => undefined } = events
-    const caller = { transport, clock, random: platform.random, key }
+    const audit = new AuditLog(clock, resources.metrics, onEvent)
+    const onWrongProof = (peer: string): void =>
+      audit.recordLoginFailure(peer, { reason: 'wrong_secret' })
+    const caller = { transport, clock, random: platform.random, key, onWrongProof }
     const discovery = new Discovery(caller, storage, options, platform.resolveAddress)
     await discovery.listen()
     const onWaiting = (reason: string): void =>
@@ -141,7 +144,6 @@ export class NodeServer implements AsyncDisposable {
           clock.close()
         },
       })
-      const audit = new AuditLog(clock, replica.metrics, onEvent)
       const listener = new StreamListener({ transport, network, replica, logins, audit })
       replica.beforeClose((reason) => listener.close(reason))
       await listener.listen()

@@ -4,6 +4,7 @@ import type { Clock } from '@quorumlite/runtime'
 import {
   decodeHandshakeFrame,
   encodeHandshakeFrame,
+  type ErrorCode,
   type HandshakeFrame,
   type HandshakeFrames,
   isErrorCode,
@@ -84,6 +85,28 @@ export function expectFrame<K extends keyof HandshakeFrames>(
     throw new QuorumliteError('MALFORMED', `received '${frame.kind}' instead of '${kind}'`)
   }
   return frame.value as HandshakeFrames[K]
+}
+
+/** The refusals that a node sends before its proof. */
+const EARLY_REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  'AUTHENTICATION_FAILED',
+  'MALFORMED',
+  'PROTOCOL_VERSION',
+  'TOO_MANY_REQUESTS',
+  'UNAVAILABLE',
+])
+
+/** As `expectFrame`, for a responder that has not proven its key. It must not cause errors such as TIMELINE_CHANGED, which stop a node. */
+export function expectUnproven<K extends keyof HandshakeFrames>(
+  frame: HandshakeFrame,
+  kind: K,
+): HandshakeFrames[K] {
+  const code = frame.kind === 'refusal' ? frame.value.code : ''
+  if (!isErrorCode(code) || EARLY_REFUSALS.has(code)) return expectFrame(frame, kind)
+  throw new RefusedByPeer(
+    'UNAVAILABLE',
+    `the peer has sent ${code} without proving that it is a node of this cluster`,
+  )
 }
 
 /** A refusal by the other side. It is not sent back. */

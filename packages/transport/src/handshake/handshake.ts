@@ -16,6 +16,7 @@
 // - A downgrade of the version invalidates the proof.
 // - The responder sends a proof only after it has verified that of the initiator.
 // - Each side sends its ids only after it has verified the proof of the other.
+// - A refusal before the responder's proof may come from a stranger, so it can only be about the handshake itself.
 // All other frames are authenticated by the peer id.
 //
 // An initiator with several secrets sends a proof for each. The responder proves the newest one that both have.
@@ -37,7 +38,7 @@ import type { Clock, Random } from '@quorumlite/runtime'
 import { SecretRing } from '../keys/secret-ring.ts'
 import { HANDSHAKE_FRAME_BYTES_MAX } from '../limits.ts'
 import type { Channel } from '../transport.ts'
-import { exchange, expectFrame, type FrameExchange } from './frame-exchange.ts'
+import { exchange, expectFrame, expectUnproven, type FrameExchange } from './frame-exchange.ts'
 import { hmac, isClientProof, isSameMac, type ScramKeys } from './scram.ts'
 import { findTimelineConflict } from './timeline-check.ts'
 
@@ -108,6 +109,8 @@ export interface AcceptOptions extends HandshakeOptions {
   readonly credentials: readonly Credential[]
   /** Without it, all tokens are refused. */
   readonly findToken?: FindToken | undefined
+  /** Called with the peer id of an initiator whose proof is refused. */
+  readonly onWrongProof?: ((peer: string) => void) | undefined
 }
 
 /**
@@ -126,7 +129,7 @@ export async function initiateHandshake(
     const own = encodeHello(options)
     frames.send(own)
     const received = await frames.receive()
-    const version = negotiate(expectFrame(received.frame, 'hello'))
+    const version = negotiate(expectUnproven(received.frame, 'hello'))
     const transcript: Transcript = {
       protocol: channel.protocol,
       initiatorPeer: localPeer,
@@ -136,7 +139,7 @@ export async function initiateHandshake(
     }
     const keys = keysOf(credential)
     frames.sendFrame({ kind: 'proof', value: initiatorProof(credential, transcript) })
-    const proof = expectFrame((await frames.receive()).frame, 'proof')
+    const proof = expectUnproven((await frames.receive()).frame, 'proof')
     const key = keys.find((each) =>
       isSameMac(proof.mac, hmac(each, messageOf('responder', transcript))),
     )
@@ -227,7 +230,7 @@ async function verifyInitiator(
   channel: Channel,
   { mac, otherMacs = [], tokenId }: Proof,
   transcript: Transcript,
-  { credentials, findToken }: AcceptOptions,
+  { credentials, findToken, onWrongProof }: AcceptOptions,
 ): Promise<{ key: Uint8Array } & Pick<HandshakeResult, 'role' | 'tokenId'>> {
   const message = messageOf('initiator', transcript)
   if (tokenId === undefined) {
@@ -239,6 +242,7 @@ async function verifyInitiator(
       bindToSecret(channel, credential, key)
       return { role: credential.role, key }
     }
+    onWrongProof?.(channel.remotePeer)
     throw new QuorumliteError(
       'AUTHENTICATION_FAILED',
       `peer ${transcript.initiatorPeer} does not know the secret`,
@@ -246,6 +250,7 @@ async function verifyInitiator(
   }
   const verifier = await findToken?.(tokenId, (each) => isClientProof(mac, each, message))
   if (verifier) return { role: 'token', key: verifier.serverKey, tokenId }
+  onWrongProof?.(channel.remotePeer)
   throw new QuorumliteError('AUTHENTICATION_FAILED', 'the token was not accepted', {
     hint: 'It is unknown, revoked, expired, or of another cluster. Ask an administrator for a new one.',
   })

@@ -96,13 +96,14 @@ export class PeerConnections implements AsyncDisposable {
       channel.abort(new QuorumliteError('CLOSED', 'the connections were closed'))
       return
     }
-    const { transport, self, key, clock, random } = this.#options
+    const { transport, self, key, clock, random, onWrongProof } = this.#options
     acceptHandshake(channel, {
       localPeer: transport.peerId,
       side: self,
       clock,
       random,
       credentials: [{ role: 'member', key }],
+      onWrongProof,
       admit: (result) => this.#admit(result),
     }).then(
       ({ remote }) => {

@@ -28,6 +28,8 @@ export interface PeerNetworkOptions {
   readonly self: HandshakeSide
   /** The cluster secret. */
   readonly key: SecretRing
+  /** Called with the peer id of a stranger that fails to prove it. */
+  readonly onWrongProof?: (peer: string) => void
 }
 
 /** Connections of this node to the other members: one for Raft messages with each of them, and streams for snapshots. */
@@ -246,6 +248,8 @@ export class PeerNetwork {
       localPeer: transport.peerId,
       side: self,
       findToken,
+      // A caller that checks tokens reports failures itself, with their reason.
+      onWrongProof: findToken ? undefined : this.#options.onWrongProof,
       credentials: [{ role: 'member', key }],
       admit: ({ remote }) => {
         if (remote.nodeId > 0 && this.#members.isRemoved(remote.nodeId)) {

@@ -85,7 +85,7 @@ export class AuditLog {
     this.#onEvent = onEvent
     this.#loginFailures = metrics.counter(
       'authentication_failures_total',
-      'Handshakes of client streams that failed, by reason.',
+      'Handshakes of clients and nodes that failed, by reason.',
     )
     for (const reason of LOGIN_FAILURES) this.#loginFailures.with({ reason })
     this.#denials = metrics
