@@ -1,5 +1,6 @@
+import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'
-import { query, write } from '../../support/raw-client.ts'
+import { query, recordedOf, write } from '../../support/raw-client.ts'
 import { startTenants, type Tenants } from './tenants.ts'
 
 const INSERT = 'insert into t values (1)'
@@ -133,4 +134,63 @@ test('a write in flight when its grant is revoked still reports its outcome', as
   expect(await codeOf(db.execute(INSERT))).toBe('ok')
   await run(revoked)
   expect(await run(root.database('shop').query('select * from t'))).toHaveLength(2)
+})
+
+test.each([
+  ['stays', false],
+  ['has left before', true],
+])('a queued write does not run after a revocation, if its client %s', async (_, leaves) => {
+  const { cluster, root, access, run, tokenFor, openRaw } = await startTenants({ nodes: 1 })
+  const token = await tokenFor('app', 'write', 'shop')
+  const raw = await openRaw(token)
+  await raw.openSession()
+  const request = raw.key()
+  const tx = await run(root.database('shop').begin())
+  raw.send(write(request, 'delete from t returning v', 'shop'))
+  await cluster.clock.advance(20)
+  if (leaves) raw.channel.abort(new Error('left'))
+  await cluster.clock.advance(20)
+  await run(access.revokeGrant('app', 'shop'))
+  await run(tx.execute("insert into t values ('written later')"))
+  await run(tx.commit())
+
+  const outcome = await (await openRaw(token)).ask({ kind: 'outcome', value: { request } })
+  expect(recordedOf(outcome).kind).toBe('notExecuted')
+  expect(await run(root.database('shop').query('select * from t'))).toHaveLength(1)
+})
+
+test('queued writes run once if their stream ends for another right of the principal', async () => {
+  const { cluster, root, access, run, tokenFor, connect } = await startTenants({ nodes: 1 })
+  await run(access.grant('app', 'read', 'bank'))
+  const db = await connect(await tokenFor('app', 'write', 'shop'))
+  const tx = await run(root.database('shop').begin())
+  const writes = Promise.all([1, 2, 3].map((v) => db.execute('insert into t values (?)', [v])))
+  await cluster.clock.advance(50)
+  await run(access.revokeGrant('app', 'bank'))
+  await run(tx.rollback())
+  await run(writes)
+  expect([...(await run(db.query('select v from t')))]).toEqual([{ v: 1 }, { v: 2 }, { v: 3 }])
+})
+
+test('administrative requests that the leader holds back end with their token', async () => {
+  const { cluster, root, access, run, tokenFor, connect } = await startTenants()
+  const token = await tokenFor('ops', 'admin', '*')
+  const db = await connect(token)
+  await run(db.execute(INSERT))
+  for (const peer of ['peer-1', 'peer-2']) cluster.network.setDelay(SLOW, peer, 'peer-0')
+  const revoked = access.revokeToken(token.id)
+  await cluster.clock.advance(20)
+  // As during a leadership transfer that fails.
+  const { writes } = cluster.node(0).server.replica
+  writes.closeQueues()
+  const held = Promise.allSettled([
+    db.dropDatabase('bank'),
+    clusterOf(db).access.createToken('ops'),
+  ])
+  await run(revoked)
+  writes.reopenQueues()
+  await run(held)
+  await run(root.database('shop').execute(INSERT))
+  expect(await run(access.tokens())).toEqual([])
+  expect(await run(root.databases())).toHaveLength(3)
 })

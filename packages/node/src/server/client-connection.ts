@@ -163,10 +163,10 @@ export class ClientConnection {
   /** Dispatches the request if it is allowed. `isCurrent`: this node has applied all acknowledged changes of rights. */
   #authorize(request: ClientRequest, responder: Responder, isCurrent: boolean): void {
     const { state, raft, reads } = this.#replica
-    const { principal, isRevoked } = this.#login
+    const { principal, hasEnded } = this.#login
     const { body, timeoutMs } = request
     if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
-    if (this.#isClosed || isRevoked) throw new QuorumliteError('CLOSED', 'the stream was closed')
+    if (this.#isClosed || hasEnded) throw new QuorumliteError('CLOSED', 'the stream was closed')
     // A spare does not learn of revocations.
     const spareRefusal = principal !== SECRET_HOLDER && this.#replica.spare.refusal
     if (spareRefusal) throw spareRefusal
@@ -287,6 +287,9 @@ export class ClientConnection {
     this.#reads.close()
     this.#transactions.close()
     this.#uploads.close()
+    const { id: stream, requestsInFlight } = this.#responses
+    if (this.#login.hasEnded && requestsInFlight > 0)
+      this.#replica.sql.send({ kind: 'withdrawStream', stream })
   }
 }
 

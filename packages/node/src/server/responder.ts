@@ -99,8 +99,8 @@ export class ResponseStream implements WriteOrigin {
     this.#options = options
   }
 
-  get isRevoked(): boolean {
-    return this.#options.login.isRevoked
+  get hasLoginEnded(): boolean {
+    return this.#options.login.hasEnded
   }
 
   get requestsInFlight(): number {

@@ -94,14 +94,14 @@ export class WriteHandler {
       case 'createDatabase': {
         const { name, ifNotExists } = operation.value
         checkDatabaseName(name)
-        return { kind: 'createDatabase', name, ifNotExists }
+        return { kind: 'createDatabase', name, ifNotExists, origin }
       }
       case 'copyDatabase':
         checkDatabaseName(operation.value.source)
         checkDatabaseName(operation.value.name)
-        return { kind: 'copyDatabase', ...operation.value }
+        return { kind: 'copyDatabase', ...operation.value, origin }
       case 'setSizeLimit':
-        return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value) }
+        return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value), origin }
       case 'changeAccess': {
         const { raft, state, writes, clock } = this.#replica
         // The cluster version of any other node may be outdated.
@@ -110,11 +110,12 @@ export class WriteHandler {
         return {
           kind: 'changeAccess',
           change: checkedAccessChange(operation.value, clock.wallMs()),
+          origin,
         }
       }
       case 'dropDatabase':
         checkDatabaseName(operation.value.name)
-        return { kind: 'dropDatabase', ...operation.value }
+        return { kind: 'dropDatabase', ...operation.value, origin }
       case 'import': {
         const { database, upload } = operation.value
         const file = this.#uploads.take(upload, responder)

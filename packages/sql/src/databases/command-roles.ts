@@ -51,6 +51,7 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'grantCredit':
     case 'cancel':
     case 'resumeStream':
+    case 'withdrawStream':
     case 'touchTransaction':
     case 'pinDatabases':
     case 'readPinnedPages':

@@ -14,6 +14,7 @@ export type RequestCommand =
   | GrantCreditCommand
   | CancelCommand
   | ResumeStreamCommand
+  | WithdrawStreamCommand
   | TouchTransactionCommand
 
 export type RequestReport =
@@ -163,6 +164,11 @@ export interface CancelCommand {
 export interface ResumeStreamCommand {
   readonly kind: 'resumeStream'
   readonly database: number
+  readonly stream: number
+}
+/** Refuses the requests of a stream that wait for a writer or an evicted database, with UNAVAILABLE. No answer of its own. */
+export interface WithdrawStreamCommand {
+  readonly kind: 'withdrawStream'
   readonly stream: number
 }
 /** The idle time of a transaction starts again. No answer. */

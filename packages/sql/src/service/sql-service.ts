@@ -281,6 +281,8 @@ export class SqlService {
         return this.#cancel(command.requestId)
       case 'resumeStream':
         return databases.find(command.database)?.writer.resumeStream(command.stream)
+      case 'withdrawStream':
+        return this.#withdrawStream(command.stream)
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction)
       case 'publishCommit':
@@ -422,6 +424,13 @@ export class SqlService {
 
   #withdraw(matches: Parameters<Database['writer']['withdraw']>[0], why: Failure): void {
     for (const { writer } of this.#databases.all()) if (writer.withdraw(matches, why)) return
+  }
+
+  #withdrawStream(stream: number): void {
+    const why = failure('UNAVAILABLE', 'the stream of the request was closed')
+    for (const { writer } of this.#databases.all())
+      writer.failQueue(why, (task) => task.stream === stream)
+    this.#evicted.withdraw((it) => 'stream' in it && it.stream === stream, why)
   }
 
   #reset(why = failure('UNAVAILABLE', 'a snapshot replaces all databases')): void {

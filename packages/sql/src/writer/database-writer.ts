@@ -207,9 +207,12 @@ export class DatabaseWriter implements TransactionHost {
     this.#runAtSliceEnd()
   }
 
-  /** Refuses all queued tasks. */
-  failQueue(why: Failure): void {
-    for (const task of this.#queue.drain()) this.#refuse(task, why)
+  /** Refuses the queued tasks that `matches`, by default all. */
+  failQueue(why: Failure, matches: (task: WriterTask) => boolean = () => true): void {
+    for (const task of this.#queue.drain()) {
+      if (matches(task)) this.#refuse(task, why)
+      else this.#queue.push(task)
+    }
   }
 
   /** Does not close the store. */
@@ -333,10 +336,7 @@ export class DatabaseWriter implements TransactionHost {
   #refusePaused(): void {
     const { sessions, refusal } = this.services.paused
     if (sessions.size === 0) return
-    for (const task of this.#queue.drain()) {
-      if (task.kind === 'execute' && sessions.has(task.session)) this.#refuse(task, refusal)
-      else this.#queue.push(task)
-    }
+    this.failQueue(refusal, (task) => task.kind === 'execute' && sessions.has(task.session))
   }
 
   #runFirst(): void {

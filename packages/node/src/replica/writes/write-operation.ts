@@ -6,21 +6,22 @@ export interface WriteOrigin {
   readonly id: number
   /** The id of its principal. */
   readonly principal: number
-  /** The stream was closed because its client has lost a right. */
-  readonly isRevoked?: boolean
+  /** See `Login.hasEnded`. */
+  readonly hasLoginEnded?: boolean
   /** Calls `then` when the stream accepts more responses, or is closed. */
   whenDrained(then: () => void): void
 }
 
 /** An operation whose content the client has sent. */
 interface FromClient {
-  readonly origin?: WriteOrigin
   /** The buffer of the content, if it was uploaded. It moves to the SQL worker without a copy, so the operation cannot run again. */
   readonly upload?: ArrayBuffer
 }
 
 /** What a request with a sequence number asks for. */
-export type WriteOperation =
+export type WriteOperation = Action & { readonly origin?: WriteOrigin }
+
+type Action =
   /** One transaction of statements, or coalesced writes: a transaction for each statement. */
   | ({ readonly kind: 'execute'; readonly writes: EncodedWrites } & FromClient)
   | ({ readonly kind: 'import'; readonly database: string; readonly file: Uint8Array } & FromClient)

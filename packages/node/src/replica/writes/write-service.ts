@@ -307,10 +307,10 @@ export class WriteService {
   }
 }
 
-/** The name of the database may stand for another one by now. The driver sends the write again, and it is authorized again. */
+/** The client may have lost its right by now. The driver sends the write again, and it is authorized again. */
 function revocationRefusal(operation: WriteOperation): QuorumliteError | undefined {
-  if (!('origin' in operation) || !operation.origin?.isRevoked) return undefined
-  return new QuorumliteError('UNAVAILABLE', 'the rights of the client have changed')
+  if (!operation.origin?.hasLoginEnded) return undefined
+  return new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
 }
 
 function transactionLost(): QuorumliteError {

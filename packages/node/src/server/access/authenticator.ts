@@ -64,9 +64,9 @@ export class Authenticator {
     }
     try {
       const { tokenId } = await this.#network.admit(channel, findToken)
-      if (tokenId === undefined) return { peer, principal: SECRET_HOLDER, isRevoked: false }
+      if (tokenId === undefined) return { peer, principal: SECRET_HOLDER, hasEnded: false }
       if (channel.protocol === JOIN_PROTOCOL)
-        return { peer, tokenId, principal: JOINING_NODE, isRevoked: false }
+        return { peer, tokenId, principal: JOINING_NODE, hasEnded: false }
       return this.#logins.open(channel, tokenId, this.#replica.state.access)
     } catch (error) {
       const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'

@@ -8,8 +8,11 @@ export interface Login {
   /** Undefined for the cluster secret. */
   readonly tokenId?: string
   readonly principal: Principal
-  /** The stream was closed, because the token is no longer valid or the principal has lost a right. */
-  readonly isRevoked: boolean
+  /**
+   * The stream of a token was closed, by a revocation or otherwise. Later revocations do not reach it, so its waiting writes must not
+   * run. The driver sends them again, and they are authorized again.
+   */
+  readonly hasEnded: boolean
 }
 
 /** Stands for all holders of the cluster secret. No other principal can have this id or name. */

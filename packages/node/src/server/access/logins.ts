@@ -13,7 +13,7 @@ const EXPIRY_CHECK_MS = 10_000
 
 /**
  * The open streams of token holders. A stream is closed when its token ends or its principal loses a right. That ends its
- * transactions, queries and exports, so a right is checked only when such work begins.
+ * transactions, queries, exports and waiting writes, so a right is checked only when such work begins.
  */
 export class Logins {
   readonly #clock: Clock
@@ -35,7 +35,7 @@ export class Logins {
     const login = new TokenLogin(channel, token, principal, this.#clock)
     this.#open.add(login)
     void channel.closed.then(() => this.#open.delete(login))
-    return login.isRevoked ? undefined : login
+    return login.hasEnded ? undefined : login
   }
 
   /** Called before applied entries are published, so that a stream cannot read what was written after its revocation. */
@@ -50,7 +50,7 @@ class TokenLogin implements Login {
   readonly peer: string
   readonly tokenId: string
   principal: Principal
-  isRevoked = false
+  hasEnded = false
   readonly #channel: Channel
   #expiry: Timer | undefined
 
@@ -60,7 +60,10 @@ class TokenLogin implements Login {
     this.principal = principal
     this.#channel = channel
     if (token.expiresAtMs > 0) this.#watchExpiry(token, clock)
-    void channel.closed.then(() => this.#expiry?.cancel())
+    void channel.closed.then(() => {
+      this.hasEnded = true
+      this.#expiry?.cancel()
+    })
   }
 
   refresh(access: AccessTable): void {
@@ -81,7 +84,7 @@ class TokenLogin implements Login {
   }
 
   #revoke(): void {
-    this.isRevoked = true
+    this.hasEnded = true
     this.#channel.abort(revoked())
   }
 }
