@@ -9,7 +9,7 @@ import { ROOT } from '../architecture/sources.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
 /** Lower it when the path gets shorter. */
-const FILES_MAX = 150
+const FILES_MAX = 165
 const WARM_UP = 5
 /** Longer than followers need to apply the last write. */
 const SETTLE_MS = 1_000

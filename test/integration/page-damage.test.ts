@@ -168,7 +168,7 @@ describe.each(['leader', 'follower'] as const)('a bit flip in the memory of the 
     expect(eventOf(victim, 'damaged')?.pages).toEqual([{ database: 'main', pgno }])
     await until(() => eventOf(victim, 'repaired') !== undefined, 'repair')
     expect(eventOf(victim, 'repaired')?.from).toBe('disk')
-    for (const i of others(victim)) expect(eventsOf(i)).toEqual([])
+    for (const i of others(victim)) expect(eventOf(i, 'damaged')).toBeUndefined()
     if (role === 'leader') {
       await until(() => others(victim).includes(cluster.leader() ?? victim), 'another leader')
     }

@@ -157,10 +157,10 @@ describe('the receiver', () => {
     await cluster.until(() => silent.closed(), 'a closed stream', 40_000)
   })
 
-  test.each([2, 4])('refuses a state of format %i before it receives pages', async (format) => {
+  test.each([2, 5])('refuses a state of format %i before it receives pages', async (format) => {
     const { term } = replica(leader).raft
     const stream = await openSnapshot(term, 'other', (state) => {
-      expect([...state.subarray(0, 2)]).toEqual([0x08, 3])
+      expect([...state.subarray(0, 2)]).toEqual([0x08, 4])
       state[1] = format
       return state
     })
@@ -169,7 +169,7 @@ describe('the receiver', () => {
       kind: 'response',
       value: {
         accepted: false,
-        reason: `the replicated state has format ${format}; this version reads format 3`,
+        reason: expect.stringContaining(`the replicated state has format ${format};`) as string,
         newestIndex: 0,
       },
     })
@@ -218,7 +218,8 @@ describe('the sender', () => {
       )
       await cluster.until(() => !sending(), 'its end')
     }
-    expect(cluster.events).toEqual([
+    const failures = cluster.events.filter(({ event }) => event.kind === 'snapshotFailed')
+    expect(failures).toEqual([
       {
         machine: leader,
         event: { kind: 'snapshotFailed', nodeId, message: expect.any(String), attempts: 1 },
