@@ -49,7 +49,7 @@ test('recover continues from the best directory, and keeps the data of the other
   const { out } = await quorumlite('recover', '--data', dirs[0], dirs[1], '--yes', '--json')
   const setAside = [join(dirs[0], 'set-aside-1')]
   expect(JSON.parse(out)).toMatchObject({ recovered: { dataDir: dirs[1], timeline: 2, setAside } })
-  expect((await recover([dirs[0], dirs[1]], { confirm })).recovered?.timeline).toBe(3)
+  expect((await recover([dirs[0], dirs[1]], { confirm })).recovered?.timeline).toBe(2)
 
   await using recovered = await start(1)
   await recovered.db.execute('insert into t values (3)')
@@ -63,4 +63,17 @@ test('recover continues from the best directory, and keeps the data of the other
   await recover([old], { confirm })
   const script = fileURLToPath(new URL('large-ids.js', import.meta.url))
   expect((await promisify(execFile)(process.execPath, [script, old])).stdout).toBe('1,2,10\n')
+})
+
+test('a node whose data was set aside founds no empty cluster', async () => {
+  const options = {
+    dataDir: join(directory, 'only'),
+    secret: generateSecret(),
+    threads: 'inline',
+  } as const
+  await (await open({ ...options, bootstrap: true })).close()
+  await setDataAside(options.dataDir)
+  const peers = await freeAddresses(1)
+  const starting = open({ ...options, peers, size: 1, listen: peers })
+  await expect(starting.then((ql) => ql.close())).rejects.toThrow('set aside')
 })

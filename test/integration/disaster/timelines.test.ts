@@ -191,7 +191,10 @@ test('survivors that were recovered separately stay apart, and report it', async
   cluster.kill(third)
   await recover(survivor)
   await insert(2)
+  cluster.kill(survivor)
   await recover(third)
+  await cluster.start(survivor)
+  await inline.until(() => cluster.nodeIdOf(survivor) !== undefined, 'restart')
   await cluster.start(leader)
   await inline.clock.advance(5_000)
   expect(cluster.healthOf(leader)!.reason).toContain('recovered separately')
@@ -200,4 +203,48 @@ test('survivors that were recovered separately stay apart, and report it', async
   await inline.clock.advance(100)
   await expect(insert(3)).rejects.toThrow('recovered separately')
   expect(inline.failures).toEqual([])
+})
+
+test('a second recovered survivor does not start beside the first, even if it was recovered twice', async () => {
+  const { cluster, inline, leader, survivor, third, insert, values, recover } = await setUp()
+  cluster.wipe(leader)
+  cluster.kill(third)
+  await recover(survivor)
+  await insert(2)
+  for (const attempts of [1, 2]) {
+    await recoverMachine(inline, third.machine)
+    await cluster.start(third)
+    await inline.until(() => inline.failures.length === attempts, 'refused start', 5_000)
+    expect(inline.failures.at(-1)).toMatchObject({
+      machine: third.machine,
+      cause: { code: 'WRONG_TIMELINE' },
+    })
+    cluster.kill(third)
+  }
+  expect(await values()).toEqual([1, 2])
+})
+
+test('a spare is named as one, and is no survivor if it never had data', async () => {
+  const cluster = new ListedCluster({ seed: 1 }, 'addresses')
+  const { inline } = cluster
+  const [voter, demoted, spare] = cluster.servers as [Server, Server, Server]
+  await cluster.start(voter)
+  await cluster.start(demoted, { fixedRole: 'standby' })
+  await cluster.start(spare, { fixedRole: 'spare' })
+  await inline.until(() => cluster.healthOf(demoted)?.ready === true, 'standby')
+  const admin = clusterOf(await cluster.connect())
+  await inline.run(admin.setRole(cluster.nodeIdOf(demoted)!, 'spare'))
+  await inline.clock.advance(3_000)
+  const roles = []
+  for (const server of cluster.servers) {
+    cluster.kill(server)
+    roles.push(
+      await withStorage(
+        inline,
+        server.machine,
+        (each) => describeSurvivor('', each)?.role ?? 'no data',
+      ),
+    )
+  }
+  expect(roles).toEqual(['voter', 'spare', 'no data'])
 })

@@ -26,6 +26,7 @@ export interface FormationOptions {
   readonly size: number
   readonly signal: AbortSignal | undefined
   readonly onWaiting: (reason: string) => void
+  readonly assertMayFound: () => Promise<void>
 }
 
 const PAUSE_MIN_MS = 50
@@ -42,6 +43,8 @@ export async function formCluster(options: FormationOptions): Promise<NodeIdenti
   let waiting = { reason: '', sinceMs: 0 }
   while (!signal?.aborted) {
     const step = await plan(options)
+    if (step.kind === 'found' || (step.kind === 'wait' && step.isReady))
+      await options.assertMayFound()
     const outcome = step.kind === 'wait' ? step : await claim(options, step)
     if ('nodeId' in outcome) {
       await storage.writeIdentity(outcome)

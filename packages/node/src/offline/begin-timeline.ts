@@ -8,6 +8,7 @@ import {
   TIMELINE_RANDOM_BYTES,
   timelineOf,
 } from '@quorumlite/wire'
+import { awaitsFirstStart } from '../formation/first-start.ts'
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -30,6 +31,8 @@ export async function beginTimeline(
 ): Promise<StateMachine> {
   const group = storage.group(FIRST_GROUP)
   const replay = new LogReplay(group)
+  // A repeated run must not raise the number, or this node would replace one that was recovered separately and serves.
+  if (awaitsFirstStart(storage)) return replay.state
   const state = toNextTimeline(replay.state, storage, random)
   await installState(
     group,

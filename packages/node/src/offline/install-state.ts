@@ -1,6 +1,6 @@
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { GroupStorage, PageWrite } from '@quorumlite/storage'
-import { QuorumliteError, type Member } from '@quorumlite/wire'
+import { QuorumliteError, toPlacement, type Member } from '@quorumlite/wire'
 import type { StartProgress } from '../api/options.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -21,7 +21,13 @@ export function setOnlyVoter(
 ): void {
   // The node records its name and addresses when it runs.
   const unknown = { name: '', entry: '', addresses: [] }
-  state.members.put({ ...unknown, ...node, staysLearner: false, spare: false, provisional: false })
+  state.members.put({
+    ...unknown,
+    ...node,
+    ...toPlacement(undefined),
+    spare: false,
+    provisional: false,
+  })
   const others = { learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false }
   state.confState = { voters: [node.nodeId], ...others }
 }

@@ -4,7 +4,7 @@ import { systemRandom } from '@quorumlite/runtime'
 import { createEngine } from '@quorumlite/sqlite'
 import { openStorage, syncDirectory, type NodeStorage } from '@quorumlite/storage'
 import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
-import { KEY_FILE, STORAGE_DIRECTORY } from '../startup/data-directory.ts'
+import { KEY_FILE, SET_ASIDE_PREFIX, STORAGE_DIRECTORY } from '../startup/data-directory.ts'
 import { beginTimeline } from './begin-timeline.ts'
 import type { InstallOptions } from './install-state.ts'
 import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'
@@ -25,8 +25,6 @@ export interface RecoverResult extends RecoveryPlan {
     readonly setAside: readonly string[]
   }
 }
-
-const SET_ASIDE_PREFIX = 'set-aside-'
 
 export async function recover(
   dataDirs: readonly string[],

@@ -1,5 +1,5 @@
 import type { NodeStorage } from '@quorumlite/storage'
-import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
+import { QuorumliteError, roleOf, timelineNumber, timelineOf, type Role } from '@quorumlite/wire'
 import { FIRST_GROUP } from '../replica/replica.ts'
 import { LogReplay } from './log-replay.ts'
 
@@ -8,6 +8,8 @@ export interface Survivor {
   readonly dataDir: string
   readonly nodeId: number
   readonly name: string
+  /** A spare has only the writes from before it became one. */
+  readonly role: Role
   /** Hexadecimal. */
   readonly clusterId: string
   readonly timelineId: string
@@ -36,13 +38,21 @@ export interface RecoveryPlan {
 export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivor | undefined {
   const group = storage.group(FIRST_GROUP)
   if (!storage.identity || !group.checkpoint) return undefined
-  const { nodeId, clusterId } = storage.identity
+  const { nodeId, clusterId, timeline, members } = storage.identity
   const { state } = new LogReplay(group)
+  // A founder that has received no entry, such as a spare.
+  if (state.appliedIndex === 1) return undefined
+  // The log of a spare may end before its demotion. After a recovery, the identity is outdated until the next start.
+  const isSpare =
+    timeline === timelineOf(state) && members.some((each) => each.nodeId === nodeId && each.spare)
   const nameOf = (id: number): string => state.members.get(id)?.name ?? ''
   return {
     dataDir,
     nodeId,
     name: nameOf(nodeId),
+    role: isSpare
+      ? 'spare'
+      : roleOf(state.members.get(nodeId) ?? { nodeId }, state.confState.voters),
     clusterId,
     timelineId: Buffer.from(state.timelineId).toString('hex'),
     timeline: timelineNumber(timelineOf(state)),
@@ -63,11 +73,13 @@ export function planRecovery(found: readonly Survivor[]): RecoveryPlan {
   const [best, ...others] = found.toSorted((a, b) => b.term - a.term || b.index - a.index)
   if (!best) {
     throw new QuorumliteError('INVALID_ARGUMENT', 'no directory has the data of a cluster', {
-      hint: "Name the directory of a surviving node. Without one, use 'quorumlite restore'.",
+      hint: "Name the directory of a surviving voter or standby. Without one, use 'quorumlite restore'.",
     })
   }
   for (const other of others) assertComparable(best, other)
-  const present = found.filter(({ timelineId }) => timelineId === best.timelineId)
+  const present = found.filter(
+    ({ timelineId, role }) => timelineId === best.timelineId && role !== 'spare',
+  )
   const absentVoters = best.voters.filter(({ nodeId }) =>
     present.every((survivor) => survivor.nodeId !== nodeId),
   )

@@ -37,8 +37,13 @@ export async function seedDirectory(
   }
   const location = join(dataDir, SEED_DIRECTORY)
   // Fails if another restore is running. What an interrupted one has left is deleted.
-  await (await openStorage({ location })).close()
-  await rm(location, { recursive: true })
+  await openStorage({ location }).then(
+    (left) => left.close(),
+    (error: QuorumliteError) => {
+      if (error.code === 'STORAGE_LOCKED') throw error
+    },
+  )
+  await rm(location, { recursive: true, force: true })
   const { peerId } = await loadOrCreateIdentity(join(dataDir, KEY_FILE))
   const storage = await openStorage({ location })
   const clusterId = await found(storage, peerId, seed, options).finally(() => storage.close())

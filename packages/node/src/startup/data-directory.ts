@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { rename } from 'node:fs/promises'
+import { readdir, rename } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import {
@@ -17,6 +17,8 @@ import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 export const STORAGE_DIRECTORY = 'storage'
 /** The storage while a restore writes it. */
 export const SEED_DIRECTORY = 'restoring'
+/** With a number: the data of the node before `recover --rejoin`. */
+export const SET_ASIDE_PREFIX = 'set-aside-'
 export const KEY_FILE = 'node.key'
 const NEXT_KEY_FILE = 'node.key.next'
 
@@ -29,6 +31,15 @@ export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise
     })
   }
   return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY) })
+}
+
+/** If the data of all nodes was set aside, they would found an empty cluster. @throws QuorumliteError NOT_A_MEMBER */
+export async function assertNoDataSetAside({ dataDir }: ResolvedNodeOptions): Promise<void> {
+  if (!(await readdir(dataDir)).some((name) => name.startsWith(SET_ASIDE_PREFIX))) return
+  const message = `the data of ${dataDir} was set aside, but no listed node has a cluster to join`
+  throw new QuorumliteError('NOT_A_MEMBER', message, {
+    hint: `On the node whose data is to be kept, replace '${STORAGE_DIRECTORY}' by '${SET_ASIDE_PREFIX}N/${STORAGE_DIRECTORY}'. For an empty cluster, move '${SET_ASIDE_PREFIX}N' elsewhere.`,
+  })
 }
 
 export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {

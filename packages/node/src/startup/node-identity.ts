@@ -2,6 +2,7 @@ import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
 import { decodeReplicatedState, QuorumliteError, timelineOf, toPlacement } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
+import { assertNoOtherCluster, awaitsFirstStart } from '../formation/first-start.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
 import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
 import { storedClusterVersion } from '../keys/key-rotation.ts'
@@ -51,7 +52,7 @@ export async function establishIdentity(
   formation: FormationOptions,
   { bootstrap, keyGeneration }: ResolvedNodeOptions,
 ): Promise<NodeIdentity> {
-  const { storage, caller } = formation
+  const { storage, caller, discovery } = formation
   const { peerId } = caller.transport
   const isNew = !storage.identity
   const identity = storage.identity ?? (await (bootstrap ? foundAlone : formCluster)(formation))
@@ -66,6 +67,7 @@ export async function establishIdentity(
   if (isNew && keyGeneration > FIRST_KEY_GENERATION)
     await storage.writeIdentity({ ...identity, keyGeneration })
   await ensureFirstCheckpoint(storage, identity)
+  if (awaitsFirstStart(storage)) await assertNoOtherCluster(discovery, storage)
   return identity
 }
 

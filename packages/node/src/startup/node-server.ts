@@ -113,7 +113,8 @@ export class NodeServer implements AsyncDisposable {
     await discovery.listen()
     const onWaiting = (reason: string): void =>
       onHealth?.({ live: true, ready: false, leader: false, reason })
-    const formation = { caller, discovery, storage, size, signal, onWaiting }
+    const assertMayFound = async (): Promise<void> => platform.assertMayFound?.(options)
+    const formation = { caller, discovery, storage, size, signal, onWaiting, assertMayFound }
     const identity = await establishIdentity(formation, options)
     onWaiting('the node is loading its data')
     const { clusterVersionMax } = options.limits

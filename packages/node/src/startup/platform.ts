@@ -25,6 +25,7 @@ import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
 import {
+  assertNoDataSetAside,
   KEY_FILE,
   loadClusterSecret,
   openNodeStorage,
@@ -39,6 +40,8 @@ export interface Platform {
   readonly compression: Compression
   /** Creates the data directory if necessary, and opens and locks the storage in it. Called first. */
   readonly openStorage: (options: ResolvedNodeOptions) => Promise<NodeStorage>
+  /** Rejects if this node may only join a cluster. Called when all listed nodes are empty. */
+  readonly assertMayFound?: (options: ResolvedNodeOptions) => Promise<void>
   /** Absent if this thread shares no memory with the SQL worker. */
   readonly openReader?: OpenReader
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
@@ -70,6 +73,7 @@ export const systemPlatform: Platform = {
   random: systemRandom,
   compression: threadPoolCompression,
   openStorage: openNodeStorage,
+  assertMayFound: assertNoDataSetAside,
   openTransport: async ({ dataDir, listen, advertise }) =>
     openLibp2pTransport({
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),

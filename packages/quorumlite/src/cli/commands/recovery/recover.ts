@@ -74,12 +74,13 @@ async function rejoin(dataDirs: string[], { options, io }: Invocation): Promise<
 }
 
 function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): string {
-  const [{ dataDir, index, commitIndex }] = survivors
-  const columns = ['directory', 'node', 'name', 'timeline', 'term', 'index', 'databases']
+  const [{ dataDir, role, index, commitIndex }] = survivors
+  const columns = ['directory', 'node', 'name', 'role', 'timeline', 'term', 'index', 'databases']
   const rows = survivors.map((each) => [
     each.dataDir,
     each.nodeId,
     each.name,
+    each.role,
     each.timeline,
     each.term,
     each.index,
@@ -87,6 +88,8 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
   ])
   const lines = [table(columns, rows), '']
   if (survivors.length > 1) lines.push(`${dataDir} has the best log.`)
+  if (role === 'spare')
+    lines.push('It is a spare, and lacks ALL writes since it became one. A backup may be newer.')
   if (commitIndex < index)
     lines.push(`Entries after index ${commitIndex} are kept, but may not have been acknowledged.`)
   const absent = absentVoters.map(({ nodeId, name }) => `node ${nodeId} (${name})`).join(', ')
