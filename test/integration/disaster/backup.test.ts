@@ -12,11 +12,13 @@ import {
   restoreDatabase,
   runBackupSchedule,
   verifyBackup,
+  type BackupManifest,
   type Client,
   type OpenOptions,
   type Quorumlite,
 } from 'quorumlite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { writeManifest } from '../../../packages/quorumlite/src/backup/manifest.ts'
 import { quorumlite, valuesOf } from './support.ts'
 
 const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
@@ -171,6 +173,33 @@ test.each<[string, string, (path: string) => void]>([
   expect(source.client.position).toBe(position)
 })
 
+/** Copies the backup `first`, with another manifest and the SHA-256 of that. */
+async function copyWith(copy: string, change: (manifest: BackupManifest) => object): Promise<void> {
+  const manifest = await verifyBackup(at('first'))
+  fs.cpSync(at('first'), copy, { recursive: true })
+  for (const file of ['manifest.json', 'SHA256SUMS']) fs.rmSync(join(copy, file))
+  await writeManifest(copy, { ...manifest, ...change(manifest) })
+}
+
+test.each([{ id: 1 }, { name: 'main' }, { pageCount: 3 }, { file: '../first/shop.sqlite' }])(
+  'a manifest whose second database has %o does not pass the check',
+  async (change) => {
+    const copy = at(`edited-${Object.keys(change).join()}`)
+    await copyWith(copy, ({ databases: [main, shop] }) => ({
+      databases: [main, { ...shop, ...change }],
+    }))
+    await expect(verifyBackup(copy)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' })
+  },
+)
+
+test('of two machines that have restored a backup, the second does not start', async () => {
+  const peers = await freeAddresses(2)
+  for (const i of [0, 1]) await restoreCluster(at('first'), { dataDir: at(`twice-${i}`) })
+  await using _first = await start('twice-0', { peers, listen: [peers[0]!] })
+  const second = start('twice-1', { peers, listen: [peers[1]!] })
+  await expect(second.then((ql) => ql.close())).rejects.toMatchObject({ code: 'WRONG_CLUSTER' })
+})
+
 test('an interrupted restore starts no node and can be repeated; a complete one is not overwritten', async () => {
   const dataDir = at('interrupted')
   const onProgress = ({ phase }: { phase: string }): void => {
@@ -178,6 +207,8 @@ test('an interrupted restore starts no node and can be repeated; a complete one 
   }
   await expect(restoreCluster(at('first'), { dataDir, onProgress })).rejects.toThrow('crash')
   await expect(start('interrupted')).rejects.toThrow('has not finished')
+  // As if the next attempt was killed while it deleted these files.
+  fs.rmSync(join(dataDir, 'restoring', 'CURRENT'))
   await restoreCluster(at('first'), { dataDir })
   await expect(restoreCluster(at('first'), { dataDir })).rejects.toThrow('has the data of a node')
   await using restored = await start('interrupted')
@@ -236,7 +267,7 @@ test('a schedule keeps the newest backups through failed runs and restarts', asy
       .readdirSync(parent)
       .map((name) => name.replace('1970-01-01T', ''))
       .toSorted()
-  for (const name of ['.quorumlite-partial-killed', 'notes'])
+  for (const name of ['.quorumlite-partial-1969-12-31T230000Z-killed', 'notes'])
     fs.mkdirSync(join(parent, name), { recursive: true })
   expect(await run(source.client, [false, false, true, true, true])).toEqual([0, 60, 120, 121, 122])
   expect(listing()).toEqual(['000000Z', '010000Z', 'notes'])
@@ -245,6 +276,24 @@ test('a schedule keeps the newest backups through failed runs and restarts', asy
   await using other = await start('other')
   await run(other.client, [false])
   expect(listing()).toEqual(['020200Z', '030200Z', '040200Z', 'notes'])
+})
+
+test('a schedule deletes no backup with writes that the new one lacks, nor one that is made by hand', async () => {
+  const parent = at('mixed')
+  const changes = [{}, { timelineId: 'before a recovery' }, { index: 1e9 }]
+  const paths = changes.map((_, i) => join(parent, `2000-01-01T00000${i}Z`))
+  for (const [i, change] of changes.entries())
+    await copyWith(paths[i]!, ({ position }) => ({ position: { ...position, ...change } }))
+  paths.push(fs.mkdtempSync(join(parent, '.quorumlite-partial-monday-')))
+  const end = new AbortController()
+  const listeners = { onBackup: () => end.abort(), onError: () => end.abort() }
+  await runBackupSchedule(source.client, parent, {
+    everyMs: 1_000,
+    keep: 1,
+    signal: end.signal,
+    ...listeners,
+  })
+  expect(paths.map((path) => fs.existsSync(path))).toEqual([false, true, true, true])
 })
 
 test('the commands make, check and restore a backup', async () => {

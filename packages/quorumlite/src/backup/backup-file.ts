@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import {
@@ -68,11 +69,16 @@ export async function writeBackupFile(
 /** Yields the bytes of the file. @throws QuorumliteError BACKUP_DAMAGED, at the latest after the last ones */
 export async function* readBackupFile(
   directory: string,
-  { file, sha256 }: BackupDatabase,
+  { file, sha256, pageCount }: BackupDatabase,
 ): AsyncGenerator<Uint8Array> {
   try {
+    const path = join(directory, file)
+    // Also refuses a link to a device, which may have no end.
+    const { size } = await stat(path)
+    if (size === 0 || size !== pageCount * PAGE_BYTES)
+      throw new Error(`${file} has ${size} bytes instead of ${pageCount} pages`)
     const hash = createHash('sha256')
-    const stream = createReadStream(join(directory, file), { highWaterMark: 256 << 10 })
+    const stream = createReadStream(path, { highWaterMark: 256 << 10 })
     for await (const chunk of stream as AsyncIterable<Buffer>) {
       hash.update(chunk)
       yield chunk

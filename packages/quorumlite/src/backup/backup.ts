@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { mkdtemp, rename, rm } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { streamBackup, type Client, type ExportStream, type ReadFrom } from '@quorumlite/client'
 import { systemClock, type Clock } from '@quorumlite/runtime'
 import { checkDatabaseName, decodeReplicatedState, QuorumliteError } from '@quorumlite/wire'
@@ -26,7 +26,7 @@ export interface BackupOptions extends ProgressOptions {
   readonly clock?: Clock
 }
 
-/** Begins the name of a directory that is being written or deleted. */
+/** Begins the name of a directory that is being written or deleted. The name of its backup follows. */
 export const PARTIAL_PREFIX = '.quorumlite-partial-'
 const TIMEOUT_MS = 60_000
 
@@ -56,7 +56,7 @@ export async function backup(
   let partial: string | undefined
   try {
     await makeDirectory(parent)
-    partial = await mkdtemp(join(parent, PARTIAL_PREFIX))
+    partial = await mkdtemp(join(parent, `${PARTIAL_PREFIX}${basename(directory)}-`))
     const manifest = await writeDatabases(stream, partial, options)
     await writeManifest(partial, manifest)
     await syncDirectory(partial)

@@ -68,14 +68,25 @@ export async function readManifest(directory: string): Promise<BackupManifest> {
     const manifest = JSON.parse(text) as BackupManifest
     if (manifest.format !== BACKUP_FORMAT)
       throw unknownFormat('the backup', manifest.format, BACKUP_FORMAT)
-    // A manifest from elsewhere must not make a restore read other files.
-    const invalid = manifest.databases.find(
-      ({ name, file }) => !isValidDatabaseName(name) || /[/\\]/.test(file),
-    )
-    if (invalid) throw new Error(`database ${invalid.id} has an invalid name`)
+    checkManifest(manifest)
     return manifest
   } catch (cause) {
     throw toBackupError(directory, cause)
+  }
+}
+
+/** An edited manifest must neither make a restore read other files, nor result in an invalid catalog. */
+function checkManifest({ position, databases }: BackupManifest): void {
+  if (!Number.isSafeInteger(position.index)) throw new Error('its position is invalid')
+  const names = new Set<string>()
+  let lastId = 0
+  for (const { id, name, file } of databases) {
+    if (!isValidDatabaseName(name) || names.has(name) || /[/\\]/.test(file))
+      throw new Error(`database ${id} has an invalid name`)
+    if (!Number.isSafeInteger(id) || id <= lastId)
+      throw new Error(`database '${name}' has an invalid id`)
+    names.add(name)
+    lastId = id
   }
 }
 

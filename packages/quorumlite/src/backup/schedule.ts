@@ -11,7 +11,7 @@ import { readManifest, type BackupManifest } from './manifest.ts'
 export interface BackupScheduleOptions extends BackupOptions {
   /** From the start of one backup to the start of the next, in milliseconds; at least 1,000. */
   readonly everyMs: number
-  /** After each successful backup, all but this many of the same cluster are deleted, the oldest first. Default: all are kept. */
+  /** After each successful backup, all but this many of the same timeline are deleted, the oldest first. Default: all are kept. */
   readonly keep?: number
   readonly onBackup?: (directory: string, manifest: BackupManifest) => void
   /** A run has failed. It is repeated after a minute at most. */
@@ -24,6 +24,7 @@ const EVERY_MS_MIN = 1_000
 const RETRY_MS = 60_000
 /** The time in UTC, so that names sort by age. */
 const NAME = /^\d{4}-\d\d-\d\dT\d{6}Z$/
+const NAME_CHARS = '2026-11-02T140000Z'.length
 
 /**
  * Writes backups into subdirectories of `parent`, until `signal` aborts. The first one is due `everyMs` after the newest that is
@@ -55,7 +56,7 @@ export async function runBackupSchedule(
     try {
       await deletePartial(parent)
       manifest = await backup(client, join(parent, name), options)
-      await deleteOld(parent, name, manifest.clusterId, keep)
+      await deleteOld(parent, name, manifest, keep)
     } catch (cause) {
       if (!signal.aborted) onError(toWriteError(parent, cause))
     }
@@ -67,43 +68,51 @@ export async function runBackupSchedule(
 /** The newest first. Directories with other names or without an intact manifest are left alone. */
 async function listBackups(
   parent: string,
-): Promise<{ name: string; clusterId: string; createdAt: string }[]> {
+): Promise<(Pick<BackupManifest, 'position' | 'createdAt'> & { name: string })[]> {
   await makeDirectory(parent)
   const names = (await readdir(parent)).filter((name) => NAME.test(name))
   const found = []
   for (const name of names.toSorted().toReversed()) {
     const manifest = await readManifest(join(parent, name)).catch(() => undefined)
-    if (manifest) found.push({ name, clusterId: manifest.clusterId, createdAt: manifest.createdAt })
+    if (manifest) found.push({ name, position: manifest.position, createdAt: manifest.createdAt })
   }
   return found
 }
 
-/** Backups of another cluster stay: an empty cluster at the same addresses must not displace them. */
+/**
+ * A backup replaces only those whose writes it contains: not those of another cluster, from before a recovery, or from a node that
+ * was ahead of a stale one.
+ */
 async function deleteOld(
   parent: string,
   latest: string,
-  clusterId: string,
+  { position: { timelineId, index } }: BackupManifest,
   keep: number,
 ): Promise<void> {
   if (keep === Infinity) return
   const all = await listBackups(parent)
-  // If the clock was set back, the latest one has an old name.
-  const others = all.filter((each) => each.clusterId === clusterId && each.name !== latest)
-  for (const { name } of others.slice(keep - 1)) await deleteAtomically(parent, name)
+  // Names are out of order if the clock was set back.
+  const others = all
+    .filter(({ name }) => name !== latest)
+    .filter(({ position }) => position.timelineId === timelineId && position.index <= index)
+    .toSorted((a, b) => b.position.index - a.position.index)
+  for (const { name } of others.slice(keep - 1)) await deleteAtomically(parent, name, name)
 }
 
-/** What killed processes have left. */
+/** What killed schedules have left. A backup with another name may be running. */
 async function deletePartial(parent: string): Promise<void> {
   await makeDirectory(parent)
-  for (const name of await readdir(parent)) {
-    if (name.startsWith(PARTIAL_PREFIX)) await deleteAtomically(parent, name)
+  for (const entry of await readdir(parent)) {
+    const name = entry.slice(PARTIAL_PREFIX.length).slice(0, NAME_CHARS)
+    if (entry.startsWith(PARTIAL_PREFIX) && NAME.test(name))
+      await deleteAtomically(parent, entry, name)
   }
 }
 
 /** Renames first, so that a half-deleted directory never has, or gets, the name of a backup. */
-async function deleteAtomically(parent: string, name: string): Promise<void> {
-  const doomed = join(parent, PARTIAL_PREFIX + randomUUID())
-  await rename(join(parent, name), doomed)
+async function deleteAtomically(parent: string, entry: string, name: string): Promise<void> {
+  const doomed = join(parent, `${PARTIAL_PREFIX}${name}-${randomUUID()}`)
+  await rename(join(parent, entry), doomed)
   await syncDirectory(parent)
   await rm(doomed, { recursive: true, force: true })
 }
