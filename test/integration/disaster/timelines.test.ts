@@ -54,6 +54,10 @@ test('a survivor serves alone, replaced machines become voters, and a second rec
   const databases = await inline.run(client.databases())
   expect(databases.map(({ id }) => Math.floor(id / GAP))).toEqual([0, 1, 2])
   expect(databases[0]!.pagesMax).toBe(256)
+  const audited = inline.events.filter(({ event }) =>
+    /^recover .* by \(local\)/.test(event.message),
+  )
+  expect(audited).toHaveLength(2)
   expect(inline.failures).toEqual([])
 })
 

@@ -46,9 +46,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   snapshotFailed: 'warn',
   addressProblem: 'warn',
   roleChanged: 'info',
-  secretsChanged: 'info',
   secretsUnreadable: 'warn',
-  keyRotated: 'info',
   keyNotRotated: 'warn',
 }
 
@@ -118,10 +116,10 @@ export interface ClusterVersionRaisedEvent {
 export interface AuditEvent {
   readonly kind: 'audit'
   readonly message: string
-  /** The name of a principal; `(secret)` for a holder of the cluster secret; `(unknown)` if nothing was proven. */
+  /** The name of a principal; `(secret)` for a holder of the cluster secret; `(unknown)` if nothing was proven; `(local)` for acts on files. */
   readonly principal: string
   readonly tokenId?: string
-  /** The peer id of the client. */
+  /** The peer id of the client; empty for `(local)`. */
   readonly peer: string
   /** Such as `createToken`, `dropDatabase`, `removeNode` or `authenticate`. */
   readonly action: string
@@ -167,9 +165,9 @@ export interface AddressProblemEvent {
   readonly message: string
 }
 
-/** The file of the cluster secret has changed. If it is unreadable, the node keeps the secrets that it had. */
+/** The file of the cluster secret cannot be read. The node keeps the secrets that it had. */
 export interface SecretsEvent {
-  readonly kind: 'secretsChanged' | 'secretsUnreadable'
+  readonly kind: 'secretsUnreadable'
   readonly message: string
   /** Of the secrets that the node has now. */
   readonly fingerprints: readonly string[]
@@ -177,7 +175,7 @@ export interface SecretsEvent {
 
 /** The node was started with a higher `keyGeneration`. It cannot rotate its key while nodes of cluster version 1 are members. */
 export interface KeyRotationEvent {
-  readonly kind: 'keyRotated' | 'keyNotRotated'
+  readonly kind: 'keyNotRotated'
   readonly message: string
   /** Of the key that the node has now. */
   readonly peerId: string

@@ -9,6 +9,7 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { signSuccession, type Identity } from '@quorumlite/transport'
 import { FIRST_CLUSTER_VERSION, KEY_SUCCESSIONS_MAX } from '@quorumlite/wire'
+import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
 import { FIRST_KEY_GENERATION } from '../api/options.ts'
 
@@ -50,8 +51,7 @@ export async function rotateNodeKey(
     keySuccessions: [...keySuccessions, succession].slice(-KEY_SUCCESSIONS_MAX),
   })
   await files.advance()
-  const message = `this node has replaced its key ${peerId} by ${succession.to}`
-  onEvent({ kind: 'keyRotated', message, peerId: succession.to })
+  onEvent(toLocalAuditEvent('rotateNodeKey', { from: peerId, to: succession.to }))
 }
 
 /** The cluster version that this node knows before it has replayed its log. */

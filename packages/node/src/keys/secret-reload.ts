@@ -1,5 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { SecretRing } from '@quorumlite/transport'
+import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
 import { pause } from '../formation/peer-call.ts'
 
@@ -22,7 +23,8 @@ export async function reloadSecrets(
     const message = failure ? `${describe()} as before, because ${failure.message}` : describe()
     if (message === reported) continue
     reported = message
-    const kind = failure ? 'secretsUnreadable' : 'secretsChanged'
-    onEvent({ kind, message, fingerprints: secrets.fingerprints })
+    const { fingerprints } = secrets
+    if (failure) onEvent({ kind: 'secretsUnreadable', message, fingerprints })
+    else onEvent(toLocalAuditEvent('changeSecrets', { fingerprints: fingerprints.join(', ') }))
   }
 }

@@ -1,12 +1,14 @@
 import { createScopedClock, type Port } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
+import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
+import { awaitsFirstStart } from '../formation/first-start.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { storedClusterVersion } from '../keys/key-rotation.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
@@ -116,6 +118,13 @@ export class NodeServer implements AsyncDisposable {
     const assertMayFound = async (): Promise<void> => platform.assertMayFound?.(options)
     const formation = { caller, discovery, storage, size, signal, onWaiting, assertMayFound }
     const identity = await establishIdentity(formation, options)
+    if (awaitsFirstStart(storage)) {
+      const details = {
+        clusterId: identity.clusterId,
+        index: storage.group(FIRST_GROUP).lastIndex(),
+      }
+      onEvent(toLocalAuditEvent(identity.timeline ? 'recover' : 'restore', details))
+    }
     onWaiting('the node is loading its data')
     const { clusterVersionMax } = options.limits
     const self = { ...toHandshakeSide(storage, identity), clusterVersionMax }

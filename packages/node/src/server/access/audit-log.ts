@@ -6,6 +6,7 @@ import {
   type ClientResponseBody,
   type WriteOperation,
 } from '@quorumlite/wire'
+import { toAuditEvent, type AuditFacts } from '../../api/audit-event.ts'
 import type { AuditEvent, NodeEventListener } from '../../api/events.ts'
 import type { Counter, MetricFamily, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { Login } from './login.ts'
@@ -127,15 +128,9 @@ export class AuditLog {
     })
   }
 
-  record(event: Omit<AuditEvent, 'kind' | 'message'>): void {
-    const { principal, action, details, outcome, code } = event
-    if (outcome === 'denied' && !this.#admitsRefusal(principal)) return
-    const act = [
-      action,
-      ...Object.entries(details).map(([name, value]) => `${name}=${JSON.stringify(value)}`),
-    ].join(' ')
-    const message = `${act} by ${principal}: ${outcome}${code ? ` (${code})` : ''}`
-    this.#onEvent({ kind: 'audit', message, ...event })
+  record(facts: AuditFacts): void {
+    if (facts.outcome === 'denied' && !this.#admitsRefusal(facts.principal)) return
+    this.#onEvent(toAuditEvent(facts))
   }
 
   #admitsRefusal(principal: string): boolean {
