@@ -137,7 +137,7 @@ test('a rolling upgrade with a rollback fails no call of an old driver, and cann
   await start(0, NEW)
   await writeCheckpoint(0)
   await cluster.nodes[0]!.stop()
-  await expect(start(0, OLD)).rejects.toThrow('the replicated state has format')
+  await expect(start(0, OLD)).rejects.toThrow('has format 4')
   await wipe(0)
   await expect(start(0, OLD)).rejects.toThrow('too old for cluster version')
 })

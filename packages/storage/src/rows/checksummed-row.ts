@@ -8,9 +8,11 @@ import { crc32 } from 'node:zlib'
 import { unknownFormat, type QuorumliteError } from '@quorumlite/wire'
 
 import { corrupted } from '../errors.ts'
-import { describeKey } from './keys.ts'
+import { describeKey, directoryKey } from './keys.ts'
 
 const FORMAT = 3
+/** The same layout, for the directory row from cluster version 2 on. Releases that know only version 1 refuse it. */
+export const UPGRADED_FORMAT = 4
 const FORMAT_OFFSET = 4
 const WRITE_NUMBER_OFFSET = 8
 
@@ -24,9 +26,14 @@ export function allocateRow(fieldBytes: number): { bytes: Uint8Array; view: Data
 }
 
 /** Fills in the row's header. */
-export function addChecksum(key: Uint8Array, row: Uint8Array, writeNumber: number): void {
+export function addChecksum(
+  key: Uint8Array,
+  row: Uint8Array,
+  writeNumber: number,
+  format: number = FORMAT,
+): void {
   const view = viewOf(row)
-  row[FORMAT_OFFSET] = FORMAT
+  row[FORMAT_OFFSET] = format
   writeU64(view, WRITE_NUMBER_OFFSET, writeNumber)
   view.setUint32(0, crc32(row.subarray(FORMAT_OFFSET), crc32(key)), true)
 }
@@ -46,7 +53,9 @@ export function verifyRow(
     throw corrupted(describeKey(key), 'its bytes do not match their checksum')
   }
   const format = bytes[FORMAT_OFFSET]
-  if (format !== FORMAT) throw unknownFormat(describeKey(key), format ?? 0, FORMAT)
+  const isKnown =
+    format === FORMAT || (format === UPGRADED_FORMAT && Buffer.compare(key, directoryKey()) === 0)
+  if (!isKnown) throw unknownFormat(describeKey(key), format ?? 0, FORMAT)
   // Checked after the format, because rows of another format may be shorter.
   if (isShort) throw truncated(key, bytes)
   return { writeNumber: readU64(view, WRITE_NUMBER_OFFSET), view }

@@ -1,6 +1,7 @@
 // Encodes and decodes all rows except the superblock: directory, write numbers, checkpoints, pages, staged snapshots.
 
 import type { ConfState, Index } from '@quorumlite/raft'
+import { FIRST_CLUSTER_VERSION } from '@quorumlite/wire'
 
 import { corrupted } from '../errors.ts'
 import type { Coverage } from '../snapshots/staged-ranges.ts'
@@ -11,6 +12,7 @@ import {
   allocateRow,
   readU64,
   ROW_HEADER_BYTES,
+  UPGRADED_FORMAT,
   verifyRow,
   writeU64,
 } from './checksummed-row.ts'
@@ -23,8 +25,11 @@ export interface DirectoryRow {
   readonly journal: JournalRange & { readonly lastRecord: number }
 }
 
+/** Its format keeps an older release out also if the node has no state of the new version: a spare, or a founder that crashed. */
 export function encodeDirectory(row: DirectoryRow, writeNumber: number): Uint8Array {
-  return encodeJson(directoryKey(), row, writeNumber)
+  const version = row.identity?.clusterVersion ?? row.identity?.foundingVersion
+  const isUpgraded = version !== undefined && version > FIRST_CLUSTER_VERSION
+  return encodeJson(directoryKey(), row, writeNumber, isUpgraded ? UPGRADED_FORMAT : undefined)
 }
 
 export function decodeDirectory(bytes: Uint8Array): DirectoryRow & { writeNumber: number } {
@@ -148,11 +153,16 @@ export function decodeStaging(group: number, bytes: Uint8Array): StagingRow {
   return { generation, mergesInto, coverage }
 }
 
-function encodeJson(key: Uint8Array, value: unknown, writeNumber: number): Uint8Array {
+function encodeJson(
+  key: Uint8Array,
+  value: unknown,
+  writeNumber: number,
+  format?: number,
+): Uint8Array {
   const json = new TextEncoder().encode(JSON.stringify(value))
   const { bytes } = allocateRow(json.length)
   bytes.set(json, ROW_HEADER_BYTES)
-  addChecksum(key, bytes, writeNumber)
+  addChecksum(key, bytes, writeNumber, format)
   return bytes
 }
 
