@@ -69,7 +69,7 @@ export class PendingWrites {
   readonly #state: StateMachine
   readonly #bySession = new Map<number, SequentialIdMap<PendingWrite>>()
   #byDatabase = new Tally<string>()
-  #bytes = 0
+  #bytesByDatabase = new Tally<string>()
 
   constructor(state: StateMachine) {
     this.#state = state
@@ -81,12 +81,18 @@ export class PendingWrites {
   }
 
   get bytes(): number {
-    return this.#bytes
+    return this.#bytesByDatabase.total
   }
 
   /** Whether fewer writes wait for the database than its share of `max`. */
   isBelowShare(database: string, max: number): boolean {
     return this.#byDatabase.of(database) < this.#byDatabase.shareOf(database, max)
+  }
+
+  /** Whether the writes for the database stay within its share of `bytesMax` with `bytes` more. */
+  fitsShare(database: string, bytes: number, bytesMax: number): boolean {
+    const tally = this.#bytesByDatabase
+    return tally.of(database) + bytes <= tally.shareOf(database, bytesMax)
   }
 
   add(write: PendingWrite): void {
@@ -96,7 +102,7 @@ export class PendingWrites {
     for (let next = sequenceNumber; next < sequenceNumber + write.count; next++)
       writes.set(next, write)
     this.#byDatabase.add(write.database, write.count)
-    this.#bytes += write.bytes
+    this.#bytesByDatabase.add(write.database, write.bytes)
   }
 
   /** False once it is completed or failed, even if the same sequence number was sent again. */
@@ -176,7 +182,7 @@ export class PendingWrites {
     }
     this.#bySession.clear()
     this.#byDatabase = new Tally()
-    this.#bytes = 0
+    this.#bytesByDatabase = new Tally()
     for (const { waiters } of writes) {
       for (const { respond } of waiters) respond({ kind: 'failure', error })
     }
@@ -210,7 +216,7 @@ export class PendingWrites {
     const writes = this.#bySession.get(session)!
     for (let next = sequenceNumber; next < sequenceNumber + count; next++) writes.delete(next)
     this.#byDatabase.add(write.database, -count)
-    this.#bytes -= bytes
+    this.#bytesByDatabase.add(write.database, -bytes)
     if (writes.size === 0 && this.#bySession.size > IDLE_SESSIONS_MAX) {
       this.#bySession.delete(session)
     }

@@ -89,7 +89,10 @@ export class WriteAdmission {
   #queueRefusal(database: string, bytes: number): QuorumliteError | undefined {
     const { size, bytes: pendingBytes } = this.#pending
     const { pendingWritesMax, pendingBytesMax } = this.#limits
-    const fits = pendingBytes === 0 || pendingBytes + bytes <= pendingBytesMax
+    const fits =
+      pendingBytes === 0 ||
+      pendingBytes + bytes <= pendingBytesMax ||
+      this.#pending.fitsShare(database, bytes, pendingBytesMax)
     const hasRoom =
       size < pendingWritesMax || this.#pending.isBelowShare(database, pendingWritesMax)
     if (hasRoom && fits) return undefined

@@ -34,13 +34,12 @@ class Upload {
 }
 
 /**
- * Bounds the memory of a set of uploads. The oldest one is not counted and never refused: otherwise uploads that do not fit
- * together could all fail and start again forever.
+ * Bounds the memory of a set of uploads. The largest one is not counted and never refused: otherwise uploads that do not fit
+ * together could all fail and start again forever. It is not the oldest, because a client could keep that place with a single byte.
  */
 export class UploadQuota {
   readonly #limit: string
   readonly #bytesMax: number
-  /** Oldest first. */
   readonly #uploads = new Set<Upload>()
   #bytes = 0
 
@@ -50,15 +49,15 @@ export class UploadQuota {
     this.#bytesMax = bytesMax
   }
 
-  /** Including the oldest upload. */
+  /** Including the largest upload. */
   get bytes(): number {
     return this.#bytes
   }
 
   /** @throws QuorumliteError TOO_MANY_REQUESTS if the upload may not grow by `bytes` */
   check(upload: Upload, bytes: number): void {
-    const [oldest = upload] = this.#uploads
-    if (upload === oldest || this.#bytes - oldest.bytes + bytes <= this.#bytesMax) return
+    const excess = this.#bytes + bytes - this.#bytesMax
+    if (excess <= upload.bytes + bytes || excess <= this.#largestBytes()) return
     throw limitExceeded(
       'TOO_MANY_REQUESTS',
       this.#limit,
@@ -76,8 +75,13 @@ export class UploadQuota {
   }
 
   usage(): LimitUsage {
-    const [oldest] = this.#uploads
-    return { name: this.#limit, used: this.#bytes - (oldest?.bytes ?? 0), max: this.#bytesMax }
+    return { name: this.#limit, used: this.#bytes - this.#largestBytes(), max: this.#bytesMax }
+  }
+
+  #largestBytes(): number {
+    let largest = 0
+    for (const { bytes } of this.#uploads) largest = Math.max(largest, bytes)
+    return largest
   }
 }
 
