@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "check.h"
+#include "wasm-imports.h"
 
 #define WASM_PAGE 65536u
 #define WASM_PAGES_MAX 65535u /* one less than 4 GiB: an end address must fit 32 bits */
@@ -152,6 +153,7 @@ static int grow(uint32_t size) {
   uint32_t size_now = (uint32_t)__builtin_wasm_memory_size(0);
   if (pages > pages_limit - size_now || size_now > pages_limit) pages = least;
   if (size_now > pages_limit || pages > pages_limit - size_now) return 0;
+  if (!ql_import_may_grow(pages)) return 0;
   size_t before = __builtin_wasm_memory_grow(0, pages);
   if (before == (size_t)-1) return 0;
   pages_grown += pages;

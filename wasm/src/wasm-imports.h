@@ -20,6 +20,8 @@ QL_IMPORT("utc_offset") int ql_import_utc_offset(double at_ms);
 QL_IMPORT("poll") int ql_import_poll(void);
 /* Throws to end the run: see watchdog.h. Not used by native builds. */
 QL_IMPORT("watchdog") void ql_import_watchdog(void);
+/* Returns 0 to refuse that the memory grows by so many pages of 64 KiB. Not used by native builds. */
+QL_IMPORT("may_grow") int ql_import_may_grow(uint32_t pages);
 /* Fills a buffer with cryptographically secure random bytes. */
 QL_IMPORT("random") void ql_import_random(void *out, int bytes);
 /* Calls a function that ql_create_function registered. */

@@ -4,7 +4,7 @@ export type { Engine, EngineOptions } from './engine/engine.ts'
 export type { EngineBase, MemoryUsage } from './engine/engine-base.ts'
 export { createMemory, loadModule } from './module/instantiate.ts'
 export { createReaderEngine } from './engine/reader-engine.ts'
-export type { ReaderEngine, ReaderStore } from './engine/reader-engine.ts'
+export type { ReaderEngine, ReaderEngineOptions, ReaderStore } from './engine/reader-engine.ts'
 export type { EngineSharing, StoreAddress } from './engine/page-reader.ts'
 export type {
   CommitFragments,

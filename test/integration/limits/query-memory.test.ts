@@ -1,6 +1,7 @@
 // Needs real threads, so it is not among the cases of limits.test.ts.
 
-import { expect, test } from 'vitest'
+import type { Client } from '@quorumlite/client'
+import { expect, test, vi } from 'vitest'
 import { ProcessCluster } from '../../support/process-cluster.ts'
 
 const SORT_100_MB = `with recursive n(i) as (select 1 union all select i + 1 from n limit 25000)
@@ -16,4 +17,25 @@ test('a query may use a quarter of the memory of its node', async () => {
     db.execute('create table t(v)'),
   ])
   expect(await db.query(SORT_100_MB.replace('25000', '1000'))).toHaveLength(1000)
+})
+
+test('reader threads share their memory, and an idle one gives up its part', async () => {
+  await using cluster = await ProcessCluster.start(1, () => ({ args: ['--memory-mib', '256'] }))
+  const [first, second] = [await cluster.connect(), await cluster.connect()]
+  const allocate = (mib: number): string => `select length(randomblob(${mib} << 20))`
+  // A read-only transaction always runs in a reader thread, and occupies it.
+  const hold = (
+    client: Client,
+    mib: number,
+    meanwhile?: () => Promise<unknown>,
+  ): Promise<unknown> =>
+    client.transaction((tx) => tx.query(allocate(mib)).then(meanwhile), { readOnly: true })
+
+  await hold(first, 0, () => hold(second, 36))
+  // The driver does not wait for the end of such a transaction, so the second thread may not be idle at once.
+  await vi.waitFor(() => hold(first, 36), 30_000)
+  await hold(first, 36, async () => {
+    await expect(hold(second, 36)).rejects.toThrow('out of memory')
+    await hold(second, 12)
+  })
 })

@@ -52,7 +52,7 @@ const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
 const QUERY_MEMORY_HINT =
-  'Sort or group fewer rows, add an index, or give queries more memory (limit readerMemoryBytesMax).'
+  'Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (limit readerMemoryBytesMax).'
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 

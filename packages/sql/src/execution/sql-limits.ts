@@ -33,7 +33,7 @@ export interface SqlLimits {
   readonly shortReadMs: number
   /** One run of SQLite in a reader thread, which blocks the other reads of that thread. */
   readonly readerTimeLimitMs: number
-  /** Page caches and sorting of one reader thread. */
+  /** Page caches and sorting of all reader threads. */
   readonly readerMemoryBytesMax: number
   /** All statements of a batch. Checked between statements. */
   readonly batchTimeLimitMs: number

@@ -1,4 +1,9 @@
-import { createReaderEngine, type EngineSharing, type ReaderEngine } from '@quorumlite/sqlite'
+import {
+  createReaderEngine,
+  type EngineSharing,
+  type ReaderEngine,
+  type ReaderEngineOptions,
+} from '@quorumlite/sqlite'
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
@@ -15,7 +20,7 @@ export interface AttachedReader {
  */
 export async function openReader(
   { sharing, reader }: AttachedReader,
-  onPoll?: () => boolean,
+  hooks: Pick<ReaderEngineOptions, 'onPoll' | 'mayGrow'> = {},
 ): Promise<ReaderEngine> {
   try {
     return await createReaderEngine({
@@ -24,7 +29,7 @@ export async function openReader(
       now: () => systemClock.wallMs(),
       monotonicMs: () => systemClock.nowMs(),
       random: (into) => into.set(systemRandom.bytes(into.length)),
-      ...(onPoll && { onPoll }),
+      ...hooks,
     })
   } catch (cause) {
     if (!(cause instanceof RangeError)) throw cause

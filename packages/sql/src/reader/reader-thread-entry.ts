@@ -6,15 +6,21 @@ import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-mess
 import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'
 import type { ReaderSetup } from './reader-threads.ts'
+import { ReaderMemory } from './threads/reader-memory.ts'
 import { ThreadSignals } from './threads/thread-signals.ts'
 
-const { sharing, reader, limits, signals: buffer } = workerData as ReaderSetup
+const setup = workerData as ReaderSetup
+const { reader, limits } = setup
 assert(parentPort, 'this runs in a thread')
 
-const signals = new ThreadSignals(buffer)
+const signals = new ThreadSignals(setup.signals)
+const memory = new ReaderMemory(limits.readerMemoryBytesMax, setup.memory)
 
 // An uncaught error ends this thread. The SQL worker then fails its reads.
-const engine = await openReader({ sharing, reader }, () => signals.isCancelled(signals.running))
+const engine = await openReader(setup, {
+  onPoll: () => signals.isCancelled(signals.running),
+  mayGrow: (bytes) => memory.tryGrow(reader, bytes),
+})
 new ReaderService({
   port: createThreadPort<ReaderReport, ReaderCommand>(parentPort, systemClock),
   engine,

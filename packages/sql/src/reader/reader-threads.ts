@@ -11,6 +11,7 @@ import type {
   SendReaderReport,
 } from '../protocol/reader-thread-messages.ts'
 import type { ReadServices } from './snapshot-registry.ts'
+import { ReaderMemory } from './threads/reader-memory.ts'
 import { placeRead, type ReadOwner, type ThreadLoad } from './threads/thread-placement.ts'
 import { ThreadSignals } from './threads/thread-signals.ts'
 
@@ -22,10 +23,14 @@ export interface ReaderSetup {
   readonly limits: SqlLimits
   /** The buffer of its `ThreadSignals`. */
   readonly signals: SharedArrayBuffer
+  /** The buffer of the `ReaderMemory` of all threads. */
+  readonly memory: SharedArrayBuffer
 }
 
 /** Other reads avoid a thread whose statement has run for this time. */
 const BLOCKED_MS = 500
+/** A thread keeps its number until it has ended, and the page store has few to spare. */
+const ENDING_THREADS_MAX = 2
 
 type ThreadServices = ReadServices & { readonly report: SendReport }
 
@@ -54,6 +59,8 @@ export class ReaderThreads {
   readonly #services: ThreadServices
   readonly #options: ReaderThreadsOptions
   readonly #threads = new Set<ReaderThread>()
+  readonly #ending = new Set<ReaderThread>()
+  readonly #memory: ReaderMemory
   readonly #longQueries = new LongQueries()
 
   /** `engine`: with shared memory. */
@@ -61,6 +68,7 @@ export class ReaderThreads {
     this.#engine = engine
     this.#services = services
     this.#options = options
+    this.#memory = new ReaderMemory(services.limits.readerMemoryBytesMax)
   }
 
   /** False for queries that took long when they ran last. */
@@ -132,7 +140,21 @@ export class ReaderThreads {
     const { threadsMax, reserve } = this.#options
     const thread = placeRead([...this.#threads], owner, threadsMax, reserve) ?? this.#start()
     if (thread.blockedBy) this.#services.report({ kind: 'readDelayed' })
+    this.#freeMemoryFor(thread)
     return thread
+  }
+
+  /** The memory of WebAssembly never shrinks, so an idle thread that has much of it is ended. */
+  #freeMemoryFor(chosen: ReaderThread): void {
+    for (const thread of this.#threads) {
+      if (this.#ending.size >= ENDING_THREADS_MAX) return
+      if (thread === chosen || thread.load > 0) continue
+      if (!this.#memory.isAboveGuarantee(thread.reader)) continue
+      this.#threads.delete(thread)
+      this.#ending.add(thread)
+      this.#memory.release(thread.reader)
+      thread.terminate()
+    }
   }
 
   #start(): ReaderThread {
@@ -146,10 +168,13 @@ export class ReaderThreads {
       reader,
       limits: this.#services.limits,
       signals: signals.buffer,
+      memory: this.#memory.buffer,
     })
-    const thread = new ReaderThread(this.#services, started, signals)
+    const thread = new ReaderThread(this.#services, reader, started, signals)
     this.#threads.add(thread)
     void started.ended.then((cause) => {
+      this.#ending.delete(thread)
+      this.#memory.release(reader)
       if (!engine.closed) engine.detachReader(reader)
       if (this.#threads.delete(thread)) thread.fail(cause)
     })
@@ -160,6 +185,7 @@ export class ReaderThreads {
 export type ForwardedKind = 'grantCredit' | 'cancel' | 'step' | 'commit' | 'rollback'
 
 class ReaderThread implements ThreadLoad {
+  readonly reader: number
   readonly #report: SendReaderReport
   readonly #started: StartedReader
   readonly #signals: ThreadSignals
@@ -167,7 +193,13 @@ class ReaderThread implements ThreadLoad {
   readonly #reads = new Map<number, Read>()
   readonly #transactions = new Map<number, Read>()
 
-  constructor({ report, scheduler }: ReadServices, started: StartedReader, signals: ThreadSignals) {
+  constructor(
+    { report, scheduler }: ReadServices,
+    reader: number,
+    started: StartedReader,
+    signals: ThreadSignals,
+  ) {
+    this.reader = reader
     this.#report = report
     this.#started = started
     this.#signals = signals

@@ -20,6 +20,8 @@ export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory'> {
   readonly sharing: EngineSharing
   /** The result of its `attachReader`. Only one reader engine may use it. */
   readonly reader: number
+  /** Called before the memory grows by `bytes`. If it returns false, the allocation fails. It must not throw or use the engine. */
+  readonly mayGrow?: (bytes: number) => boolean
 }
 
 /** A store of another engine. Each read transaction sees the version that is committed when it begins. */
@@ -61,6 +63,7 @@ export async function createReaderEngine(options: ReaderEngineOptions): Promise<
     now: options.now,
     random: options.random,
     flag: options.interrupt,
+    mayGrow: options.mayGrow,
     onPoll: options.onPoll,
     monotonicMs: options.monotonicMs ?? (() => performance.now()),
   })

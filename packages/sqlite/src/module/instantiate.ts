@@ -14,6 +14,7 @@ export interface InstantiateOptions {
   readonly poll: () => number
   /** May throw, which ends the run: see wasm/src/watchdog.h. */
   readonly watchdog: () => void
+  readonly mayGrow?: ((bytes: number) => boolean) | undefined
   readonly callFunction: HostFunctionCall
   /** Set in a reader engine, which reads the pages of another instance. */
   readonly remote?: RemotePages | undefined
@@ -83,6 +84,8 @@ export function instantiate(options: InstantiateOptions): Instance {
       utc_offset: (atMs: number): number => -60 * new Date(atMs).getTimezoneOffset(),
       poll: options.poll,
       watchdog: options.watchdog,
+      may_grow: (pages: number): number =>
+        Number(options.mayGrow?.(pages * WASM_PAGE_BYTES) ?? true),
       call_function: options.callFunction,
       random: (address: number, bytes: number): void => {
         // Copied, because some sources of randomness reject views of shared memory.
