@@ -56,7 +56,7 @@ export interface NodeLimits {
   readonly slowStatementMs: number
   /** Size of an imported database file. It becomes one transaction. */
   readonly importBytesMax: number
-  /** Bytes of uploads to this node besides the oldest, until their writes are answered. Default: a sixteenth of `memoryBytesMax`. */
+  /** Bytes of uploads to this node besides the largest, until their writes are answered. Default: a sixteenth of `memoryBytesMax`. */
   readonly uploadBytesMax: number
   /** Files that are being uploaded on one client stream. */
   readonly uploadsPerStreamMax: number
@@ -84,8 +84,12 @@ export interface NodeLimits {
   readonly openReadsPerStreamMax: number
   /** A write transaction is rolled back if it is idle for this time while another client waits for its database. */
   readonly contendedTransactionIdleMs: number
-  /** Memory of one reader thread, for sorting and caches. Default: a quarter of `memoryBytesMax`. */
+  /** Memory of all reader threads together, for sorting and caches. Default: a quarter of `memoryBytesMax`. */
   readonly readerMemoryBytesMax: number
+  /** How long a write may block the thread of all databases: a statement, a batch, and VACUUM, CREATE INDEX or a migration. */
+  readonly statementTimeLimitMs: number
+  readonly batchTimeLimitMs: number
+  readonly maintenanceTimeLimitMs: number
   /** How long a query may run in a reader thread until its next chunk of rows. */
   readonly readerTimeLimitMs: number
   /**
@@ -154,6 +158,9 @@ export const DEFAULT_NODE_LIMITS: NodeLimits = checked({
   openReadsMax: 128,
   openReadsPerStreamMax: 64,
   contendedTransactionIdleMs: 1_500,
+  statementTimeLimitMs: 1_000,
+  batchTimeLimitMs: 5_000,
+  maintenanceTimeLimitMs: 60_000,
   readerTimeLimitMs: 60_000,
   readerThreadsReserve: 1,
   connectionsPerPrincipalMax: 1_024,
@@ -244,7 +251,8 @@ function checked(limits: NodeLimits): NodeLimits {
     [0, 1, 2, 3, 4].includes(limits.readerThreadsReserve),
     'readerThreadsReserve is from 0 to 4',
   )
-  assert(limits.readerTimeLimitMs > 0, 'readerTimeLimitMs is positive')
+  for (const kind of ['statement', 'batch', 'maintenance', 'reader'] as const)
+    assert(limits[`${kind}TimeLimitMs`] > 0, `${kind}TimeLimitMs is positive`)
   assert(limits.joinExpiryMs > 0, 'nodes have time to catch up')
   assert(limits.slowStatementMs > 0, 'slow statements take some time')
   assert(limits.evictIdleMs > 0, 'databases in use are not evicted')

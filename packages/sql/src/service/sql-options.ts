@@ -23,11 +23,15 @@ export interface SqlOptions {
     readonly slowStatementMs: number
     /** Idle time of a write transaction while another client waits. */
     readonly contendedTransactionIdleMs: number
+    /** See `SqlLimits`. */
+    readonly statementTimeLimitMs: number
+    readonly batchTimeLimitMs: number
+    readonly maintenanceTimeLimitMs: number
     /** One run of SQLite in a reader thread. */
     readonly readerTimeLimitMs: number
     /** See `ReaderThreadsOptions.reserve`. */
     readonly readerThreadsReserve: number
-    /** Page caches and sorting of one reader thread. */
+    /** Page caches and sorting of all reader threads. */
     readonly readerMemoryBytesMax: number
   }
 }

@@ -29,6 +29,7 @@ import { DatabaseExports } from '../reader/database-exports.ts'
 import { QueryRunner } from '../reader/query-runner.ts'
 import { ReaderThreads } from '../reader/reader-threads.ts'
 import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
+import { PausedPrincipals } from '../writer/paused-principals.ts'
 import { PausedSessions } from '../writer/paused-sessions.ts'
 import { ImportChecks } from './import-checks.ts'
 import { ReadRouter } from './read-router.ts'
@@ -60,6 +61,7 @@ export class SqlService {
   readonly #exports: DatabaseExports
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
+  readonly #pausedPrincipals: PausedPrincipals
   readonly #imports: ImportChecks
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
   /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
@@ -98,11 +100,7 @@ export class SqlService {
       stores: () => databases.stores(),
       collect: () => engine.collectReaders(),
     }
-    const snapshots = new SnapshotRegistry(
-      scheduler,
-      limits,
-      engine.sharing ? remoteReaders : undefined,
-    )
+    const snapshots = new SnapshotRegistry(scheduler, limits, engine.sharing && remoteReaders)
     this.#snapshots = snapshots
     const transactions = new OpenTransactions(report)
     this.#transactions = transactions
@@ -124,6 +122,7 @@ export class SqlService {
     })
     this.#evictor = memory
 
+    this.#pausedPrincipals = new PausedPrincipals(clock)
     const writerServices = {
       engine,
       scheduler,
@@ -134,6 +133,7 @@ export class SqlService {
       leadership: this.#leadership,
       pipeline,
       paused: new PausedSessions(clock, limits.sessionPauseMs),
+      pausedPrincipals: this.#pausedPrincipals,
       report,
     }
     this.#imports = new ImportChecks(writerServices, threads, (command) => this.#handle(command))
@@ -225,6 +225,7 @@ export class SqlService {
   }
 
   #receive(command: SqlCommand): void {
+    this.#pausedPrincipals.onCommand(command)
     if (this.#corruption) this.#refuse(command, this.#corruption)
     else this.#handle(command)
   }

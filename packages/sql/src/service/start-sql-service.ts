@@ -81,6 +81,7 @@ export class SqlSupervisor {
     const { memoryBytesMax, fragmentBytesMax, evictIdleMs, slowStatementMs } = options.limits
     const { contendedTransactionIdleMs, readerMemoryBytesMax } = options.limits
     const { readerTimeLimitMs, readerThreadsReserve: reserve } = options.limits
+    const { statementTimeLimitMs, batchTimeLimitMs, maintenanceTimeLimitMs } = options.limits
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
       port: this.#port,
@@ -88,6 +89,9 @@ export class SqlSupervisor {
       clock,
       pipeline,
       limits: {
+        statementTimeLimitMs,
+        batchTimeLimitMs,
+        maintenanceTimeLimitMs,
         readerTimeLimitMs,
         fragmentBytesMax,
         slowStatementMs,

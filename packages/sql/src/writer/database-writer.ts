@@ -134,6 +134,7 @@ export class DatabaseWriter implements TransactionHost {
   /** Runs queued tasks until the time slice is over, or until a task has to wait. */
   run(): void {
     this.#refusePaused()
+    this.services.pausedPrincipals.forEach((id, leftMs) => this.#queue.pausePrincipal(id, leftMs))
     while (!this.#held && !this.#closed) {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
       if (isFull || this.#transaction) return this.#queue.endTurn()
@@ -303,9 +304,13 @@ export class DatabaseWriter implements TransactionHost {
       .shareable(SHARED_REQUESTS_MAX)
       .flatMap(({ writes }) => writes.map(soleStatement))
     if (requests.length < 2) return false
+    const startedMs = this.services.scheduler.clock.nowMs()
     const { results, failedAt, stopped } = executeShared(this.#writer.connection, requests, {
       isOver: () => this.services.scheduler.isSliceOver,
     })
+    // A slow write ends the time slice, so it is the last one that ran.
+    const last = queue.taskOf(failedAt ?? results.length - 1)
+    this.services.pausedPrincipals.charge(last?.task.principal, startedMs)
     if (stopped) {
       for (let left = stopped.count; left > 0; left--) this.#failWrite(failedAt!, stopped.failure)
       this.#writer.endRequest()
@@ -344,7 +349,9 @@ export class DatabaseWriter implements TransactionHost {
     const task = this.#queue.first
     assert(task, 'a task waits')
     this.#queue.shift()
+    const startedMs = this.services.scheduler.clock.nowMs()
     this.#runTask(task)
+    this.services.pausedPrincipals.charge(task.principal, startedMs)
   }
 
   /** The writes of this task cannot share one transaction. */
@@ -377,7 +384,7 @@ export class DatabaseWriter implements TransactionHost {
       }
       case 'begin': {
         const { requestId, transaction } = task
-        this.#transaction = new WriteTransaction(this, transaction, this.#writer.connection)
+        this.#transaction = new WriteTransaction(this, task, this.#writer.connection)
         return this.services.report({ kind: 'begun', requestId, transaction })
       }
     }

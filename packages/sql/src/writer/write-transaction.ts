@@ -14,6 +14,7 @@ import { StatementRunner } from '../execution/statement-runner.ts'
 import { TransactionDeadline, type OpenTransaction } from '../execution/open-transactions.ts'
 import type { GrowthLimits } from './growth-limits.ts'
 import type { WriteOutcome } from './batch-execution.ts'
+import type { BeginTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /** The database writer that a transaction holds. */
@@ -31,11 +32,13 @@ export interface TransactionHost {
 export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
+  readonly #principal: number | undefined
   readonly #writer: Connection
   readonly #runner: StatementRunner
   readonly #deadline: TransactionDeadline
 
-  constructor(host: TransactionHost, transaction: number, writer: Connection) {
+  constructor(host: TransactionHost, { transaction, principal }: BeginTask, writer: Connection) {
+    this.#principal = principal
     this.transaction = transaction
     this.#host = host
     this.#writer = writer
@@ -55,6 +58,7 @@ export class WriteTransaction implements OpenTransaction {
   step(requestId: number, statement: Statement): void {
     const { services, growth } = this.#host
     const { stepResultBytesMax, batchTimeLimitMs } = services.limits
+    const startedMs = services.scheduler.clock.nowMs()
     growth.refresh()
     try {
       const budget = new ResultBudget(stepResultBytesMax)
@@ -71,6 +75,7 @@ export class WriteTransaction implements OpenTransaction {
       // After the end, so that the node knows its reason when the next request arrives.
       services.report({ kind: 'refused', requestId, failure })
     }
+    services.pausedPrincipals.charge(this.#principal, startedMs)
     this.touch()
   }
 

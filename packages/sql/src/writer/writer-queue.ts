@@ -29,6 +29,7 @@ export type WriterTask = (
   }
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
+export type BeginTask = Extract<WriterTask, { kind: 'begin' }>
 
 const COMPACT_AT = 1024
 
@@ -39,8 +40,8 @@ const SHORT_WRITE_BYTES_MAX = 1024 * 1024
 const LARGE_PAUSE_MS_MIN = 100
 const LARGE_PAUSE_MS_MAX = 2_000
 
-/** Stands for the large writes of all streams. */
-const LARGE_WRITES = -1
+/** Tasks that are held back together: those of a stream, by its id; those of a principal; all large writes. */
+type TaskGroup = number | `principal ${number}` | 'large'
 
 /** The requests that wait for one writer. They run in order of arrival until the writer has to pause; then principals and their streams take turns. */
 export class WriterQueue {
@@ -48,8 +49,8 @@ export class WriterQueue {
   readonly #onRunnable: () => void
   #tasks: WriterTask[] = []
   #head = 0
-  /** The tasks of streams whose client has to read a large result first, and large writes during their pause. */
-  readonly #suspended = new Map<number | undefined, WriterTask[]>()
+  /** The tasks of streams whose client has to read a large result first, and those that pause. */
+  readonly #suspended = new Map<TaskGroup | undefined, WriterTask[]>()
   /** Of the task that ran last. */
   #lastStream: number | undefined
   #lastPrincipal = 0
@@ -116,8 +117,7 @@ export class WriterQueue {
   }
 
   push(task: WriterTask): void {
-    const paused = isLarge(task) ? this.#suspended.get(LARGE_WRITES) : undefined
-    const tasks = this.#suspended.get(task.stream) ?? paused ?? this.#tasks
+    const tasks = this.#suspendedWith(task) ?? this.#tasks
     tasks.push(task)
   }
 
@@ -141,21 +141,27 @@ export class WriterQueue {
     this.#largeStartedAtMs = undefined
   }
 
-  /** Holds back the tasks of a stream until `resume`. */
-  suspend(stream: number | undefined): void {
-    if (stream === undefined) return
+  /** Holds back the tasks of a group until `resume`. */
+  suspend(group: TaskGroup | undefined): void {
+    if (group === undefined) return
     const waiting = this.drain()
-    this.#suspended.set(stream, [])
+    this.#suspended.set(group, [])
     for (const task of waiting) this.push(task)
   }
 
-  resume(stream: number | undefined): void {
-    this.#tasks.push(...(this.#suspended.get(stream) ?? []))
-    this.#suspended.delete(stream)
+  resume(group: TaskGroup | undefined): void {
+    const tasks = this.#suspended.get(group) ?? []
+    this.#suspended.delete(group)
+    for (const task of tasks) this.push(task)
+  }
+
+  pausePrincipal(principal: number, pauseMs: number): void {
+    if (this.#tasks.some((task, at) => at >= this.#head && task.principal === principal))
+      this.#pause(`principal ${principal}`, pauseMs)
   }
 
   resumeAll(): void {
-    for (const stream of this.#suspended.keys()) this.resume(stream)
+    for (const group of this.#suspended.keys()) this.resume(group)
   }
 
   putBack(task: WriterTask): void {
@@ -195,12 +201,25 @@ export class WriterQueue {
   #pauseLargeWrites(): void {
     if (this.#largeStartedAtMs === undefined) return
     const tookMs = this.#scheduler.clock.nowMs() - this.#largeStartedAtMs
-    if (tookMs < LARGE_PAUSE_MS_MIN) return
-    this.suspend(LARGE_WRITES)
-    this.#scheduler.setTimer(Math.min(tookMs, LARGE_PAUSE_MS_MAX), () => {
-      this.resume(LARGE_WRITES)
+    if (tookMs >= LARGE_PAUSE_MS_MIN) this.#pause('large', Math.min(tookMs, LARGE_PAUSE_MS_MAX))
+  }
+
+  #pause(group: TaskGroup, pauseMs: number): void {
+    this.suspend(group)
+    this.#scheduler.setTimer(Math.ceil(pauseMs), () => {
+      this.resume(group)
       this.#onRunnable()
     })
+  }
+
+  #suspendedWith(task: WriterTask): WriterTask[] | undefined {
+    const suspended = this.#suspended
+    if (suspended.size === 0) return undefined
+    return (
+      suspended.get(task.stream) ??
+      suspended.get(`principal ${task.principal ?? 0}`) ??
+      (isLarge(task) ? suspended.get('large') : undefined)
+    )
   }
 
   #rankOf(task: WriterTask): number {

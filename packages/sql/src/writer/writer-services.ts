@@ -5,6 +5,7 @@ import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
+import type { PausedPrincipals } from './paused-principals.ts'
 import type { PausedSessions } from './paused-sessions.ts'
 
 /** Objects that the writers of all databases share. */
@@ -14,6 +15,7 @@ export interface WriterServices {
   readonly memory: MemoryReclaimer
   readonly transactions: OpenTransactions
   readonly paused: PausedSessions
+  readonly pausedPrincipals: PausedPrincipals
   readonly limits: SqlLimits
   readonly sizeLimits: SizeLimits
   /** The term in which this node leads; 0: it does not lead, and writer queues pause. */
