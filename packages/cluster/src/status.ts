@@ -55,23 +55,23 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
   const nodes = answers
     .map((answer) => toReport(answer, known))
     .toSorted((a, b) => a.member.nodeId - b.member.nodeId)
+  const leaders = statuses.filter((status) => status.role === 'leader' && status.term === term)
+  const [leader] = leaders
   const conditions = nodes.map(({ member: { nodeId, failureDomain = '' }, status }) => ({
     nodeId,
     failureDomain,
-    isUp: status?.failure === '',
+    isUp: isUp(status, leader),
   }))
   const tolerates = assessFaultTolerance(
     conditions,
     known?.confState ?? { voters: [], votersOutgoing: [] },
   )
   const hasPolicy = known && nodes.some(({ role, status }) => status && role !== 'spare')
-  const leaders = statuses.filter((status) => status.role === 'leader' && status.term === term)
   const conflicts = [
     ...leadersInOneTerm(leaders, term),
     ...differentTimelines(statuses),
     ...differentChecksums(statuses),
   ]
-  const [leader] = leaders
   return {
     healthy: leader !== undefined && conflicts.length === 0,
     problems: [
@@ -85,7 +85,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...shortOfMemory(statuses),
       ...upgradeProblems(nodes, leader),
       ...nearLimits(statuses),
-      ...lowRedundancy(nodes),
+      ...lowRedundancy(nodes, leader),
       ...criticalDomains(tolerates),
     ],
     ...(leader && { leaderId: leader.nodeId }),
@@ -113,6 +113,11 @@ function latest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
     (best, status) => (best && best.appliedIndex >= status.appliedIndex ? best : status),
     undefined,
   )
+}
+
+/** A node that answers this client may still be cut off from the others, and then does not help their majority. */
+function isUp(status: NodeStatus | undefined, leader: NodeStatus | undefined): boolean {
+  return status?.failure === '' && (!leader || status.leaderId !== 0)
 }
 
 function leadersInOneTerm(leaders: readonly NodeStatus[], term: number): string[] {
@@ -158,7 +163,10 @@ function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined):
     const isConnected = leader?.peers.some((peer) => peer.nodeId === nodeId && peer.connected)
     if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected) return []
     if (error) return [`node ${nodeId} does not answer: ${error.message}`]
-    return status?.failure ? [`node ${nodeId} has failed: ${status.failure}`] : []
+    if (status?.failure) return [`node ${nodeId} has failed: ${status.failure}`]
+    return role === 'voter' && !isUp(status, leader)
+      ? [`node ${nodeId} does not hear from the leader`]
+      : []
   })
 }
 
@@ -241,10 +249,10 @@ function nearLimits(statuses: readonly NodeStatus[]): string[] {
   )
 }
 
-function lowRedundancy(nodes: readonly NodeReport[]): string[] {
+function lowRedundancy(nodes: readonly NodeReport[], leader: NodeStatus | undefined): string[] {
   const voters = nodes.filter(({ voter }) => voter)
   if (voters.length === 0) return []
-  const up = voters.filter(({ status }) => status && status.failure === '').length
+  const up = voters.filter(({ status }) => isUp(status, leader)).length
   const majority = Math.floor(voters.length / 2) + 1
   const counted = `${up} of ${voters.length} voters are up`
   if (up < majority) return [`${counted}, and ${majority} are needed to write`]

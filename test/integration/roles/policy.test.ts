@@ -123,3 +123,16 @@ test('at cluster version 1, voters are replaced and nothing new is recorded', as
   expect(roleChanges).toEqual([])
   expect(members.filter((member) => 'failureDomain' in member)).toEqual([])
 })
+
+test('a voter that answers the operator, but is cut off from the others, counts as lost', async () => {
+  const cluster = await RoleCluster.start()
+  for (const peer of ['peer-0', 'peer-1']) cluster.inline.network.partition(peer, 'peer-2')
+  await cluster.inline.clock.advance(3_000)
+  expect(await cluster.run(cluster.admin.status())).toMatchObject({
+    tolerates: { nodes: 0, criticalNodes: [1, 2] },
+    problems: [
+      'node 3 does not hear from the leader',
+      '2 of 3 voters are up: the loss of one more stops all writes',
+    ],
+  })
+})
