@@ -1,5 +1,5 @@
 import { clusterOf } from '@quorumlite/cluster'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { address } from '../../support/inline-cluster.ts'
 import { RoleCluster } from './role-cluster.ts'
 
@@ -90,4 +90,39 @@ test('a spare accepts no token, because it would not learn of its revocation', a
   expect(await cluster.run(client.query(COUNT, [], { readFrom: 'any' }))).toEqual([{ n: 0 }])
   expect((await cluster.run(clusterOf(client).status())).problems).toEqual([])
   await cluster.run(client.close())
+
+  const addresses = [address('peer-3'), ...inline.node(1).info.addresses]
+  const other = await inline.connect({ ...options, addresses })
+  expect(await cluster.run(other.query(COUNT, [], { readFrom: 'leader' }))).toEqual([{ n: 0 }])
+  await cluster.run(other.close())
+})
+
+test('reads pass over known spares, and those that name one fail at once', async () => {
+  const spare = { fixedRole: 'spare' } as const
+  const cluster = await RoleCluster.start([{}, {}, {}, spare, spare])
+  const { inline } = cluster
+  const client = await inline.connect({ addresses: inline.node(3).info.addresses })
+  await cluster.run(client.status(5))
+  const reads = vi.spyOn(cluster.replica(4).reads, 'wait')
+  expect(await cluster.run(client.query(COUNT))).toEqual([{ n: 0 }])
+  expect.soft(reads).not.toHaveBeenCalled()
+  await expect(cluster.run(client.query(COUNT, [], { readFrom: 4 }))).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    message: expect.stringContaining('node 4 is a spare'),
+  })
+  await cluster.run(cluster.admin.setRole(4, 'standby'))
+  expect(await cluster.run(client.query(COUNT, [], { readFrom: 4 }))).toEqual([{ n: 0 }])
+  await cluster.run(client.close())
+})
+
+test('the status of an empty spare has the cluster version, and makes no client forget members', async () => {
+  const cluster = await RoleCluster.start()
+  const { inline, client } = cluster
+  await cluster.join({ fixedRole: 'spare' })
+  for (const peer of [0, 1, 2]) inline.network.partition(`peer-${peer}`, 'peer-3')
+  await cluster.join()
+  const { clusterVersion, members } = await cluster.run(client.status(4))
+  expect(members).toHaveLength(4)
+  expect.soft(clusterVersion.current).toBe(2)
+  expect(await cluster.run(client.query(COUNT, [], { readFrom: 5 }))).toEqual([{ n: 0 }])
 })

@@ -52,6 +52,10 @@ export class ClusterTopology {
     return this.#voters
   }
 
+  get spares(): readonly number[] {
+    return this.members.filter(({ spare }) => spare).map(({ nodeId }) => nodeId)
+  }
+
   /** When a node reported last that there is a leader; undefined before the first such report. */
   get leaderReportedMs(): number | undefined {
     return this.#leaderReportedMs
@@ -70,7 +74,9 @@ export class ClusterTopology {
     if (status.leaderId !== 0 && status.term > this.#term) this.#term = status.term
     if (status.leaderId !== 0) this.#leaderReportedMs = this.#clock.nowMs()
     if (status.members.length === 0) return
-    const sameTimeline = Buffer.compare(status.timelineId, this.#timelineId) === 0
+    // A spare that has never had data names no timeline.
+    const sameTimeline =
+      status.timelineId.length === 0 || Buffer.compare(status.timelineId, this.#timelineId) === 0
     if (sameTimeline && status.appliedIndex < this.#membersIndex) return
     this.#timelineId = status.timelineId.slice()
     this.#membersIndex = status.appliedIndex

@@ -79,25 +79,38 @@ export class Router {
     return connection ?? this.#pool.open[0]
   }
 
-  /** A connection for a read. Nodes in `avoid` are used only if no other node answers. */
+  /** A connection for a read. Spares and nodes that have `failed` are used only if no other node answers. */
   async reader(
     readFrom: ReadFrom | undefined,
-    avoid: ReadonlySet<number>,
+    failed: ReadonlySet<number>,
     deadline: Deadline,
   ): Promise<NodeConnection> {
     if (readFrom === 'leader') return this.leader(deadline)
     if (typeof readFrom === 'number') return this.node(readFrom, deadline)
     const ownId = readFrom === 'any' ? this.#pool.inProcessNodeId : undefined
-    if (ownId !== undefined && !avoid.has(ownId)) {
+    if (ownId !== undefined && !failed.has(ownId)) {
       // Other nodes answer if this one has failed or was removed.
       const own = await this.node(ownId, deadline).catch(() => undefined)
       if (own) return own
     }
+    const avoid = new Set([...failed, ...this.#topology.spares])
     const open = this.#pool.open.filter(({ nodeId }) => !avoid.has(nodeId))
     const leaderId = this.#topology.leader?.nodeId
     const leader = open.find(({ nodeId }) => nodeId === leaderId)
     const connection = (readFrom === undefined ? leader : undefined) ?? open[0]
     return connection ?? this.any(avoid, deadline)
+  }
+
+  /** Asks the leader, because other nodes may not know of a promotion yet. False if it does not answer. */
+  async isSpare(nodeId: number, deadline: Deadline): Promise<boolean> {
+    const { leader } = this.#topology
+    if (!leader) return false
+    try {
+      const { members } = await this.status(await this.node(leader.nodeId, deadline), deadline)
+      return members.some((member) => member.nodeId === nodeId && member.spare)
+    } catch {
+      return false
+    }
   }
 
   /** Reads without a known leader use this node from now on, because others have failed. */

@@ -12,7 +12,11 @@ import {
 import type { ChunkedReadOptions, ReadFrom, ReadOptions } from '../api/options.ts'
 import type { Row, Rows } from '../api/result.ts'
 import type { ClusterTopology } from '../connections/cluster-topology.ts'
-import { expectAnswer, type NodeConnection } from '../connections/node-connection.ts'
+import {
+  ConnectionLostError,
+  expectAnswer,
+  type NodeConnection,
+} from '../connections/node-connection.ts'
 import type { PositionTracker } from '../connections/position-tracker.ts'
 import type { Router } from '../connections/router.ts'
 import { ChunkJoiner, type QueryFormat, RowAssembler } from '../encoding/row-assembler.ts'
@@ -157,6 +161,8 @@ export class ReadRequests {
     }
     if (failed) onFailure(failed)
     for (let attempt = failed ? 1 : 0; ; attempt++) {
+      if (attempt === 1 && (await this.#isRefusalOfSpare(readFrom, lastError, deadline)))
+        throw lastError
       if (attempt > 1) await this.#router.pause(attempt - 1, deadline, lastError)
       const connection = await this.#connect(readFrom, avoid, deadline, lastError)
       try {
@@ -167,6 +173,17 @@ export class ReadRequests {
         onFailure({ connection, error })
       }
     }
+  }
+
+  /** A read waits for the node that it names while that restarts or catches up, but not for a promotion. */
+  async #isRefusalOfSpare(
+    readFrom: ReadFrom | undefined,
+    error: unknown,
+    deadline: Deadline,
+  ): Promise<boolean> {
+    if (typeof readFrom !== 'number' || error instanceof ConnectionLostError) return false
+    const isRefusal = error instanceof QuorumliteError && error.code === 'UNAVAILABLE'
+    return isRefusal && this.#router.isSpare(readFrom, deadline)
   }
 
   #canRetry(connection: NodeConnection, error: unknown, isRepeated: boolean): boolean {

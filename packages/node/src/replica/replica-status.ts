@@ -77,7 +77,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     uptimeMs: Math.floor(sources.clock.nowMs() - sources.startMs),
     version: PRODUCT_VERSION,
     clusterVersion: {
-      current: state.clusterVersion,
+      current: sources.spare.view.clusterVersion,
       supported: CLUSTER_VERSION,
       accepted: sources.limits.clusterVersionMax,
     },
