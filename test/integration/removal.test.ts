@@ -56,7 +56,8 @@ test('a removed leader that restarts stays until the other members know of its r
   const { nodeId } = cluster.node(leader).info
   const isRemovedFor = (i: number): boolean =>
     cluster.node(i).server.replica.state.members.isRemoved(nodeId)
-  const removal = clusterOf(client).removeNode(nodeId)
+  // Without `force`, it would transfer the leadership first.
+  const removal = clusterOf(client).removeNode(nodeId, { force: true })
   await cluster.until(() => isRemovedFor(leader), 'the removal')
   expect(isRemovedFor(other)).toBe(false)
   cluster.crash(leader, 'all')

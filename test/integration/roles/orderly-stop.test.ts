@@ -144,3 +144,13 @@ test('a client that drains finishes its calls, and refuses new ones', async () =
   await cluster.inline.run(Promise.all(calls), 1_000)
   expect(await cluster.run(cluster.client.query(COUNT))).toEqual([{ n: 4 }])
 })
+
+test('a leader that is demoted finishes its transactions first', async () => {
+  const cluster = await RoleCluster.start()
+  const tx = await cluster.run(cluster.client.begin())
+  await cluster.run(tx.execute(INSERT))
+  const demotion = cluster.admin.setRole(1, 'standby')
+  await cluster.inline.clock.advance(700)
+  await cluster.run(Promise.all([tx.commit(), demotion]))
+  expect(cluster.roles).toBe('standby voter voter')
+})

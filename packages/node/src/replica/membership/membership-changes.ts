@@ -46,6 +46,8 @@ export interface MembershipChangesOptions {
   readonly queue: AdminQueue
   readonly proposer: ConfChangeProposer
   readonly observer: MemberObserver
+  /** To any other voter. */
+  readonly transferLeadership: () => Promise<void>
   readonly timing: RaftTiming
   readonly writes: WriteService
   readonly network: PeerNetwork
@@ -219,7 +221,9 @@ export class MembershipChanges {
    * @throws QuorumliteError UNAVAILABLE while that member catches up
    */
   async #handOverVote(nodeId: number, fixedRole: FixedRole): Promise<void> {
-    const { state, observer, queue, network, timing } = this.#options
+    const { raft, state, observer, queue, network, timing, transferLeadership } = this.#options
+    // A transfer waits for open transactions. The client then repeats its request at the next leader.
+    if (nodeId === raft.id) await transferLeadership().catch(() => undefined)
     const findSuccessor = (): number | undefined => {
       const { voters } = state.confState
       if (!voters.includes(nodeId) || voters.length > state.members.voterTarget) return undefined

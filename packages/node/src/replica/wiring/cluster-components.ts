@@ -39,9 +39,11 @@ export function createClusterComponents(core: ReplicaCore & RequestComponents): 
   const { writes, messages, databases, shutdown, onFailure } = core
   const { electionTimeoutMs, tickMs } = timing
   const admin = { ...core, queue: new AdminQueue(clock), observer: new MemberObserver(core) }
-  const membership = new MembershipChanges({ ...admin, proposer: new ConfChangeProposer(admin) })
-  const reconciler = new MembershipReconciler({ ...admin, membership })
   const leadership = new LeadershipTransfer(admin)
+  const proposer = new ConfChangeProposer(admin)
+  const transferLeadership = (): Promise<void> => leadership.transfer(0)
+  const membership = new MembershipChanges({ ...admin, proposer, transferLeadership })
+  const reconciler = new MembershipReconciler({ ...admin, membership })
   const leader = new LeaderActivation(raft, state, writes, databases)
   const stepDown = new StepDown({ ...core, leadership, electionTimeoutMs, tickMs })
   const detector = new LeaderFailureDetector(raft, clock, random, loop)
