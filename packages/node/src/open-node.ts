@@ -69,6 +69,7 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     health,
     metrics,
     whenReady: (signal?: AbortSignal) => monitor.whenReady(signal),
+    announceStop: () => monitor.beginStop(),
     stop: async (stopOptions?: StopOptions) => (stopping ??= stop(resolveStopOptions(stopOptions))),
   })
 }

@@ -256,6 +256,7 @@ class EmbeddedNode implements Quorumlite {
   }
 
   async #close(options: Required<StopOptions>): Promise<void> {
+    this.#node.announceStop()
     await this.client.close(options)
     this.#localDatabases.close()
     await this.#release()

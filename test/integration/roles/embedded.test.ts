@@ -33,13 +33,15 @@ test('the service of a spare writes and queries, but all reads of its own copy t
   expect(prepared.get()).toEqual({ n: 1 })
 })
 
-test('close() finishes the calls of its process', async () => {
+test('close() ends the readiness at once, and finishes the calls of its process', async () => {
   await using cluster = await createTestCluster(OPTIONS)
   const ql = cluster.node(await cluster.leader())
   await ql.db.execute('create table t (a)')
   await expect(ql.close({ drainMs: -1 })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   const insert = 'insert into t values (1)'
   const transaction = ql.db.transaction((tx) => tx.execute(insert), { retries: 5 })
-  await Promise.all([transaction, ql.db.execute(insert), ql.close({ drainMs: 60_000 })])
+  const calls = [transaction, ql.db.execute(insert), ql.close({ drainMs: 60_000 })]
+  expect(ql.health()).toMatchObject({ live: true, ready: false, reason: 'the node is stopping' })
+  await Promise.all(calls)
   expect(await cluster.db.query(COUNT)).toEqual([{ n: 2 }])
 })

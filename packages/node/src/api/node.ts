@@ -34,6 +34,8 @@ export interface Node extends AsyncDisposable {
 
 /** A node as `openNode` returns it. */
 export interface MonitoredNode extends Node {
+  /** `health().ready` is false from now on, while the node still serves requests. `stop` implies it. */
+  announceStop(): void
   /** Drains the node, then stops it. Later calls share the first one. @throws as `drain`, after the node has stopped */
   stop(options?: StopOptions): Promise<void>
   /** The last health that the node has reported. Sends nothing. */

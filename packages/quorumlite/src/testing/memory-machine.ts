@@ -132,6 +132,7 @@ export class MemoryMachine {
       health: () => monitor.health,
       metrics: createMetricsReader(node, monitor),
       whenReady: () => monitor.whenReady(),
+      announceStop: () => monitor.beginStop(),
       stop: async (stopOptions?: StopOptions) => {
         // The clock of a killed node has stopped, so that it never finishes draining.
         if (life.signal.aborted) return
