@@ -39,6 +39,7 @@ async function measure(
       writers.takePauseMs()
       await cluster.stop(i)
       await cluster.startNode(i)
+      // This also connects to the node. Without that, a handshake is part of the pause when it becomes the leader.
       await client.query('SELECT 1', [], { readFrom: nodeId })
       const pauseMs = writers.takePauseMs()
       all.push(pauseMs)

@@ -11,6 +11,11 @@ import type { StreamListener } from '../server/stream-listener.ts'
 
 const POLL_MS = 10
 const RETRY_MS = 100
+/**
+ * A former leader stays while its successor begins: it redirects clients, and counts for the majority of the first commits. If
+ * both share a machine, its shutdown would also take the processors while all writes wait.
+ */
+const HANDOVER_MS = 100
 /** For clients to read their last responses. */
 const FLUSH_MS = 1_000
 
@@ -35,13 +40,15 @@ export async function drainNode(
 }
 
 async function drainClients(
-  { leadership, writes, clock }: Replica,
+  { raft, leadership, writes, clock }: Replica,
   listener: StreamListener,
   drainMs: number,
 ): Promise<undefined> {
   const deadlineMs = clock.nowMs() + drainMs
+  const wasLeader = raft.role === 'leader'
   await leadership.resign(drainMs)
   listener.refuseNewWork()
+  if (wasLeader && raft.role !== 'leader') await pause(clock, Math.min(HANDOVER_MS, drainMs))
   while ((writes.isBusy || !listener.isIdle) && clock.nowMs() < deadlineMs)
     await pause(clock, POLL_MS)
   // Another node that stops may have made this one the leader meanwhile.

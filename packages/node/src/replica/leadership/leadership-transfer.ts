@@ -22,6 +22,8 @@ export interface LeadershipTransferOptions {
 
 /** Longer than an election timeout, after which the Raft node gives a transfer up. */
 const TRANSFER_TIMEOUT_MS = 3_000
+/** Short, because clients wait meanwhile. */
+const DRAIN_POLL_MS = 1
 
 /** Gives the leadership to another voter without failing writes. */
 export class LeadershipTransfer {
@@ -71,9 +73,9 @@ export class LeadershipTransfer {
     try {
       // Other writes continue meanwhile, so that one slow transaction does not pause all databases.
       writes.refuseTransactions()
-      await queue.waitUntil(() => writes.openTransactions.size === 0, transactionsMs)
+      await queue.waitUntil(() => writes.openTransactions.size === 0, transactionsMs, DRAIN_POLL_MS)
       writes.closeQueues()
-      await queue.waitUntil(() => writes.isDrained, limits.transferDrainMs)
+      await queue.waitUntil(() => writes.isDrained, limits.transferDrainMs, DRAIN_POLL_MS)
       await transfer()
     } finally {
       writes.reopenQueues()

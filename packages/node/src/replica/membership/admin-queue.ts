@@ -18,18 +18,22 @@ export class AdminQueue {
   }
 
   /** Resolves with true as soon as the condition holds, or with false after the timeout. */
-  async waitUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {
+  async waitUntil(
+    condition: () => boolean,
+    timeoutMs: number,
+    pollMs: number = POLL_MS,
+  ): Promise<boolean> {
     const deadlineMs = this.#clock.nowMs() + timeoutMs
     while (!condition()) {
       if (this.#clock.nowMs() >= deadlineMs) return false
-      await this.pause()
+      await this.pause(pollMs)
     }
     return true
   }
 
-  pause(): Promise<void> {
+  pause(ms: number = POLL_MS): Promise<void> {
     return new Promise((resolve) => {
-      this.#clock.setTimer(POLL_MS, resolve)
+      this.#clock.setTimer(ms, resolve)
     })
   }
 }
