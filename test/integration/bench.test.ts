@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest'
 const MAIN = fileURLToPath(new URL('../../bench/dist/main.js', import.meta.url))
 const SHORT = ['--seconds', '0.1', '--warm-up', '0', '--repeats', '1']
 const SUITES =
-  'writes bulk compare reads failover freeze mixed metrics sqlite peers raft disk checkpoint memory restart move testing databases fork many join rejoin access hostile'
+  'writes bulk compare reads failover rolling replace freeze mixed metrics sqlite peers raft disk checkpoint memory restart move recover backup rotation testing databases fork many join rejoin access hostile'
 
 function bench(...args: readonly string[]): { status: number | null; out: string; err: string } {
   const env = { ...process.env, QUORUMLITE_BENCH_ETCD: '', QUORUMLITE_BENCH_DQLITE: '' }
