@@ -42,7 +42,9 @@ export class ResultStream {
   #hasFailed = false
   /** The SQL worker may produce another chunk when the client has granted credit for it and an earlier one was sent. */
   #credit: number
-  #freeChunks = CHUNKS_AHEAD_MAX
+  #freeChunks = 1
+  /** Grows with each chunk that the connection has taken. Otherwise a client that reads nothing could exceed its limit fourfold. */
+  #chunksAhead = 1
   /** Chunks for which the client may still grant credit. */
   #unacknowledged = 0
   #bytesSent = 0
@@ -209,7 +211,9 @@ export class ResultStream {
       if (this.#clientGrantsCredit) this.#unacknowledged++
       const drained = this.#responder.sendChunk(chunk)
       if (drained) await drained
-      this.#freeChunks++
+      const growth = this.#chunksAhead < CHUNKS_AHEAD_MAX ? 1 : 0
+      this.#chunksAhead += growth
+      this.#freeChunks += 1 + growth
       this.#continue()
     }
     this.#isSending = false

@@ -1,7 +1,7 @@
 // A reader thread: runs SQLite on the pages of the SQL worker. Started by start-reader-thread.ts.
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { systemClock, assert, createThreadPort } from '@quorumlite/runtime'
+import { systemClock, assert, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
 import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
 import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'
@@ -12,6 +12,7 @@ import { ThreadSignals } from './threads/thread-signals.ts'
 const setup = workerData as ReaderSetup
 const { reader, limits } = setup
 assert(parentPort, 'this runs in a thread')
+startBufferCollector(systemClock)
 
 const signals = new ThreadSignals(setup.signals)
 const memory = new ReaderMemory(limits.readerMemoryBytesMax, setup.memory)
