@@ -1,6 +1,7 @@
 // Opens connections that fail before the handshake, and others with wrong tokens, each at a fixed rate.
 
 import { connect } from 'node:net'
+import { constants, setPriority } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import {
@@ -36,6 +37,8 @@ await serveFork<FloodSettings>(async (settings): Promise<FloodReport> => {
   const { address, seconds } = settings
   // Loads libp2p.
   await tryWrongToken(address)
+  // A real attacker has processors of its own. The report shows whether the rates were reached all the same.
+  setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
   const [connectionsPerSecond, tokensPerSecond] = await Promise.all([
     atRate(settings.connectionsPerSecond, seconds, (n) =>
       greet(address, GREETINGS[n % GREETINGS.length]!),

@@ -22,12 +22,12 @@ export const metrics: Suite = {
     const clusters = [off, on, offAgain]
     const runs = clusters.map((): Result[] => [])
     for (let repeat = 0; repeat < options.repeats; repeat++) {
-      for (const turn of clusters.keys()) {
-        // Each cluster is the first one in turn.
-        const i = (repeat + turn) % clusters.length
-        options.progress(`${NAMES[i]}: repeat ${repeat + 1} of ${options.repeats}`)
-        runs[i]!.push(await measure(clusters[i]!, clusters[i] === on, repeat, options))
-      }
+      options.progress(`repeat ${repeat + 1} of ${options.repeats}`)
+      // At the same time, as in `compare`: one after the other, the machine varies by more than the metrics cost.
+      const results = await Promise.all(
+        clusters.map((each) => measure(each, each === on, repeat, options)),
+      )
+      for (const [i, result] of results.entries()) runs[i]!.push(result)
     }
     const total = (results: Result[]): number =>
       results.reduce((sum, { opsPerSecond = 0 }) => sum + opsPerSecond, 0)
