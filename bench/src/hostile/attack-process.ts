@@ -10,7 +10,7 @@ export interface AttackSettings extends TargetSettings {
   readonly names: readonly string[]
 }
 
-/** Attacks that are not complete this long after their time are cut off. */
+/** Attacks that delay each other are cut off this long after their time. A single one completes, or its rest would disturb the next. */
 const COMPLETION_MS = 40_000
 
 await serveFork<AttackSettings>(async (settings) => {
@@ -23,6 +23,7 @@ await serveFork<AttackSettings>(async (settings) => {
     }),
   )
   await pause(settings.seconds * 1000)
-  await Promise.race([Promise.all(runs), pause(COMPLETION_MS)])
+  const completed = Promise.all(runs)
+  await (runs.length > 1 ? Promise.race([completed, pause(COMPLETION_MS)]) : completed)
   return target.outcomes
 })
