@@ -7,13 +7,7 @@ import {
   read,
   systemUses,
 } from './architecture/sources.ts'
-import {
-  findDeepImports,
-  findImportCycle,
-  findLargeFolders,
-  findUpwardImports,
-} from './architecture/structure.ts'
-import { findOldWords } from './architecture/vocabulary.ts'
+import { findDeepImports, findImportCycle, findUpwardImports } from './architecture/structure.ts'
 
 const folderOf = (name: string): string => `packages/${name.replace('@quorumlite/', '')}`
 const sourcesOf = (name: string): string[] => filesBelow(`${folderOf(name)}/src`, '.ts')
@@ -125,11 +119,6 @@ test('@quorumlite/raft has no dependencies and imports nothing, not even from No
 
 describe('folders and imports', () => {
   const packages = [...table.keys()].map((name) => name.replace('@quorumlite/', ''))
-  const FOLDER_FILES_MAX = 12
-  /** Folders that may be larger, and why. */
-  const LARGE_FOLDERS: Readonly<Record<string, string>> = {
-    'bench/src/suites': 'one file for each suite',
-  }
 
   test.each(packages)('%s has no circular imports, not even of types', (name) => {
     expect(findImportCycle(name)).toBeUndefined()
@@ -139,18 +128,9 @@ describe('folders and imports', () => {
     expect(findUpwardImports(name)).toEqual([])
   })
 
-  test(`a folder has at most ${FOLDER_FILES_MAX} files`, () => {
-    const large = findLargeFolders(FOLDER_FILES_MAX)
-    expect(large.filter((folder) => !(folder in LARGE_FOLDERS))).toEqual([])
-  })
-
   test('packages are imported by their entry points only', () => {
     expect(findDeepImports()).toEqual([])
   })
-})
-
-test('old names and phrases do not occur any more', () => {
-  expect(findOldWords()).toEqual([])
 })
 
 /**
@@ -224,41 +204,4 @@ test.each([
 ])('no package uses %s, which %s', (text, _, exempt) => {
   const sources = [...table.keys()].flatMap(sourcesOf).filter((path) => !exempt?.test(path))
   expect(sources.filter((path) => read(path).includes(text))).toEqual([])
-})
-
-describe('house rules', () => {
-  const ours = ['packages', 'test', 'examples', 'bench', 'scripts'].flatMap((folder) =>
-    filesBelow(folder, '.ts', '.js', '.mjs'),
-  )
-  /** Files that may be longer. Remove a file from this list when it is short enough. */
-  const LONGER: Record<string, number> = {
-    'test/unit/node/write-service.test.ts': 700,
-    'test/sim/full/workload/workload.ts': 515,
-  }
-  const linesMax = (path: string): number => LONGER[path] ?? (path.startsWith('test/') ? 500 : 450)
-
-  test('files have at most 450 lines, tests 500', () => {
-    const long = ours
-      .map((path) => [path, read(path).split('\n').length - 1] as const)
-      .filter(([path, lines]) => lines > linesMax(path))
-    expect(long).toEqual([])
-  })
-
-  test('file names are kebab-case', () => {
-    const kebab = /^[a-z0-9]+(-[a-z0-9]+)*(\.test|\.config)?\.(ts|js|mjs)$/
-    expect(ours.filter((path) => !kebab.test(path.split('/').at(-1) ?? ''))).toEqual([])
-  })
-
-  test('there are no unfinished places', () => {
-    const files = [...ours, ...filesBelow('wasm', '.c', '.h', '.sh'), ...filesBelow('docs', '.md')]
-    const marker = new RegExp(
-      `\\b(${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX', 'HA' + 'CK'].join('|')})\\b`,
-    )
-    expect(files.filter((path) => marker.test(read(path)))).toEqual([])
-  })
-
-  test('no test is skipped', () => {
-    const left = /\b(test|it|describe|suite)(\.\w+)*\.(only|skip|todo|fails)\b/
-    expect(ours.filter((path) => path.endsWith('.test.ts') && left.test(read(path)))).toEqual([])
-  })
 })

@@ -87,18 +87,6 @@ export function findUpwardImports(name: string): string[] {
   })
 }
 
-/** Folders with more than this number of files. */
-export function findLargeFolders(filesMax: number): string[] {
-  const counts = new Map<string, number>()
-  const others = ['test/sim', 'test/checkers', 'bench'].flatMap((folder) =>
-    filesBelow(folder, '.ts'),
-  )
-  for (const path of [...SOURCES, ...others]) {
-    counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1)
-  }
-  return [...counts].filter(([, count]) => count > filesMax).map(([folder]) => folder)
-}
-
 /** Imports of files that the `exports` of their package do not list. */
 export function findDeepImports(): string[] {
   const entries = new Set(

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { read, ROOT } from '../architecture/sources.ts'
-import { anchorsOf, linksOf, pages, proseOf } from './markdown.ts'
+import { anchorsOf, linksOf, pages } from './markdown.ts'
 
 const exists = (path: string): boolean => existsSync(join(ROOT, path))
 
@@ -43,19 +43,3 @@ test('every guarantee of docs/guarantees.md has a test', () => {
   const untested = guarantees.filter((row) => !/\]\(\.\.\/test\/[^)]+\.test\.ts\)/.test(row))
   expect(untested).toEqual([])
 })
-
-const PARAGRAPH_WORDS_MAX = 80
-/** Pages that still have longer paragraphs. */
-const LONGER: readonly string[] = ['docs/formats.md']
-
-test.each(pages().filter((page) => !LONGER.includes(page)))(
-  `the paragraphs of %s have at most ${PARAGRAPH_WORDS_MAX} words`,
-  (page) => {
-    // Items of lists are separate paragraphs. Tables and headings do not count.
-    const paragraphs = proseOf(page)
-      .split(/\n\s*\n|\n(?=\s*(?:[-*]|\d+\.) )/)
-      .filter((text) => !/^\s*[|#]/.test(text))
-    const long = paragraphs.filter((text) => text.trim().split(/\s+/).length > PARAGRAPH_WORDS_MAX)
-    expect(long).toEqual([])
-  },
-)

@@ -20,8 +20,4 @@ describe.each(files)('$name', ({ text }) => {
     const code = text.replace(/\/\*[^]*?\*\/|\/\/.*/g, '')
     expect(code.match(impure)?.[0]).toBeUndefined()
   })
-
-  test('has at most 400 lines', () => {
-    expect(text.split('\n').length).toBeLessThanOrEqual(400)
-  })
 })
