@@ -27,10 +27,10 @@ export {
 } from './api/options.ts'
 export { PRODUCT_VERSION } from './api/version.ts'
 export type { InlineNode, InlinePlatform } from './host/inline-node.ts'
-export { createMetricsReader } from './host/metrics-reader.ts'
 export { HealthMonitor } from './monitoring/health-monitor.ts'
 export { NodeLog } from './monitoring/node-log.ts'
 export {
+  createMetricsReader,
   createNodeEngine,
   loadInlineNode,
   openInlineNode,
@@ -38,12 +38,12 @@ export {
   verifyDirectory,
 } from './open-node.ts'
 export { inlineCompression, type Compression } from './replica/snapshot/compression.ts'
-export type { Platform } from './startup/platform.ts'
+export type { Platform } from './lifecycle/platform.ts'
 export type {
   DirectoryVerification,
   VerifiedDatabase,
   VerifyOptions,
-} from './startup/verify-directory.ts'
+} from './lifecycle/verify-directory.ts'
 export { readError } from '@quorumlite/sql'
 export type { RecoverOptions, RecoverResult } from './offline/recover.ts'
 export type { RecoveryPlan, Survivor } from './offline/recovery-plan.ts'

@@ -1,8 +1,8 @@
 import { availableParallelism, hostname } from 'node:os'
 import { systemClock, type Clock, type Random } from '@quorumlite/runtime'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
-import { QuorumliteError } from '@quorumlite/wire'
-import type { MonitoredNode, Node, NodeHealth } from './api/node.ts'
+import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
+import type { MonitoredNode, Node, NodeHealth, ReadMetrics } from './api/node.ts'
 import {
   READER_THREADS_MAX,
   resolveNodeOptions,
@@ -11,12 +11,11 @@ import {
 } from './api/options.ts'
 import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
-import { createMetricsReader } from './host/metrics-reader.ts'
 import { openWorkerNode } from './host/worker-node.ts'
+import type { NodeServerEvents } from './lifecycle/node-server.ts'
+import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-directory.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
-import type { NodeServerEvents } from './startup/node-server.ts'
-import type { DirectoryVerification, VerifyOptions } from './startup/verify-directory.ts'
 
 /**
  * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or joined a cluster. Resolves when
@@ -132,6 +131,18 @@ export async function verifyDirectory(
   dataDir: string,
   options?: VerifyOptions,
 ): Promise<DirectoryVerification> {
-  const loaded = await import('./startup/verify-directory.ts')
+  const loaded = await import('./lifecycle/verify-directory.ts')
   return loaded.verifyDirectory(dataDir, options)
+}
+
+/** Implements `node.metrics()`. */
+export function createMetricsReader(node: Node, monitor: HealthMonitor): ReadMetrics {
+  const read = async (format?: string): Promise<unknown> => {
+    if (format !== undefined && format !== 'prometheus') {
+      throw new QuorumliteError('INVALID_ARGUMENT', "the format of metrics is 'prometheus' or none")
+    }
+    const collected = await monitor.whileLive(() => node.collectMetrics())
+    return format ? toPrometheusText(collected.metrics) : collected
+  }
+  return read as ReadMetrics
 }

@@ -12,12 +12,14 @@ export { readError } from './execution/errors.ts'
 export type {
   AddressCommand,
   AddressReport,
+  Corruption,
   DatabaseAddress,
+  PagesRequested,
+  PinnedDatabase,
+  PinnedPage,
+  PinnedPages,
   ReaderAttached,
-} from './protocol/address-messages.ts'
-export type { PinnedDatabase, PinnedPage, PinnedPages } from './protocol/checkpoint-messages.ts'
-export type { PagesRequested } from './protocol/eviction-messages.ts'
-export type { Corruption } from './protocol/integrity-messages.ts'
+} from './protocol/page-messages.ts'
 export {
   PACKED_BYTES_MAX,
   SQL_COMMAND_PACKING,
@@ -27,17 +29,21 @@ export type {
   CopyDatabaseCommand,
   CreateDatabaseCommand,
   DropDatabaseCommand,
+  EncodedFragment,
   MemoryFigures,
   SetSizeLimitCommand,
   Started,
-} from './protocol/database-messages.ts'
+} from './protocol/replication-messages.ts'
 export type { SqlCommand, SqlReport } from './protocol/messages.ts'
-export type { EncodedFragment } from './protocol/replication-messages.ts'
-export type { Executed, Execution, Refused } from './protocol/request-messages.ts'
+export type {
+  Executed,
+  Execution,
+  Refused,
+  SlowStatementReport,
+} from './protocol/request-messages.ts'
 export { packPages } from './protocol/page-batch.ts'
 export { openReader } from './reader/open-reader.ts'
 export { PointReaderCache } from './reader/point-reader-cache.ts'
 export { POINT_READ, type PointRows } from './reader/point-reader.ts'
 export type { SqlOptions } from './service/sql-options.ts'
 export { startSqlWorker, type SqlWorkerData } from './service/start-sql-worker.ts'
-export type { SlowStatementReport } from './protocol/slow-statement-messages.ts'

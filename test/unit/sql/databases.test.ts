@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { PinnedPage } from '../../../packages/sql/src/protocol/checkpoint-messages.ts'
+import type { PinnedPage } from '../../../packages/sql/src/protocol/page-messages.ts'
 import { packPages, type StoredPage } from '../../../packages/sql/src/protocol/page-batch.ts'
 import {
   checksumAfter,

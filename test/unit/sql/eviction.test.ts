@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { PagesRequested } from '../../../packages/sql/src/protocol/eviction-messages.ts'
+import type { PagesRequested } from '../../../packages/sql/src/protocol/page-messages.ts'
 import { packPages } from '../../../packages/sql/src/protocol/page-batch.ts'
 import {
   IDLE_MS,

@@ -14,7 +14,7 @@ import {
 } from '@quorumlite/transport'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { CredentialSource } from '../credential-source.ts'
+import type { CredentialSource } from './credential-source.ts'
 import { CONNECT_ATTEMPT_MS, RELAY_AFTER_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'

@@ -10,7 +10,7 @@ import {
   type ResolvedStopOptions,
   type StopOptions,
 } from '../api/stop-options.ts'
-import type { NodeServerEvents } from '../startup/node-server.ts'
+import type { NodeServerEvents } from '../lifecycle/node-server.ts'
 import { AppliedPosition } from './applied-position.ts'
 import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'

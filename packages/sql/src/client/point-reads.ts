@@ -3,7 +3,7 @@ import type { Clock } from '@quorumlite/runtime'
 import { decodeStatement, QuorumliteError } from '@quorumlite/wire'
 import { POINT_READ, TEXT_UNITS_MAX, type PointRows } from '../reader/point-reader.ts'
 import { PointReaderCache } from '../reader/point-reader-cache.ts'
-import type { ReaderAttached } from '../protocol/address-messages.ts'
+import type { ReaderAttached } from '../protocol/page-messages.ts'
 import type { SqlClient } from './sql-client.ts'
 
 /** Starts SQLite in this thread, on the pages of the SQL worker. */

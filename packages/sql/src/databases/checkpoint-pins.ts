@@ -6,7 +6,7 @@ import {
 } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
 import { assert } from '@quorumlite/runtime'
-import type { PinnedPage, PinnedDatabase } from '../protocol/checkpoint-messages.ts'
+import type { PinnedPage, PinnedDatabase } from '../protocol/page-messages.ts'
 
 /** A store, and what is added to its versions in checkpoints. */
 export interface PinnableStore {

@@ -1,10 +1,7 @@
 import type { Failure } from '@quorumlite/wire'
 import { failure } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
-import type {
-  PinDatabasesCommand,
-  ReadPinnedPagesCommand,
-} from '../protocol/checkpoint-messages.ts'
+import type { PinDatabasesCommand, ReadPinnedPagesCommand } from '../protocol/page-messages.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type { Databases } from './databases.ts'
 import type { EvictedDatabases } from './evicted-databases.ts'

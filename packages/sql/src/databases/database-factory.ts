@@ -1,7 +1,10 @@
 import type { PageStore, RestoreWriter } from '@quorumlite/sqlite'
 import { assert } from '@quorumlite/runtime'
 import { diverged } from '../execution/errors.ts'
-import type { CopyDatabaseCommand, CreateDatabaseCommand } from '../protocol/database-messages.ts'
+import type {
+  CopyDatabaseCommand,
+  CreateDatabaseCommand,
+} from '../protocol/replication-messages.ts'
 import { unpackPages, type PageBatch } from '../protocol/page-batch.ts'
 import { ConnectionPool } from '../reader/connection-pool.ts'
 import { DatabaseWriter, type WriterCounters } from '../writer/database-writer.ts'

@@ -5,8 +5,6 @@ import { diverged, failure } from '../execution/errors.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
 import { CheckpointPins } from './checkpoint-pins.ts'
-import { ConnectionLru } from './connection-lru.ts'
-import { CopiedDatabases } from './copied-databases.ts'
 import type { Database, EvictedDatabase } from './database.ts'
 import type { PageAddresses } from './page-addresses.ts'
 
@@ -169,5 +167,89 @@ export class Databases {
     writer.close(why)
     readers.close()
     this.pins.retire(store)
+  }
+}
+
+/** Limits the work of one call: busy databases that are skipped to find one to disconnect. */
+const BUSY_MAX = 16
+
+/**
+ * The databases with open connections, in the order of their last use. The page cache and the
+ * compiled statements of a connection take more memory than a small database.
+ */
+class ConnectionLru {
+  readonly #databasesMax: number
+  readonly #recent = new Set<Database>()
+  #last: Database | undefined
+
+  constructor(databasesMax: number) {
+    this.#databasesMax = databasesMax
+  }
+
+  /** Called before a database is used. Disconnects the least recently used ones that are idle. */
+  touch(database: Database): void {
+    if (this.#last === database) return
+    this.#last = database
+    this.#recent.delete(database)
+    this.#recent.add(database)
+    if (this.#recent.size > this.#databasesMax) this.#disconnectOldest(database)
+  }
+
+  forget(database: Database): void {
+    this.#recent.delete(database)
+    if (this.#last === database) this.#last = undefined
+  }
+
+  /** Closes the connections of a database, unless it is busy. Returns whether it did. */
+  disconnect(database: Database): boolean {
+    const { writer, readers } = database
+    if (!readers.isIdle || !writer.disconnect()) return false
+    readers.close()
+    this.forget(database)
+    return true
+  }
+
+  #disconnectOldest(used: Database): void {
+    let busy = 0
+    for (const database of this.#recent) {
+      if (database === used || busy > BUSY_MAX) return
+      if (!this.disconnect(database)) busy++
+      if (this.#recent.size <= this.#databasesMax) return
+    }
+  }
+}
+
+/** Databases in which an equal page is searched for each restored page. */
+const RELATIVES_MAX = 4
+
+/** Databases that were copied from each other, and may have pages in common. */
+class CopiedDatabases {
+  readonly #stores = new Map<number, Set<PageStore>>()
+
+  add(family: number, store: PageStore): void {
+    const stores = this.#stores.get(family)
+    if (stores) stores.add(store)
+    else this.#stores.set(family, new Set([store]))
+  }
+
+  remove(family: number, store: PageStore): void {
+    const stores = this.#stores.get(family)
+    stores?.delete(store)
+    if (stores?.size === 0) this.#stores.delete(family)
+  }
+
+  /** The oldest and the newest of the family. If it is unknown (0), the largest of all. */
+  relativesOf(family: number): PageStore[] {
+    if (family === 0) return this.#largest()
+    const [oldest, ...others] = this.#stores.get(family) ?? []
+    if (!oldest) return []
+    return [oldest, ...others.slice(1 - RELATIVES_MAX)]
+  }
+
+  #largest(): PageStore[] {
+    const stores = [...this.#stores.values()].flatMap((members) => [...members])
+    const sized = stores.map((store) => ({ store, pages: store.pageCount }))
+    sized.sort((a, b) => b.pages - a.pages)
+    return sized.slice(0, RELATIVES_MAX).map(({ store }) => store)
   }
 }

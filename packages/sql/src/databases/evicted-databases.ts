@@ -3,15 +3,15 @@ import { assert } from '@quorumlite/runtime'
 import { diverged, failure, isOutOfMemory } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
-import type { PinnedDatabase } from '../protocol/checkpoint-messages.ts'
+import type { SendReport, SqlCommand } from '../protocol/messages.ts'
+import { unpackPages } from '../protocol/page-batch.ts'
 import type {
+  PinnedDatabase,
   FailLoadCommand,
   LoadPagesCommand,
   ReserveMemoryCommand,
-} from '../protocol/eviction-messages.ts'
-import type { CopyDatabaseCommand } from '../protocol/database-messages.ts'
-import type { SendReport, SqlCommand } from '../protocol/messages.ts'
-import { unpackPages } from '../protocol/page-batch.ts'
+} from '../protocol/page-messages.ts'
+import type { CopyDatabaseCommand } from '../protocol/replication-messages.ts'
 import type { WriterCounters } from '../writer/database-writer.ts'
 import { commitBytesOf, databaseOf, roleOf, type CommandRole } from './command-roles.ts'
 import type { DatabaseFactory, LoadingStore } from './database-factory.ts'

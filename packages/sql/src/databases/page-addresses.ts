@@ -1,11 +1,7 @@
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { Port } from '@quorumlite/runtime'
 import { failure } from '../execution/errors.ts'
-import type {
-  AddressCommand,
-  AddressReport,
-  DatabaseAddress,
-} from '../protocol/address-messages.ts'
+import type { AddressCommand, AddressReport, DatabaseAddress } from '../protocol/page-messages.ts'
 import type { SendReport } from '../protocol/messages.ts'
 
 /** Undefined: the database was dropped or replaced. */

@@ -1,9 +1,5 @@
 import type { Engine, PageStore } from '@quorumlite/sqlite'
-import type {
-  CheckPagesCommand,
-  CheckedPages,
-  CorruptPage,
-} from '../protocol/integrity-messages.ts'
+import type { CheckPagesCommand, CheckedPages, CorruptPage } from '../protocol/page-messages.ts'
 import { unpackPages } from '../protocol/page-batch.ts'
 import { corruptPage } from './checkpoint-pins.ts'
 

@@ -1,6 +1,6 @@
 import type { Engine, MemoryUsage, PageStore } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import type { MemoryFigures } from '../protocol/database-messages.ts'
+import type { MemoryFigures } from '../protocol/replication-messages.ts'
 
 /**
  * Databases may not grow into this part of the memory. Running transactions, versions that readers

@@ -1,11 +1,30 @@
-import type { AddressCommand, AddressReport } from './address-messages.ts'
-import type { CheckpointCommand, CheckpointReport } from './checkpoint-messages.ts'
-import type { DatabaseCommand, DatabaseReport } from './database-messages.ts'
-import type { EvictionCommand, EvictionReport } from './eviction-messages.ts'
-import type { IntegrityCommand, IntegrityReport } from './integrity-messages.ts'
-import type { ReplicationCommand, ReplicationReport } from './replication-messages.ts'
-import type { RequestCommand, RequestReport } from './request-messages.ts'
-import type { SlowStatementReport } from './slow-statement-messages.ts'
+import type { StoreAddress } from '@quorumlite/sqlite'
+import type { Statement } from '@quorumlite/wire'
+import type {
+  AddressCommand,
+  AddressReport,
+  IntegrityCommand,
+  IntegrityReport,
+  CheckpointCommand,
+  CheckpointReport,
+  EvictionCommand,
+  EvictionReport,
+} from './page-messages.ts'
+import type {
+  DatabaseCommand,
+  DatabaseReport,
+  ReplicationCommand,
+  ReplicationReport,
+} from './replication-messages.ts'
+import type {
+  RequestCommand,
+  RequestReport,
+  CancelCommand,
+  CommitCommand,
+  GrantCreditCommand,
+  RollbackCommand,
+  StepCommand,
+} from './request-messages.ts'
 
 /**
  * Commands of the replica to the SQL worker. The replica owns the log, sessions, and sequence
@@ -32,7 +51,60 @@ export type SqlReport =
   | EvictionReport
   | IntegrityReport
   | AddressReport
-  | SlowStatementReport
 
 /** `transfer` lists buffers that are moved instead of copied. */
 export type SendReport = (report: SqlReport, transfer?: readonly ArrayBuffer[]) => void
+
+/** Commands of the SQL worker to a reader thread. Its reports are passed on to the replica as they are. */
+export type ReaderCommand =
+  | ReaderQuery
+  | ReaderBegin
+  | ReaderCheck
+  | StepCommand
+  | CommitCommand
+  | RollbackCommand
+  | GrantCreditCommand
+  | CancelCommand
+  | CloseStoreCommand
+
+export interface ReaderQuery {
+  readonly kind: 'query'
+  readonly requestId: number
+  readonly store: StoreAddress
+  readonly statement: Statement
+  readonly credit: number
+}
+export interface ReaderBegin {
+  readonly kind: 'begin'
+  readonly requestId: number
+  readonly transaction: number
+  readonly store: StoreAddress
+}
+/** Checks the copy of a file before it is imported. Answer: `rolledBack` if it passed, otherwise `refused`. */
+export interface ReaderCheck {
+  readonly kind: 'check'
+  readonly requestId: number
+  readonly store: StoreAddress
+}
+/** The store is closed: ends its reads. */
+export interface CloseStoreCommand {
+  readonly kind: 'closeStore'
+  readonly storeId: number
+}
+
+export type ReaderReport = Extract<
+  SqlReport,
+  {
+    kind:
+      | 'rows'
+      | 'refused'
+      | 'begun'
+      | 'stepped'
+      | 'rolledBack'
+      | 'transactionEnded'
+      | 'slowStatement'
+  }
+>
+
+/** `transfer` lists buffers that are moved instead of copied. */
+export type SendReaderReport = (report: ReaderReport, transfer?: readonly ArrayBuffer[]) => void

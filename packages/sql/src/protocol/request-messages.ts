@@ -28,6 +28,7 @@ export type RequestReport =
   | RowsReport
   | ReadDelayed
   | ExportChunkReport
+  | SlowStatementReport
 
 /**
  * Identifies what a writer executed. The replica keeps it with the log entry. If term or epoch are
@@ -223,4 +224,15 @@ export interface ExportChunkReport {
   readonly pageCount: number
   readonly data: Uint8Array
   readonly last: boolean
+}
+
+/** A statement has run for `slowStatementMs` or longer, whether it succeeded or not. */
+export interface SlowStatementReport {
+  readonly kind: 'slowStatement'
+  readonly database: number
+  /** Its beginning, if it `isTruncated`. */
+  readonly sql: string
+  readonly isTruncated: boolean
+  readonly parameterCount: number
+  readonly durationMs: number
 }

@@ -10,15 +10,15 @@ import { QuorumliteError, errorToFailure } from '@quorumlite/wire'
 import { toStatementFailure } from '../execution/errors.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { Scheduler } from '../execution/scheduler.ts'
+import { reportSlowStatements } from '../execution/slow-statements.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
 import { checkContent } from '../import/content-check.ts'
-import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
-import { reportSlowStatements } from '../protocol/slow-statement-messages.ts'
+import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { beginReadTransaction } from './read-transaction.ts'
 import { SnapshotRegistry, type ReadServices } from './snapshot-registry.ts'
-import { NO_REQUEST } from './threads/thread-signals.ts'
+import { NO_REQUEST } from './thread-signals.ts'
 
 export interface ReaderServiceOptions {
   readonly port: Port<ReaderReport, ReaderCommand>

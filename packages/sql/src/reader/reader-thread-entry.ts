@@ -2,12 +2,12 @@
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { systemClock, assert, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
-import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
+import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'
 import type { ReaderSetup } from './reader-threads.ts'
-import { ReaderMemory } from './threads/reader-memory.ts'
-import { ThreadSignals } from './threads/thread-signals.ts'
+import { ReaderMemory } from './reader-memory.ts'
+import { ThreadSignals } from './thread-signals.ts'
 
 const setup = workerData as ReaderSetup
 const { reader, limits } = setup

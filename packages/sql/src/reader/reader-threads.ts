@@ -4,16 +4,17 @@ import type { Failure, Statement } from '@quorumlite/wire'
 import { failure } from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
-import type { SendReport, SqlCommand } from '../protocol/messages.ts'
 import type {
+  SendReport,
+  SqlCommand,
   ReaderCommand,
   ReaderReport,
   SendReaderReport,
-} from '../protocol/reader-thread-messages.ts'
+} from '../protocol/messages.ts'
+import { ReaderMemory } from './reader-memory.ts'
 import type { ReadServices } from './snapshot-registry.ts'
-import { ReaderMemory } from './threads/reader-memory.ts'
-import { placeRead, type ReadOwner, type ThreadLoad } from './threads/thread-placement.ts'
-import { ThreadSignals } from './threads/thread-signals.ts'
+import { placeRead, type ReadOwner, type ThreadLoad } from './thread-placement.ts'
+import { ThreadSignals } from './thread-signals.ts'
 
 /** The data that a reader thread is started with. */
 export interface ReaderSetup {

@@ -4,7 +4,7 @@ import { PAGE_BYTES, QuorumliteError, limitExceeded } from '@quorumlite/wire'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
-import type { SendReaderReport } from '../protocol/reader-thread-messages.ts'
+import type { SendReaderReport } from '../protocol/messages.ts'
 
 /** Objects that the reads of one thread share. */
 export interface ReadServices {

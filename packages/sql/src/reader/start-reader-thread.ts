@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { chooseWorkerEntry, systemClock, createThreadPort } from '@quorumlite/runtime'
-import type { ReaderCommand, ReaderReport } from '../protocol/reader-thread-messages.ts'
+import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import type { ReaderSetup, StartedReader } from './reader-threads.ts'
 
 /** SQLite recurses on deeply nested SQL, which must not overflow the stack. */

@@ -1,4 +1,4 @@
-import { type Engine, type PageStore } from '@quorumlite/sqlite'
+import type { Engine, PageStore } from '@quorumlite/sqlite'
 import { assert, type Port } from '@quorumlite/runtime'
 import { failureToError, type Failure } from '@quorumlite/wire'
 import { CheckpointReads } from '../databases/checkpoint-reads.ts'
@@ -7,8 +7,8 @@ import type { Database } from '../databases/database.ts'
 import { Databases } from '../databases/databases.ts'
 import { EvictedDatabases } from '../databases/evicted-databases.ts'
 import { Evictor } from '../databases/evictor.ts'
-import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
 import { PageAddresses } from '../databases/page-addresses.ts'
+import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
 import {
   failure,
   isCorruption,
@@ -20,11 +20,11 @@ import { measureMemory } from '../execution/heap-usage.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { SizeLimits } from '../execution/size-limits.ts'
+import { reportSlowStatements } from '../execution/slow-statements.ts'
 import { DEFAULT_SQL_LIMITS, checkedSqlLimits, type SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/replication-messages.ts'
 import type { RequestCommand } from '../protocol/request-messages.ts'
-import { reportSlowStatements } from '../protocol/slow-statement-messages.ts'
 import { DatabaseExports } from '../reader/database-exports.ts'
 import { QueryRunner } from '../reader/query-runner.ts'
 import { ReaderThreads } from '../reader/reader-threads.ts'
@@ -34,7 +34,6 @@ import { PausedSessions } from '../writer/paused-sessions.ts'
 import { ImportChecks } from './import-checks.ts'
 import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
-import { verifyAfterTraps } from './verify-after-traps.ts'
 
 /**
  * Runs the commands of the replica in their order, and reports results. It works the same in a worker
@@ -444,5 +443,18 @@ export class SqlService {
   #endReads(store: PageStore, why: Failure): void {
     this.#threads?.closeStore(store, why)
     this.#snapshots.evictAllOf(store, failureToError(why))
+  }
+}
+
+/**
+ * Returns a check to run after each task. SQLite shares its memory with the pages, and the bug behind a trap may have changed them.
+ * The check throws if a page does not match its hash, or if the trap has closed the engine.
+ */
+function verifyAfterTraps(engine: Engine, databases: () => Databases): () => void {
+  let traps = 0
+  return () => {
+    if (engine.traps === traps) return
+    traps = engine.traps
+    for (const [id, { store }] of databases().entries()) databases().verify(id, store.checksum)
   }
 }

@@ -8,7 +8,7 @@ import {
   startBufferCollector,
   createThreadPort,
 } from '@quorumlite/runtime'
-import type { AddressCommand, AddressReport } from '../protocol/address-messages.ts'
+import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
 import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import { startReaderThread } from '../reader/start-reader-thread.ts'

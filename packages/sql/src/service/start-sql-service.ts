@@ -1,12 +1,11 @@
 import { createEngine, type Engine, type WebAssemblyMemory } from '@quorumlite/sqlite'
 import type { Clock, Random, Port } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
-import { toNodeFailure } from '../execution/errors.ts'
 import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
-import type { AddressCommand, AddressReport } from '../protocol/address-messages.ts'
+import { toNodeFailure } from '../execution/errors.ts'
+import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReaderSetup, StartedReader } from '../reader/reader-threads.ts'
-import { ReusablePort } from './reusable-port.ts'
 import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 
@@ -123,5 +122,47 @@ export class SqlSupervisor {
     } catch (error) {
       this.#port.post({ kind: 'sqlFailed', failure: toNodeFailure(error) })
     }
+  }
+}
+
+/** A port whose listeners can be replaced. Messages that arrive between `pause` and `resume` are kept for the new listener. */
+class ReusablePort<Out, In> implements Port<Out, In> {
+  isClosed = false
+  readonly #port: Port<Out, In>
+  #onBatch: ((batch: readonly In[]) => void) | undefined
+  #onClosed: ((cause: Error) => void) | undefined
+  #kept: (readonly In[])[] | undefined
+
+  constructor(port: Port<Out, In>) {
+    this.#port = port
+    port.onBatch((batch) => (this.#kept ? void this.#kept.push(batch) : this.#onBatch?.(batch)))
+    port.onClosed((cause) => this.#onClosed?.(cause))
+  }
+
+  post(message: Out, transfer?: readonly ArrayBuffer[]): void {
+    this.#port.post(message, transfer)
+  }
+
+  onBatch(listener: (batch: readonly In[]) => void): void {
+    this.#onBatch = listener
+  }
+
+  onClosed(listener: (cause: Error) => void): void {
+    this.#onClosed = listener
+  }
+
+  pause(): void {
+    this.#kept ??= []
+  }
+
+  resume(): void {
+    const kept = this.#kept ?? []
+    this.#kept = undefined
+    this.#onBatch?.(kept.flat())
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.#port.close()
   }
 }

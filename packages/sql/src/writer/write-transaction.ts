@@ -1,5 +1,8 @@
 import type { Connection } from '@quorumlite/sqlite'
 import { QuorumliteError, type Statement } from '@quorumlite/wire'
+import { failure, toStatementFailure, wasStopped } from '../execution/errors.ts'
+import type { OpenTransaction } from '../execution/open-transactions.ts'
+import { RequestTimer } from '../execution/request-timer.ts'
 import {
   encodeFailed,
   encodeOk,
@@ -7,13 +10,11 @@ import {
   ResultBudget,
   transferable,
 } from '../execution/result-encoding.ts'
-import { failure, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import { prepareOrNot } from '../execution/statement-execution.ts'
-import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import { TransactionDeadline, type OpenTransaction } from '../execution/open-transactions.ts'
-import type { GrowthLimits } from './growth-limits.ts'
+import { TransactionDeadline } from '../execution/transaction-deadline.ts'
 import type { WriteOutcome } from './batch-execution.ts'
+import type { GrowthLimits } from './growth-limits.ts'
 import type { BeginTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 

@@ -5,7 +5,7 @@ import {
   placeRead,
   type ReadOwner,
   type ThreadLoad,
-} from '../../../../packages/sql/src/reader/threads/thread-placement.ts'
+} from '../../../../packages/sql/src/reader/thread-placement.ts'
 import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
 import { sql } from '../support/sql-worker.ts'
 

@@ -1,8 +1,10 @@
 import { expect } from 'vitest'
-import type { PagesRequested } from '../../../../packages/sql/src/protocol/eviction-messages.ts'
 import type { ExecuteBatch } from '@quorumlite/wire'
-import type { PinnedDatabase } from '../../../../packages/sql/src/protocol/checkpoint-messages.ts'
 import { packPages, type StoredPage } from '../../../../packages/sql/src/protocol/page-batch.ts'
+import type {
+  PagesRequested,
+  PinnedDatabase,
+} from '../../../../packages/sql/src/protocol/page-messages.ts'
 import { openLeader, outcomeOf, sql, type TestWorker } from './sql-worker.ts'
 
 // A SQL worker with two databases. Checkpoints write to a map, and evicted databases are loaded from it. Each test file has one worker.

@@ -5,10 +5,7 @@ import {
   type ReaderEngine,
 } from '@quorumlite/sqlite'
 import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
-import type {
-  ReaderCommand,
-  ReaderReport,
-} from '../../../../packages/sql/src/protocol/reader-thread-messages.ts'
+import type { ReaderCommand, ReaderReport } from '../../../../packages/sql/src/protocol/messages.ts'
 import { ReaderService } from '../../../../packages/sql/src/reader/reader-service.ts'
 import type {
   ReaderSetup,

@@ -2,7 +2,7 @@ import type { Entry, RawNode } from '@quorumlite/raft'
 import type { SqlClient } from '@quorumlite/sql'
 import type { EntryPayload } from '@quorumlite/wire'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
-import type { Recovery } from '../checkpoint/recovery.ts'
+import type { Restart } from '../checkpoint/restart.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
 import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
 import type { ApplyQueue } from './apply-queue.ts'
@@ -17,7 +17,7 @@ export interface ApplierOptions {
   readonly queue: ApplyQueue
   readonly memory: MemoryAdmission
   readonly leader: LeaderActivation
-  readonly recovery: Recovery
+  readonly restart: Restart
   readonly checkpointer: Checkpointer
   /** Called after entries were applied and before any of them is published. */
   readonly onApplied: (membersChanged: boolean) => void
@@ -69,7 +69,7 @@ export class Applier {
   }
 
   #run(): void {
-    const { raft, state, pages, queue, leader, recovery, checkpointer, onApplied } = this.#options
+    const { raft, state, pages, queue, leader, restart, checkpointer, onApplied } = this.#options
     leader.endIfLost()
     let membersChanged = false
     let count = 0
@@ -77,12 +77,12 @@ export class Applier {
       const payload = decodePayload(entry)
       if (!this.#admits(payload)) break
       const result = state.apply(entry, (change) => raft.applyConfChange(change), payload)
-      pages.apply(entry, result, recovery.isVerifiable(entry.index))
+      pages.apply(entry, result, restart.isVerifiable(entry.index))
       if (result.kind === 'configured') membersChanged = true
-      recovery.onApplied(state)
+      restart.onApplied(state)
       // After each entry: batches could always end inside a fragmented commit.
       this.#checkCommitBoundary()
-      if (recovery.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
+      if (restart.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
       count++
     }
     if (count === 0) return
@@ -90,7 +90,7 @@ export class Applier {
     onApplied(membersChanged)
     queue.markApplied(state.appliedIndex)
     leader.activate()
-    recovery.checkFinished(state)
+    restart.checkFinished(state)
   }
 
   #admits(payload: EntryPayload | undefined): boolean {
@@ -127,8 +127,8 @@ export class Applier {
 
   /** The SQL worker needs a checkpoint to evict databases. It gets an answer even if no checkpoint can be made. */
   async #freeMemory(): Promise<void> {
-    const { recovery, checkpointer, state, sql } = this.#options
-    if (recovery.isConsistentAt(state.appliedIndex)) await checkpointer.checkpoint()
+    const { restart, checkpointer, state, sql } = this.#options
+    if (restart.isConsistentAt(state.appliedIndex)) await checkpointer.checkpoint()
     sql.send({ kind: 'checkpointFinished' })
   }
 }

@@ -3,7 +3,7 @@ import type { Clock } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
-import { Recovery } from '../checkpoint/recovery.ts'
+import { Restart } from '../checkpoint/restart.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 
 export interface DatabaseRebuildOptions {
@@ -69,21 +69,21 @@ export class DatabaseRebuild {
   /** The last replay step and the end of this function are in one tick, so that no entry is applied in between. */
   async #load(assertRunning: () => void): Promise<void> {
     const { storage, sql, state, queue, checkpointer, clock } = this.#options
-    const recovery = new Recovery(storage, sql)
-    const replayed = recovery.readState(state.clusterId)
+    const restart = new Restart(storage, sql)
+    const replayed = restart.readState(state.clusterId)
     queue.close()
-    const unfinished = await recovery.loadPages(replayed)
+    const unfinished = await restart.loadPages(replayed)
     assertRunning()
     await checkpointer.adopt(unfinished)
     assertRunning()
     while (replayed.appliedIndex < state.appliedIndex) {
-      this.#replay(recovery, replayed)
+      this.#replay(restart, replayed)
       await new Promise<void>((resolve) => clock.setImmediate(resolve))
       assertRunning()
     }
   }
 
-  #replay(recovery: Recovery, replayed: StateMachine): void {
+  #replay(restart: Restart, replayed: StateMachine): void {
     const { storage, state, queue, checkpointer } = this.#options
     const { appliedIndex, confState } = state
     const next = replayed.appliedIndex + 1
@@ -91,9 +91,9 @@ export class DatabaseRebuild {
       // The Raft node has applied the configuration changes already.
       const result = replayed.apply(entry, () => confState)
       queue.discardFragments(replayed.fragments.takeDiscarded())
-      if (isDatabaseChange(result)) queue.replay(result, recovery.isVerifiable(entry.index))
-      recovery.onApplied(replayed)
-      if (recovery.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
+      if (isDatabaseChange(result)) queue.replay(result, restart.isVerifiable(entry.index))
+      restart.onApplied(replayed)
+      if (restart.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
     }
   }
 

@@ -36,7 +36,7 @@ export interface ClusterComponents {
 
 export function createClusterComponents(core: ReplicaCore & RequestComponents): ClusterComponents {
   const { nodeId, network, state, raft, loop, clock, random, timing } = core
-  const { writes, messages, databases, shutdown, onFailure } = core
+  const { writes, messages, databases, teardown, onFailure } = core
   const { electionTimeoutMs, tickMs } = timing
   const admin = { ...core, queue: new AdminQueue(clock), observer: new MemberObserver(core) }
   const leadership = new LeadershipTransfer(admin)
@@ -52,7 +52,7 @@ export function createClusterComponents(core: ReplicaCore & RequestComponents): 
   const decommission = new Decommission(nodeId, state, network, clock, onFailure)
   const spare = new SpareMode(core)
   const health = new ReplicaHealth({ ...core, spare })
-  shutdown.add(() => detector.stop())
+  teardown.add(() => detector.stop())
   return {
     membership,
     reconciler,

@@ -6,7 +6,7 @@ import { describeStatus } from '../replica-status.ts'
 import { FOUNDING_TERM, type Replica } from '../replica.ts'
 import { SlowStatementLog } from '../reporting/slow-statement-log.ts'
 import { registerStateMetrics } from '../reporting/state-metrics.ts'
-import { Shutdown } from '../shutdown.ts'
+import { Teardown } from '../teardown.ts'
 import { createClusterComponents, type ClusterComponents } from './cluster-components.ts'
 import { createPageComponents, type PageComponents } from './page-components.ts'
 import { restoreCore, type ReplicaCore } from './replica-core.ts'
@@ -22,17 +22,17 @@ type Components = ReplicaCore & RequestComponents & ClusterComponents & PageComp
  */
 export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   const sql = new SqlClient(options.sqlPort)
-  const shutdown = new Shutdown(sql, options.onFailure)
+  const teardown = new Teardown(sql, options.onFailure)
   try {
-    return await Promise.race([shutdown.failed, open(options, sql, shutdown)])
+    return await Promise.race([teardown.failed, open(options, sql, teardown)])
   } catch (cause) {
-    await shutdown.stop()
+    await teardown.stop()
     throw cause
   }
 }
 
-async function open(options: ReplicaOptions, sql: SqlClient, shutdown: Shutdown): Promise<Replica> {
-  const core = await restoreCore(options, sql, shutdown)
+async function open(options: ReplicaOptions, sql: SqlClient, teardown: Teardown): Promise<Replica> {
+  const core = await restoreCore(options, sql, teardown)
   const withRequests = { ...core, ...createRequestComponents(core) }
   const withCluster = { ...withRequests, ...createClusterComponents(withRequests) }
   const components = { ...withCluster, ...createPageComponents(withCluster) }
@@ -44,7 +44,7 @@ async function open(options: ReplicaOptions, sql: SqlClient, shutdown: Shutdown)
 
 /** Starts the Ready loop. Resolves when the databases are consistent and published. */
 async function replayLog(components: Components): Promise<void> {
-  const { sql, state, published, recovery, loop, wake, group, network } = components
+  const { sql, state, published, restart, loop, wake, group, network } = components
   const { proposals, writes, readIndexes, leader, leaderWaiters, applier, snapshots } = components
   sql.on('batchEnd', wake)
   loop.start({
@@ -75,18 +75,18 @@ async function replayLog(components: Components): Promise<void> {
       return snapshots.install(snapshot, hardState)
     },
   })
-  recovery.checkFinished(state)
-  await recovery.finished
+  restart.checkFinished(state)
+  await restart.finished
   // If the SQL worker finds corruption instead, the node fails.
   await whenPublished(published, state.appliedIndex)
 }
 
 async function connectPeers(components: Components): Promise<void> {
-  const { network, raft, shutdown, messages, snapshots, detector, decommission } = components
+  const { network, raft, teardown, messages, snapshots, detector, decommission } = components
   components.onMembersChanged()
   await network.connect({
     onFrame: (peer, frame) => {
-      if (!shutdown.hasBegun) messages.onFrame(peer, frame)
+      if (!teardown.hasBegun) messages.onFrame(peer, frame)
     },
     onConnected: () => {
       // A new cluster need not wait for an election timeout. Only one founder campaigns, so that the votes are not split.
@@ -102,13 +102,13 @@ async function connectPeers(components: Components): Promise<void> {
     onRefused: (peer, error) => {
       if (error.code === 'REMOVED') decommission.onRefused(peer)
       else if (error.code === 'STORAGE_ID_MISMATCH' || error.code === 'TIMELINE_CHANGED')
-        shutdown.fail(error)
+        teardown.fail(error)
     },
   })
 }
 
 function createReplica(components: Components): Replica {
-  const { options, clock, sql, shutdown, messages, snapshots, databases, checkpointer } = components
+  const { options, clock, sql, teardown, messages, snapshots, databases, checkpointer } = components
   const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
   const reads = new ReadConsistency({
     ...components,
@@ -132,15 +132,15 @@ function createReplica(components: Components): Replica {
       await new Promise<void>((resolve) => memory.refresh(resolve))
       return { metrics: options.metrics.collect(), slowStatements: slow.statements }
     },
-    start: () => Promise.race([shutdown.failed, start(components)]),
+    start: () => Promise.race([teardown.failed, start(components)]),
     checkpoint: () => checkpointer.checkpoint(),
-    beforeClose: (close) => shutdown.add(close),
-    stop: () => shutdown.stop(),
+    beforeClose: (close) => teardown.add(close),
+    stop: () => teardown.stop(),
   }
 }
 
 async function start(components: Components): Promise<void> {
-  const { nodeId, raft, state, published, serving, repair, scrubber, shutdown } = components
+  const { nodeId, raft, state, published, serving, repair, scrubber, teardown } = components
   serving.hasBegun = true
   repair.start()
   scrubber.start()
@@ -150,15 +150,15 @@ async function start(components: Components): Promise<void> {
   if (voters.length === 1 && voters.includes(nodeId)) raft.campaign()
   await whenPublished(published, raft.commit)
   // A removed node runs only until the others know of the removal. `Decommission` ends it.
-  if (state.members.isRemoved(nodeId)) await shutdown.failed
+  if (state.members.isRemoved(nodeId)) await teardown.failed
 }
 
 /** Runs periodic work, now and at each interval. If the process was paused, there is one tick afterwards, not many. */
 function tick(components: Components): void {
-  const { options, clock, raft, checkpointer, stepDown, decommission, shutdown } = components
-  if (shutdown.hasBegun) return
+  const { options, clock, raft, checkpointer, stepDown, decommission, teardown } = components
+  if (teardown.hasBegun) return
   const failure = options.storageFailure()
-  if (failure) return shutdown.fail(failure)
+  if (failure) return teardown.fail(failure)
   clock.setTimer(options.timing.tickMs, () => tick(components))
   raft.tick()
   components.heartbeats.tick()

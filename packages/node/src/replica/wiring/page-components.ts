@@ -23,7 +23,7 @@ export interface PageComponents {
 export function createPageComponents(
   core: ReplicaCore & RequestComponents & ClusterComponents,
 ): PageComponents {
-  const { options, sql, state, storage, limits, proposals, epochs, shutdown } = core
+  const { options, sql, state, storage, limits, proposals, epochs, teardown } = core
   const onMembersChanged = (): void => options.onMembersChanged(core.spare.view)
 
   // Committed entries, and their pages.
@@ -45,8 +45,8 @@ export function createPageComponents(
   const onStateRestored = (): void => onApplied(true)
   const snapshots = new SnapshotExchange({ ...paging, applier, repair, onStateRestored })
 
-  shutdown.add(() => scrubber.stop())
-  shutdown.add(() => repair.stop())
-  shutdown.add(() => core.checkpointer.idle())
+  teardown.add(() => scrubber.stop())
+  teardown.add(() => repair.stop())
+  teardown.add(() => core.checkpointer.idle())
   return { applier, repair, scrubber, snapshots, onMembersChanged }
 }

@@ -6,10 +6,10 @@ import { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
-import { Recovery } from '../checkpoint/recovery.ts'
+import { Restart } from '../checkpoint/restart.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import { FIRST_GROUP } from '../replica.ts'
-import type { Shutdown } from '../shutdown.ts'
+import type { Teardown } from '../teardown.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
@@ -24,11 +24,11 @@ export interface ReplicaCore extends ReplicaOptions {
   readonly published: PublishedIndex
   readonly loader: EvictedDatabaseLoader
   readonly blank: Started
-  readonly recovery: Recovery
+  readonly restart: Restart
   readonly retention: LogRetention
   readonly checkpointer: Checkpointer
   readonly databases: DatabaseAvailability
-  readonly shutdown: Shutdown
+  readonly teardown: Teardown
   readonly startMs: number
   readonly serving: { hasBegun: boolean }
   /** Starts a turn of the Ready loop. */
@@ -41,10 +41,10 @@ export interface ReplicaCore extends ReplicaOptions {
 export async function restoreCore(
   options: ReplicaOptions,
   sql: SqlClient,
-  shutdown: Shutdown,
+  teardown: Teardown,
 ): Promise<ReplicaCore> {
   const { storage, clock, limits } = options
-  const onFailure = shutdown.fail
+  const onFailure = teardown.fail
   const startMs = clock.nowMs()
   // Peers can only help a node that serves requests: `Repair` handles corruption from then on.
   const serving = { hasBegun: false }
@@ -58,25 +58,25 @@ export async function restoreCore(
   sql.on('applied', ({ index }) => published.advance(index))
   const loader = new EvictedDatabaseLoader(storage, sql, onFailure)
   const blank = await started
-  const recovery = new Recovery(storage, sql)
-  const state = recovery.readState(options.clusterId)
-  const unfinished = await recovery.loadPages(state, options.onProgress)
+  const restart = new Restart(storage, sql)
+  const state = restart.readState(options.clusterId)
+  const unfinished = await restart.loadPages(state, options.onProgress)
   options.onApplied(state)
   sql.send({ kind: 'markApplied', index: state.appliedIndex })
-  const raft = createRaftNode(options, recovery.log, state)
+  const raft = createRaftNode(options, restart.log, state)
   const loop = new ReadyLoop(raft, storage, clock, options.metrics, onFailure)
   const retention = new LogRetention(storage, raft, clock, limits)
   const core = { ...options, group: FIRST_GROUP, sql, state, raft, loop, published, onFailure }
   const checkpointer = new Checkpointer({ ...core, retention })
   await checkpointer.adopt(unfinished)
   const databases = new DatabaseAvailability(checkpointer)
-  const restored = { loader, blank, recovery, retention, checkpointer, databases }
+  const restored = { loader, blank, restart, retention, checkpointer, databases }
   const wake = (): void => loop.wake()
   const onEvent: NodeEventListener = (event) => {
-    if (!shutdown.hasBegun) options.onEvent(event)
+    if (!teardown.hasBegun) options.onEvent(event)
   }
-  shutdown.add(() => loop.stop())
-  return { ...core, ...restored, options, shutdown, serving, startMs, wake, onEvent }
+  teardown.add(() => loop.stop())
+  return { ...core, ...restored, options, teardown, serving, startMs, wake, onEvent }
 }
 
 function createRaftNode(

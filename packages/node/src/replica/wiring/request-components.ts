@@ -23,7 +23,7 @@ export interface RequestComponents {
 }
 
 export function createRequestComponents(core: ReplicaCore): RequestComponents {
-  const { options, state, raft, clock, random, timing, limits, shutdown, wake } = core
+  const { options, state, raft, clock, random, timing, limits, teardown, wake } = core
   const diskSpace = new DiskSpaceMonitor({ ...options, onChange: wake })
   const proposals = new Proposals(raft, wake)
   const epochs = new WriterEpochs()
@@ -37,8 +37,8 @@ export function createRequestComponents(core: ReplicaCore): RequestComponents {
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
   const points = new PointReads(core)
   const messages = new RaftMessageReceiver(core)
-  shutdown.add(() => diskSpace.stop())
-  shutdown.add((reason) => readIndexes.failAll(reason))
-  shutdown.add(() => points.close())
+  teardown.add(() => diskSpace.stop())
+  teardown.add((reason) => readIndexes.failAll(reason))
+  teardown.add(() => points.close())
   return { diskSpace, proposals, epochs, writes, readIndexes, points, messages }
 }

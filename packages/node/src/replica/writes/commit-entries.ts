@@ -1,6 +1,4 @@
 import { encodeEntryPayload, type RequestOutcome } from '@quorumlite/wire'
-import type { EncodedFragment } from '@quorumlite/sql'
-import type { FragmentSource } from '../raft/proposals.ts'
 
 /** A commit without its pages. */
 export interface CommitEntry extends RequestOutcome {
@@ -34,79 +32,4 @@ export function encodeCommit(
       ? ({ kind: 'groupCommit', value: { commit, others } } as const)
       : ({ kind: 'commit', value: commit } as const)
   return encodeEntryPayload({ logClockMs, body })
-}
-
-export interface FragmentedProposalOptions {
-  readonly commit: CommitEntry
-  readonly commitId: number
-  /** Fragments that may be in the log without being applied. Bounds memory, and how long other databases wait. */
-  readonly inFlightMax: number
-  /** Requests the next fragment. `respond` gets undefined if the speculative commit was aborted. */
-  readonly requestNext: (
-    respond: (next: Pick<EncodedFragment, 'fragment' | 'header'> | undefined) => void,
-  ) => void
-  /** `peek` may have a fragment now. */
-  readonly onReady: () => void
-}
-
-const NO_BYTES = new Uint8Array(0)
-
-/** Proposes a commit that is larger than one entry. Each fragment is encoded when the log has room for it. */
-export class FragmentedProposal implements FragmentSource {
-  readonly #options: FragmentedProposalOptions
-  #next: { readonly payload: Uint8Array; readonly last: boolean } | undefined
-  #isRequesting = false
-  #proposed = 0
-  #inFlight = 0
-
-  constructor(options: FragmentedProposalOptions) {
-    this.#options = options
-  }
-
-  peek(): { readonly payload: Uint8Array; readonly last: boolean } | undefined {
-    if (this.#next) return this.#next
-    if (!this.#isRequesting && this.#inFlight < this.#options.inFlightMax) this.#request()
-    return undefined
-  }
-
-  onProposed(): void {
-    const { last } = this.#next!
-    this.#next = undefined
-    if (last) return
-    this.#proposed++
-    this.#inFlight++
-  }
-
-  onFragmentApplied(): void {
-    this.#inFlight--
-    this.#options.onReady()
-  }
-
-  #request(): void {
-    this.#isRequesting = true
-    this.#options.requestNext((next) => {
-      this.#isRequesting = false
-      this.#next = next?.fragment
-        ? { payload: this.#encodeFragment(next.fragment), last: false }
-        : { payload: this.#encodeEnd(next?.header), last: true }
-      this.#options.onReady()
-    })
-  }
-
-  #encodeFragment(pages: Uint8Array): Uint8Array {
-    const { commit, commitId } = this.#options
-    const { logClockMs, database, term } = commit
-    const value = { database, term, commitId, ordinal: this.#proposed, pages }
-    return encodeEntryPayload({ logClockMs, body: { kind: 'fragment', value } })
-  }
-
-  /**
-   * Without a header, the commit was aborted. Its last entry then counts one fragment more than the log has: all nodes reject
-   * it and discard the fragments.
-   */
-  #encodeEnd(header: Uint8Array | undefined): Uint8Array {
-    const { commit, commitId } = this.#options
-    const fragments = this.#proposed + (header ? 0 : 1)
-    return encodeCommit(commit, header ?? NO_BYTES, { fragments, commitId })
-  }
 }

@@ -2,7 +2,7 @@
 // threads. Each scope may use more threads than those within it. So no stream, database or principal can occupy all threads that
 // the others may use.
 
-import type { FromStream } from '../../protocol/request-messages.ts'
+import type { FromStream } from '../protocol/request-messages.ts'
 
 /** On whose behalf a read runs. */
 export interface ReadOwner extends FromStream {

@@ -15,7 +15,7 @@ const NO_BYTES = new Uint8Array(0)
  * Restores a consistent state from disk: the last checkpoint and, if the node ended while the next one was written, the log up to
  * the position of that one. Pages of the interrupted checkpoint may be newer than the tables. The replay makes them consistent.
  */
-export class Recovery {
+export class Restart {
   readonly #storage: GroupStorage
   readonly #sql: SqlClient
   /** Log position of the interrupted checkpoint; 0 if there is none. */

@@ -20,7 +20,7 @@ const HANDOVER_MS = 100
 const FLUSH_MS = 1_000
 
 /** Ends early if the replica fails. @throws QuorumliteError only with `leave`, if the node may still be a member */
-export async function drainNode(
+export async function stopGracefully(
   replica: Replica,
   listener: StreamListener,
   network: PeerNetwork,

@@ -2,7 +2,7 @@ import { createScopedClock, type Port } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
-import type { NodeEventListener } from '../api/events.ts'
+import { type NodeEventListener, EVENT_LEVELS } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
@@ -12,16 +12,15 @@ import { awaitsFirstStart } from '../formation/first-start.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { storedClusterVersion } from '../keys/key-rotation.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
-import { openReplica } from '../replica/wiring/open-replica.ts'
 import { MetricRegistry } from '../monitoring/metrics.ts'
-import { measureReports } from '../monitoring/report-metrics.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
+import { openReplica } from '../replica/wiring/open-replica.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
 import { Logins } from '../server/access/logins.ts'
 import { StreamListener } from '../server/stream-listener.ts'
-import { drainNode } from './drain.ts'
+import { stopGracefully } from './graceful-stop.ts'
 import {
   adoptTimeline,
   assertCanStart,
@@ -182,7 +181,7 @@ export class NodeServer implements AsyncDisposable {
   }
 
   drain(options: ResolvedStopOptions): Promise<void> {
-    return drainNode(this.replica, this.listener, this.#network, options)
+    return stopGracefully(this.replica, this.listener, this.#network, options)
   }
 
   stop(): Promise<void> {
@@ -237,5 +236,28 @@ function replicaOptions(
     },
     onEvent: (event) => onEvent?.(event),
     onHealth: (health) => onHealth?.(health),
+  }
+}
+
+interface Listeners {
+  readonly onEvent?: NodeEventListener
+  readonly onHealth?: (health: NodeHealth) => void
+}
+
+/** Returns listeners that turn the events and the health of a node into metrics, and pass them on. */
+function measureReports(metrics: MetricRegistry, next: Listeners): Required<Listeners> {
+  const events = metrics.counter('events_total', 'Events, including those that the log left out.')
+  for (const [kind, level] of Object.entries(EVENT_LEVELS)) events.with({ kind, level })
+  let isReady = false
+  metrics.gauge('ready', '1 if the node is ready for requests.', () => Number(isReady))
+  return {
+    onEvent: (event) => {
+      events.with({ kind: event.kind, level: EVENT_LEVELS[event.kind] }).add()
+      next.onEvent?.(event)
+    },
+    onHealth: (health) => {
+      isReady = health.ready
+      next.onHealth?.(health)
+    },
   }
 }

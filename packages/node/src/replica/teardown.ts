@@ -4,7 +4,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 type Step = (reason: QuorumliteError) => void | Promise<void>
 
 /** Ends a replica once: when it is stopped, or when a component cannot continue. */
-export class Shutdown {
+export class Teardown {
   /** Rejects with the cause if a component fails. */
   readonly failed: Promise<never>
   readonly #sql: SqlClient
@@ -24,7 +24,7 @@ export class Shutdown {
     return this.#reason !== undefined
   }
 
-  /** Adds a step that ends a component. Steps run in this order; at once if the shutdown has begun. */
+  /** Adds a step that ends a component. Steps run in this order; at once if the teardown has begun. */
   add(step: Step): void {
     if (this.#reason) void step(this.#reason)
     else this.#steps.push(step)

@@ -1,15 +1,5 @@
 import type { EngineBase } from '@quorumlite/sqlite'
-
-/** A statement has run for `slowStatementMs` or longer, whether it succeeded or not. */
-export interface SlowStatementReport {
-  readonly kind: 'slowStatement'
-  readonly database: number
-  /** Its beginning, if it `isTruncated`. */
-  readonly sql: string
-  readonly isTruncated: boolean
-  readonly parameterCount: number
-  readonly durationMs: number
-}
+import { type SlowStatementReport } from '../protocol/request-messages.ts'
 
 const SQL_LENGTH_MAX = 64 * 1024
 

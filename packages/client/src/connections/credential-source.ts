@@ -1,6 +1,6 @@
 import { type InitiateOptions, loadToken, openSecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import type { ConnectOptions } from './api/options.ts'
+import type { ConnectOptions } from '../api/options.ts'
 
 /** Called before each handshake, because a file may have a new content. If it cannot be read, the last one is used. */
 export type CredentialSource = () => Promise<InitiateOptions['credential']>
