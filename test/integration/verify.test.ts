@@ -10,7 +10,7 @@ import { crc32 } from 'node:zlib'
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
 import { ClassicLevel } from 'classic-level'
 import { open } from 'quorumlite'
-import { verifyCommand } from '../../packages/quorumlite/src/cli/commands/node/verify.ts'
+import { quorumlite } from '../support/command-line.ts'
 import { withRecords } from '../support/node-journal.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
@@ -95,16 +95,6 @@ async function shotOf(dataDir: string): Promise<unknown> {
   )
 }
 
-async function run(
-  args: Record<string, string | boolean>,
-): Promise<{ code: number; text: string }> {
-  const lines: string[] = []
-  const write = (line: string): void => void lines.push(line)
-  const io = { out: write, err: write, signal: new AbortController().signal }
-  const code = await verifyCommand.run({ options: args, positionals: [], io })
-  return { code, text: lines.join('\n') }
-}
-
 describe('verify', () => {
   test('reads the whole directory of a stopped node, and changes nothing', async () => {
     const before = await shotOf(image)
@@ -118,7 +108,7 @@ describe('verify', () => {
     expect(found.rows).toBeGreaterThan(found.pages)
     expect([...phases]).toEqual(expect.arrayContaining(['rows', 'databases']))
     expect(await shotOf(image)).toEqual(before)
-    const { code, text } = await run({ data: image })
+    const { code, out: text } = await quorumlite('verify', '--data', image)
     expect(code).toBe(0)
     expect(text).toContain('no damage was found')
   })
@@ -134,7 +124,7 @@ describe('verify', () => {
     const found = await verifyDirectory(copy)
     expect(found.sound).toBe(false)
     expect(messages(found)).toMatch(new RegExp(`${kind}.* is corrupt`))
-    const { code, text } = await run({ data: copy, json: true })
+    const { code, out: text } = await quorumlite('verify', '--data', copy, '--json')
     expect(code).toBe(1)
     expect(JSON.parse(text)).toMatchObject({
       sound: false,

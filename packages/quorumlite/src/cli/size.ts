@@ -21,6 +21,11 @@ export function toMib(bytes: number): string {
   return (bytes / 2 ** 20).toFixed(1)
 }
 
+export function describeProgress(subject: string, bytes: number, bytesTotal: number): string {
+  const percent = Math.floor((100 * bytes) / bytesTotal)
+  return `${subject}: ${toMib(bytes)} of ${toMib(bytesTotal)} MiB (${percent}%)`
+}
+
 export function pagesToMib(pages: number): string {
   return toMib(pages * PAGE_BYTES)
 }

@@ -7,7 +7,8 @@ import { clusterOf } from '@quorumlite/cluster'
 import { createSecretFile } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { freeAddresses } from '../../free-addresses.ts'
-import { count, text, type Command, type CommandIo } from '../command.ts'
+import type { CommandIo, DefineCommand } from '../command.ts'
+import { integer } from '../parsers.ts'
 import { loadImage, readImage } from '../commands/data/load.ts'
 import { Display } from './display.ts'
 import { NodeProcess } from './node-process.ts'
@@ -16,43 +17,24 @@ import { verifyOrders } from './verify-orders.ts'
 import { generateShop } from './shop.ts'
 
 const DATABASE = 'shop'
-const DEFAULT_SEED = 42
-const DEFAULT_SECONDS = 12
 const ORDER_TRACKS = 16
 const RECOVERY_TIMEOUT_MS = 30_000
 const CREATE_ORDERS =
   'create table placed_order (order_no integer not null, item text not null, quantity integer not null)'
 
-export const demoCommand: Command = {
-  name: 'demo',
-  help: `Usage: quorumlite demo [--load FILE] [--seconds N] [--seed N] [--keep]
-
-Starts three nodes in temporary directories, loads a database, writes orders from another process, kills the leader with
-SIGKILL and restarts it. Then it checks that all nodes have every acknowledged order exactly once. The exit code is 0 if so.
-
-      --load FILE    loads an SQLite file or script instead of the generated shop
-      --seconds N    the minimum time during which orders are written (default: ${DEFAULT_SECONDS})
-      --seed N       the seed of the generated shop (default: ${DEFAULT_SEED})
-      --keep         leaves the cluster running, and prints how to connect to it
-  -h, --help         this text`,
-  options: {
-    load: { type: 'string' },
-    seconds: { type: 'string' },
-    seed: { type: 'string' },
-    keep: { type: 'boolean' },
-    help: { type: 'boolean', short: 'h' },
-  },
-  async run({ options, io }) {
-    const demo = new Demo({
-      file: text(options, 'load'),
-      seconds: count(options, 'seconds', DEFAULT_SECONDS, 'demo'),
-      seed: count(options, 'seed', DEFAULT_SEED, 'demo'),
-      keep: options['keep'] === true,
-      peers: await freeAddresses(3),
-      io,
+export const define: DefineCommand = (command, io, setExitCode) => {
+  command
+    .description(`Starts three nodes in temporary directories, loads a database, writes orders
+from another process, kills the leader with SIGKILL and restarts it. Then it checks that all nodes
+have every acknowledged order exactly once. The exit code is 0 if so.`)
+    .option('--load <FILE>', 'loads an SQLite file or script instead of the generated shop')
+    .option('--seconds <N>', 'orders are written at least so long', integer(0, 86_400), 12)
+    .option('--seed <N>', 'the seed of the generated shop', integer(0, 2 ** 32 - 1), 42)
+    .option('--keep', 'leaves the cluster running, and prints how to connect to it')
+    .action(async ({ load: file, seconds, seed, keep = false }) => {
+      const peers = await freeAddresses(3)
+      setExitCode(await new Demo({ file, seconds, seed, keep, peers, io }).run())
     })
-    return demo.run()
-  },
 }
 
 interface DemoSettings {

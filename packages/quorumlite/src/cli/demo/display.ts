@@ -1,4 +1,5 @@
 import { styleText } from 'node:util'
+import { createProgressLine, type ProgressLine } from '../progress-line.ts'
 
 type Style = Parameters<typeof styleText>[0]
 
@@ -6,11 +7,12 @@ type Style = Parameters<typeof styleText>[0]
 export class Display {
   readonly #out: NodeJS.WriteStream
   readonly #live: boolean
-  #line = ''
+  readonly #progress: ProgressLine
 
   constructor(out: NodeJS.WriteStream) {
     this.#out = out
     this.#live = out.isTTY
+    this.#progress = createProgressLine(out)
   }
 
   title(words: string): void {
@@ -35,24 +37,17 @@ export class Display {
 
   /** Replaces the progress line. Without a terminal it is printed as a normal line, and only if `always` is set. */
   live(words: string, always = false): void {
-    if (!this.#live) {
-      if (always) this.#out.write(`    ${words}\n`)
-      return
-    }
-    this.#line = words
-    this.#out.write(`\r\x1b[K    ${this.#styled('dim', words)}`)
+    if (this.#live) this.#progress(`    ${this.#styled('dim', words)}`)
+    else if (always) this.plain(words)
   }
 
   endLive(): void {
-    if (this.#live && this.#line !== '') this.#out.write('\r\x1b[K')
-    this.#line = ''
+    this.#progress('')
   }
 
   #print(words: string): void {
-    const line = this.#line
     this.endLive()
     this.#out.write(`${words}\n`)
-    if (line !== '') this.live(line)
   }
 
   #styled(style: Style, words: string): string {

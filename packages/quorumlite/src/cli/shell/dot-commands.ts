@@ -1,6 +1,6 @@
 import { clusterOf } from '@quorumlite/cluster'
 import { type SqlValue, checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
-import { CONSISTENCY_LEVELS } from '../command.ts'
+import { CONSISTENCY_LEVELS } from '../connection.ts'
 import { DATABASE_COLUMNS, databaseRow, setSizeLimit } from '../commands/data/databases.ts'
 import { describeStatus } from '../commands/cluster/status.ts'
 import { createRowWriter, OUTPUT_MODES } from './rendering/output-modes.ts'

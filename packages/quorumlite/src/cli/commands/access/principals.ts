@@ -1,67 +1,70 @@
-import { clusterOf, type PrincipalInfo } from '@quorumlite/cluster'
-import type { AccessRole } from '@quorumlite/wire'
-import { CONNECT_HELP, CONNECT_OPTIONS, parseAction, type Command } from '../../command.ts'
-import { connectBy } from '../../connection.ts'
+import { clusterOf, type ClusterAccess, type PrincipalInfo } from '@quorumlite/cluster'
+import { ACCESS_ROLES, checkPrincipalName } from '@quorumlite/wire'
+import type { DefineCommand } from '../../command.ts'
+import { connectBy, withConnection } from '../../connection.ts'
+import { checkedBy, databaseName, oneOf } from '../../parsers.ts'
 import { table, toJson } from '../../output.ts'
 
-const ARGUMENT_COUNTS = { list: 0, grant: 3, revoke: 2, remove: 1 }
-
-export const principalsCommand: Command = {
-  name: 'principals',
-  help: `Usage: quorumlite principals --connect ADDRESS... --secret FILE [list]
-       quorumlite principals ... grant NAME ROLE DATABASE
-       quorumlite principals ... revoke NAME DATABASE
-       quorumlite principals ... remove NAME
-
-A principal is a service or a person. Its first grant creates it; 'quorumlite tokens create' lets it connect. 'remove' also
-revokes its tokens. DATABASE is a name, or '*' (in quotes) for all. ROLE is one of:
+export const define: DefineCommand = (command, io) => {
+  const parent = withConnection(command)
+    .description(`A principal is a service or a person. Its first grant creates it; 'quorumlite
+tokens create' lets it connect. 'remove' also revokes its tokens. DATABASE is a name, or '*' (in
+quotes) for all. ROLE is one of:
 
   read    queries
   write   also writes, including changes of the schema
-  admin   also load, export and drop; for '*' also new databases, size limits, members, principals and tokens
+  admin   also load, export and drop; for '*' also new databases,
+          size limits, members, principals and tokens`)
+  const run = async (action: (access: ClusterAccess) => Promise<[json: object, text: string]>) => {
+    await using client = await connectBy(parent.opts())
+    const [json, text] = await action(clusterOf(client).access)
+    io.out(parent.opts().json ? toJson(json) : text)
+  }
+  const actionOnPrincipal = (name: string, description: string) =>
+    parent
+      .command(name)
+      .description(description)
+      .argument('<NAME>', 'the principal', checkedBy(checkPrincipalName))
 
-${CONNECT_HELP}`,
-  options: CONNECT_OPTIONS,
-  async run({ options, positionals, io }) {
-    const [action, principal = '', ...args] = parseAction(
-      positionals,
-      ARGUMENT_COUNTS,
-      'principals',
-    )
-    const database = args.at(-1) ?? ''
-    const print = (json: object, line: string): void =>
-      io.out(options['json'] ? toJson(json) : line)
-    await using client = await connectBy(options, 'principals')
-    const { access } = clusterOf(client)
-    switch (action) {
-      case 'list': {
+  parent
+    .command('list')
+    .description('lists all grants (the default)')
+    .action(() =>
+      run(async (access) => {
         const principals = await access.principals()
-        print({ principals }, table(['principal', 'role', 'database'], principals.flatMap(toRows)))
-        break
-      }
-      case 'grant': {
-        // `grant` checks it.
-        const role = args[0] as AccessRole
+        const rows = principals.flatMap(toRows)
+        return [{ principals }, table(['principal', 'role', 'database'], rows)]
+      }),
+    )
+  actionOnPrincipal('grant', 'gives a principal a role for a database')
+    .argument('<ROLE>', ACCESS_ROLES.join(', '), oneOf(ACCESS_ROLES))
+    .argument('<DATABASE>', "a name or '*'", databaseOrAll)
+    .action((principal, role, database) =>
+      run(async (access) => {
         await access.grant(principal, role, database)
-        print(
-          { granted: { principal, role, database } },
-          `${principal} has the role ${role} for ${database}`,
-        )
-        break
-      }
-      case 'revoke':
+        const granted = { principal, role, database }
+        return [{ granted }, `${principal} has the role ${role} for ${database}`]
+      }),
+    )
+  actionOnPrincipal('revoke', 'takes a grant back')
+    .argument('<DATABASE>', "a name or '*'", databaseOrAll)
+    .action((principal, database) =>
+      run(async (access) => {
         await access.revokeGrant(principal, database)
-        print(
-          { revoked: { principal, database } },
-          `revoked the grant of ${principal} for ${database}`,
-        )
-        break
-      case 'remove':
-        await access.removePrincipal(principal)
-        print({ removed: principal }, `removed ${principal} and its tokens`)
-    }
-    return 0
-  },
+        const revoked = { principal, database }
+        return [{ revoked }, `revoked the grant of ${principal} for ${database}`]
+      }),
+    )
+  actionOnPrincipal('remove', 'removes a principal, and revokes its tokens').action((principal) =>
+    run(async (access) => {
+      await access.removePrincipal(principal)
+      return [{ removed: principal }, `removed ${principal} and its tokens`]
+    }),
+  )
+}
+
+function databaseOrAll(text: string): string {
+  return text === '*' ? text : databaseName(text)
 }
 
 function toRows({ name, grants }: PrincipalInfo): string[][] {

@@ -1,34 +1,30 @@
 import { clusterOf, nodeIdOf } from '@quorumlite/cluster'
-import { CONNECT_HELP, CONNECT_OPTIONS, usage, type Command } from '../../command.ts'
-import { connectBy } from '../../connection.ts'
+import type { DefineCommand } from '../../command.ts'
+import { connectBy, withConnection } from '../../connection.ts'
+import { nodeReference, oneOf } from '../../parsers.ts'
 import { toJson } from '../../output.ts'
-import { requireNode } from './add.ts'
 
 const ROLES = ['voter', 'standby', 'spare', 'auto'] as const
+export const FORCE_HELP =
+  'also if other voters are down, so that the cluster would stop or tolerate fewer failures'
 
-export const roleCommand: Command = {
-  name: 'role',
-  help: `Usage: quorumlite role --connect ADDRESS... --secret FILE [--force] NODE ROLE
+export const define: DefineCommand = (command, io) => {
+  withConnection(command)
+    .description(`Changes the role of a node. A voter first hands its vote over, if another member
+can take it.
 
-Changes the role of a node. NODE is its id or its name. A voter first hands its vote over, if another member can take it.
-
-  standby                  replicates, and never votes
-  spare                    neither replicates nor votes
-  auto                     the policy decides again (see 'quorumlite policy')
-  voter                    as auto, and adds the node to the voters now
-
-  -f, --force              also if other voters are down, so that the cluster would stop or tolerate fewer failures
-${CONNECT_HELP}`,
-  options: { ...CONNECT_OPTIONS, force: { type: 'boolean', short: 'f' } },
-  async run({ options, positionals, io }) {
-    const node = requireNode(positionals[0], 'role')
-    const role = ROLES.find((each) => each === positionals[1])
-    if (!role) throw usage(`ROLE must be one of ${ROLES.join(', ')}`, 'role')
-    await using client = await connectBy(options, 'role')
-    const nodeId = nodeIdOf(client, node)
-    await clusterOf(client).setRole(nodeId, role, { force: options['force'] === true })
-    const outcome = role === 'auto' ? 'follows the policy' : `is a ${role}`
-    io.out(options['json'] ? toJson({ nodeId, role }) : `node ${nodeId} ${outcome}`)
-    return 0
-  },
+  standby   replicates, and never votes
+  spare     neither replicates nor votes
+  auto      the policy decides again (see 'quorumlite policy')
+  voter     as auto, and adds the node to the voters now`)
+    .argument('<NODE>', 'its id or name', nodeReference)
+    .argument('<ROLE>', ROLES.join(', '), oneOf(ROLES))
+    .option('-f, --force', FORCE_HELP)
+    .action(async (node, role, options) => {
+      await using client = await connectBy(options)
+      const nodeId = nodeIdOf(client, node)
+      await clusterOf(client).setRole(nodeId, role, { force: options.force === true })
+      const outcome = role === 'auto' ? 'follows the policy' : `is a ${role}`
+      io.out(options.json ? toJson({ nodeId, role }) : `node ${nodeId} ${outcome}`)
+    })
 }

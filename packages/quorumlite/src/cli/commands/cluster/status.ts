@@ -5,27 +5,23 @@ import {
   type SqlValue,
   describeRoleChange,
 } from '@quorumlite/wire'
-import { CONNECT_HELP, CONNECT_OPTIONS, type Command } from '../../command.ts'
-import { connectBy } from '../../connection.ts'
+import type { DefineCommand } from '../../command.ts'
+import { connectBy, withConnection } from '../../connection.ts'
 import { table, toJson } from '../../output.ts'
 import { pagesToMib, toMib } from '../../size.ts'
 import { describePolicy } from './policy.ts'
 
-export const statusCommand: Command = {
-  name: 'status',
-  help: `Usage: quorumlite status --connect ADDRESS... --secret FILE
-
-Asks every member of the cluster, and shows which losses it would survive and why roles have changed.
-The exit code is 1 if there is no leader, or if two nodes have different data.
-
-${CONNECT_HELP}`,
-  options: CONNECT_OPTIONS,
-  async run({ options, io }) {
-    await using client = await connectBy(options, 'status')
-    const status = await clusterOf(client).status()
-    io.out(options['json'] ? toJson(status) : describeStatus(status))
-    return status.healthy ? 0 : 1
-  },
+export const define: DefineCommand = (command, io, setExitCode) => {
+  withConnection(command)
+    .description(`Asks every member of the cluster, and shows which losses it would survive and
+why roles have changed. The exit code is 1 if there is no leader, or if two nodes have different
+data.`)
+    .action(async (options) => {
+      await using client = await connectBy(options)
+      const status = await clusterOf(client).status()
+      io.out(options.json ? toJson(status) : describeStatus(status))
+      if (!status.healthy) setExitCode(1)
+    })
 }
 
 type Column = readonly [heading: string, value: (status: NodeStatus) => SqlValue | undefined]

@@ -1,71 +1,36 @@
-import {
-  CONNECT_HELP,
-  CONNECT_OPTIONS,
-  consistency,
-  count,
-  text,
-  usage,
-  type Command,
-} from '../../command.ts'
-import { connectBy } from '../../connection.ts'
+import { usage, type DefineCommand } from '../../command.ts'
+import { connectBy, CONSISTENCY_LEVELS, withConnection } from '../../connection.ts'
+import { databaseName, integer, oneOf } from '../../parsers.ts'
 import { exportToFile } from '../../database-file.ts'
 import { toJson } from '../../output.ts'
+import { describeProgress } from '../../size.ts'
 
-const MIB = 1 << 20
-
-export const exportCommand: Command = {
-  name: 'export',
-  help: `Usage: quorumlite export --connect ADDRESS... --secret FILE [--db NAME] [--replace] FILE
-
-Writes a snapshot of database NAME to an SQLite file. Writers are not blocked. The file is written as FILE.tmp, and renamed
-when it is complete and on disk. Only its owner may read it. With --node, a follower can do the work instead of the leader.
-
-      --db NAME            the database (default: main)
-      --replace            replaces an existing file
-      --node ID            exports from this node (default: the leader, if it can be reached)
-      --consistency LEVEL  linearizable (default), session, or stale, which needs no majority
-${CONNECT_HELP}`,
-  options: {
-    ...CONNECT_OPTIONS,
-    db: { type: 'string' },
-    replace: { type: 'boolean' },
-    consistency: { type: 'string' },
-    node: { type: 'string' },
-  },
-  async run({ options, positionals, io }) {
-    const [file, ...more] = positionals
-    if (file === undefined || file === '-' || more.length > 0)
-      throw usage('name one file', 'export')
-    const level = consistency(options, 'export')
-    const database = text(options, 'db') ?? 'main'
-    const nodeId = count(options, 'node', 0, 'export')
-    await using client = await connectBy(options, 'export', database)
-    const show = io.progress
-    try {
+export const define: DefineCommand = (command, io) => {
+  withConnection(command)
+    .description(`Writes a snapshot of database NAME to an SQLite file. Writers are not blocked.
+The file is written as FILE.tmp, and renamed when it is complete and on disk. Only its owner may
+read it. With --node, a follower can do the work instead of the leader.`)
+    .argument('<FILE>')
+    .option('--db <NAME>', 'the database', databaseName, 'main')
+    .option('--replace', 'replaces an existing file')
+    .option('--node <ID>', 'the node that exports (default: the leader, if reachable)', integer(1))
+    .option(
+      '--consistency <LEVEL>',
+      'linearizable (default), session, or stale, which needs no majority',
+      oneOf(CONSISTENCY_LEVELS),
+    )
+    .action(async (file, { db: database, node, consistency = 'linearizable', ...options }) => {
+      if (file === '-') throw usage('FILE cannot be standard output')
+      await using client = await connectBy(options, { database })
       const exported = await exportToFile(client, file, {
-        replace: options['replace'] === true,
-        consistency: level,
-        ...(nodeId > 0 && { readFrom: nodeId }),
+        replace: options.replace === true,
+        consistency,
+        ...(node !== undefined && { readFrom: node }),
         signal: io.signal,
-        ...(show && { onProgress: (bytes, total) => show(progressLine(database, bytes, total)) }),
+        onProgress: (bytes, total) => io.progress(describeProgress(database, bytes, total)),
       })
-      show?.('')
-      const { bytes, index } = exported
-      if (options['json']) io.out(toJson({ database, file, ...exported }))
-      else
-        io.out(
-          `${file}: ${bytes} bytes of '${database}' from node ${exported.nodeId} at index ${index}`,
-        )
-      return 0
-    } catch (cause) {
-      show?.('')
-      throw cause
-    }
-  },
-}
-
-export function progressLine(database: string, bytes: number, bytesTotal: number): string {
-  const percent = Math.floor((100 * bytes) / bytesTotal)
-  const [done, total] = [bytes, bytesTotal].map((amount) => (amount / MIB).toFixed(1))
-  return `${database}: ${done} of ${total} MiB (${percent}%)`
+      const { bytes, nodeId, index } = exported
+      if (options.json) io.out(toJson({ database, file, ...exported }))
+      else io.out(`${file}: ${bytes} bytes of '${database}' from node ${nodeId} at index ${index}`)
+    })
 }

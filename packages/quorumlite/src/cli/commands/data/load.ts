@@ -2,8 +2,9 @@ import { existsSync, readFileSync, statSync } from 'node:fs'
 import type { Client } from '@quorumlite/client'
 import { createEngine, exportDatabase } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
-import { CONNECT_HELP, CONNECT_OPTIONS, text, usage, type Command } from '../../command.ts'
-import { connectBy } from '../../connection.ts'
+import { usage, type DefineCommand } from '../../command.ts'
+import { connectBy, withConnection } from '../../connection.ts'
+import { databaseName } from '../../parsers.ts'
 import { LocalScript } from '../../local-script.ts'
 import { toJson } from '../../output.ts'
 import { decodeLines } from '../../utf8-lines.ts'
@@ -13,34 +14,27 @@ const FORMAT_VERSION_OFFSETS = [18, 19]
 const WAL_MODE = 2
 const ROLLBACK_MODE = 1
 
-export const loadCommand: Command = {
-  name: 'load',
-  help: `Usage: quorumlite load --connect ADDRESS... --secret FILE --db NAME [--replace] FILE
-
-Replaces the content of database NAME, in one write, by that of an SQLite file (4096-byte pages, UTF-8) or an SQL script. A
-script is run locally first, to create such a file. The database is created if it does not exist. One that has tables is
-replaced only with --replace. An empty file is refused.
-
-      --db NAME            the database
-      --replace            deletes existing content
-${CONNECT_HELP}`,
-  options: { ...CONNECT_OPTIONS, db: { type: 'string' }, replace: { type: 'boolean' } },
-  async run({ options, positionals, io }) {
-    const [file, ...more] = positionals
-    if (file === undefined || more.length > 0) throw usage('name one file', 'load')
-    const database = text(options, 'db')
-    if (database === undefined) throw usage('--db NAME is missing', 'load')
-    const image = await readImage(file)
-    await using client = await connectBy(options, 'load', database)
-    await loadImage(client, database, image, options['replace'] === true)
-    const tables = await countTables(client, database)
-    io.out(
-      options['json']
-        ? toJson({ database, bytes: image.length, tables })
-        : `${database}: ${tables} tables, ${image.length} bytes`,
-    )
-    return 0
-  },
+export const define: DefineCommand = (command, io) => {
+  withConnection(command)
+    .description(`Replaces the content of database NAME, in one write, by that of an SQLite file
+(4096-byte pages, UTF-8) or an SQL script. A script is run locally first, to create such a file.
+The database is created if it does not exist. One that has tables is replaced only with --replace.
+An empty file is refused.`)
+    .argument('<FILE>')
+    .option('--db <NAME>', 'the database (required)', databaseName)
+    .option('--replace', 'deletes existing content')
+    .action(async (file, { db: database, ...options }) => {
+      if (database === undefined) throw usage('--db NAME is missing')
+      const image = await readImage(file)
+      await using client = await connectBy(options, { database })
+      await loadImage(client, database, image, options.replace === true)
+      const tables = await countTables(client, database)
+      io.out(
+        options.json
+          ? toJson({ database, bytes: image.length, tables })
+          : `${database}: ${tables} tables, ${image.length} bytes`,
+      )
+    })
 }
 
 /** Imports the bytes of a database file. @throws QuorumliteError DATABASE_EXISTS if it has tables and `replace` is not set */

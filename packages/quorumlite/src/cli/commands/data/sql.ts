@@ -1,73 +1,65 @@
-import { splitStatements } from '@quorumlite/client'
+import { Option } from '@commander-js/extra-typings'
+import { splitStatements, type ConsistencyLevel } from '@quorumlite/client'
 import { PRODUCT_VERSION } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
+import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
 import {
-  CONNECT_HELP,
-  CONNECT_OPTIONS,
-  consistency,
-  text,
-  usage,
-  type Command,
-  type CommandIo,
-  type OptionValues,
-} from '../../command.ts'
-import { connectBy, connectOptions } from '../../connection.ts'
+  connectBy,
+  connectOptions,
+  CONSISTENCY_LEVELS,
+  withConnection,
+  type ConnectFlags,
+} from '../../connection.ts'
+import { databaseName, oneOf } from '../../parsers.ts'
 import { table, toJson } from '../../output.ts'
 import { historyFile } from '../../shell/history.ts'
 import { OUTPUT_MODES, type OutputMode } from '../../shell/rendering/output-modes.ts'
 import { READING_VERBS } from '../../shell/run-statement.ts'
 import { runShell } from '../../shell/shell.ts'
 
-export const sqlCommand: Command = {
-  name: 'sql',
-  help: `Usage: quorumlite sql --connect ADDRESS... --secret FILE [--db NAME] [SQL]
-
-Executes SQL and prints the rows. Without SQL it opens a shell, in which '.help' lists the commands; if standard input is not a
-terminal, it runs the script on it, up to the first error.
-
-      --db NAME            the database (default: main)
-      --consistency LEVEL  linearizable (default), session or stale
-      --mode MODE          in the shell: table (default), json, csv or line
-      --no-history         does not store the shell's history ($QUORUMLITE_HISTORY names another file)
-${CONNECT_HELP}`,
-  options: {
-    ...CONNECT_OPTIONS,
-    db: { type: 'string' },
-    consistency: { type: 'string' },
-    mode: { type: 'string' },
-    'no-history': { type: 'boolean' },
-  },
-  async run({ options, positionals, io }) {
-    const [sql, ...more] = positionals
-    if (more.length > 0) throw usage('give the SQL as one argument', 'sql')
-    return sql === undefined ? openShell(options, io) : executeStatement(sql, options, io)
-  },
+interface SqlFlags extends ConnectFlags {
+  readonly db: string
+  readonly consistency: ConsistencyLevel
+  readonly mode: OutputMode
+  readonly history: boolean
 }
 
-async function executeStatement(
-  sql: string,
-  options: OptionValues,
-  io: CommandIo,
-): Promise<number> {
-  const level = consistency(options, 'sql')
-  await using client = await connectBy(options, 'sql', text(options, 'db') ?? 'main')
+export const define: DefineCommand = (command, io, setExitCode) => {
+  withConnection(command)
+    .description(`Executes SQL and prints the rows. Without SQL it opens a shell, in which '.help'
+lists the commands; if standard input is not a terminal, it runs the script on it, up to the first
+error.`)
+    .argument('[SQL]')
+    .option('--db <NAME>', 'the database', databaseName, 'main')
+    .addOption(
+      new Option('--consistency <LEVEL>').choices(CONSISTENCY_LEVELS).default('linearizable'),
+    )
+    .option('--mode <MODE>', 'in the shell: table, json, csv or line', oneOf(OUTPUT_MODES), 'table')
+    .option('--no-history', 'the shell stores no history ($QUORUMLITE_HISTORY names its file)')
+    .action(async (sql, options) => {
+      if (sql === undefined) setExitCode(await openShell(options, io))
+      else await executeStatement(sql, options, io)
+    })
+}
+
+async function executeStatement(sql: string, options: SqlFlags, io: CommandIo): Promise<void> {
+  await using client = await connectBy(options, { database: options.db })
   const { signal } = io
-  const read = { values: true, consistency: level, signal } as const
+  const read = { values: true, consistency: options.consistency, signal } as const
   const found = isQuery(sql) && (await client.query(sql, undefined, read).catch(unlessRefused))
   if (found) {
     const { columns, nodeId, position } = found
-    if (options['json']) {
+    if (options.json) {
       io.out(toJson({ columns, rows: [...found], nodeId, index: position.index }))
     } else if (columns.length > 0) io.out(table(columns, found))
-    return 0
+    return
   }
   const result = await client.execute(sql, undefined, { values: true, signal })
   const { changes, lastInsertRowid, columns, rows, position } = result
-  if (options['json']) {
+  if (options.json) {
     io.out(toJson({ changes, lastInsertRowid, columns, rows, index: position.index }))
   } else if (columns.length > 0) io.out(table(columns, rows))
   else io.out(`${changes} row${changes === 1 ? '' : 's'} changed`)
-  return 0
 }
 
 /** A single reading statement is a query. Everything else is executed by the leader, as one transaction. */
@@ -81,30 +73,21 @@ function unlessRefused(error: unknown): undefined {
   if (!(error instanceof QuorumliteError) || error.code !== 'STATEMENT_REFUSED') throw error
 }
 
-function openShell(options: OptionValues, io: CommandIo): Promise<number> {
+function openShell(options: SqlFlags, io: CommandIo): Promise<number> {
   const { streams } = io
-  if (!streams) throw usage('give the SQL as an argument', 'sql')
-  const database = text(options, 'db') ?? 'main'
+  if (!streams) throw usage('give the SQL as an argument')
   // Reports missing options now, instead of at the first statement.
-  connectOptions(options, 'sql')
-  const isPrivate = options['no-history'] === true
+  connectOptions(options)
   return runShell({
-    connect: (signal) => connectBy(options, 'sql', undefined, AbortSignal.any([signal, io.signal])),
-    database,
-    consistency: consistency(options, 'sql'),
-    mode: options['json'] ? 'json' : outputMode(options),
+    connect: (signal) => connectBy(options, { signal: AbortSignal.any([signal, io.signal]) }),
+    database: options.db,
+    consistency: options.consistency,
+    mode: options.json ? 'json' : options.mode,
     timer: streams.input.isTTY === true,
     streams,
     err: io.err,
     signal: io.signal,
     version: PRODUCT_VERSION,
-    historyFile: isPrivate ? undefined : historyFile(process.env),
+    historyFile: options.history ? historyFile(process.env) : undefined,
   })
-}
-
-function outputMode(options: OptionValues): OutputMode {
-  const given = text(options, 'mode') ?? 'table'
-  const mode = OUTPUT_MODES.find((known) => known === given)
-  if (mode) return mode
-  throw usage(`--mode must be one of ${OUTPUT_MODES.join(', ')}, not '${given}'`, 'sql')
 }

@@ -1,35 +1,25 @@
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
-import { text, usage, type Command } from '../../command.ts'
+import { JSON_HELP, usage, type DefineCommand } from '../../command.ts'
 import { table, toJson } from '../../output.ts'
 
-export const verifyCommand: Command = {
-  name: 'verify',
-  help: `Usage: quorumlite verify --data DIR
-
-Checks the data of a stopped node without changing it: the files of LevelDB, all records, the hash of every page, all
-entries of the log, and the checksum of every database. Reports what is damaged and what to do. The exit code is 0 if all
-data is intact; 1 if it is damaged, or in use by a running node.
-
-  -d, --data DIR           the node's directory
-      --json               one line of JSON on standard output
-  -h, --help               this text`,
-  options: {
-    data: { type: 'string', short: 'd' },
-    json: { type: 'boolean' },
-    help: { type: 'boolean', short: 'h' },
-  },
-  async run({ options, io }) {
-    const dataDir = text(options, 'data')
-    if (dataDir === undefined) throw usage('--data DIR is missing', 'verify')
-    const verification = await verifyDirectory(dataDir, {
-      onProgress: ({ phase, done, total }) =>
-        io.progress?.(`${phase}: ${done}${total > 0 ? ` of ${total}` : ''}`),
+export const define: DefineCommand = (command, io, setExitCode) => {
+  command
+    .usage('--data DIR [--json]')
+    .description(`Checks the data of a stopped node without changing it: the files of LevelDB, all
+records, the hash of every page, all entries of the log, and the checksum of every database.
+Reports what is damaged and what to do. The exit code is 0 if all data is intact; 1 if it is
+damaged, or in use by a running node.`)
+    .option('-d, --data <DIR>', "the node's directory")
+    .option('--json', JSON_HELP)
+    .action(async ({ data: dataDir, json }) => {
+      if (dataDir === undefined) throw usage('--data DIR is missing')
+      const verification = await verifyDirectory(dataDir, {
+        onProgress: ({ phase, done, total }) =>
+          io.progress(`${phase}: ${done}${total > 0 ? ` of ${total}` : ''}`),
+      })
+      io.out(json ? toJson(asJson(verification)) : describe(verification))
+      if (!verification.sound) setExitCode(1)
     })
-    io.progress?.('')
-    if (options['json']) io.out(toJson(asJson(verification)))
-    else io.out(describe(verification))
-    return verification.sound ? 0 : 1
-  },
 }
 
 function asJson({ findings, ...figures }: DirectoryVerification): object {

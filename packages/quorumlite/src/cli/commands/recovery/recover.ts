@@ -1,59 +1,53 @@
+import { Option } from '@commander-js/extra-typings'
 import { createInterface } from 'node:readline'
 import { recover, setDataAside, type RecoveryPlan } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import { texts, usage, type Command, type CommandIo, type Invocation } from '../../command.ts'
+import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command.ts'
+import { repeatable } from '../../parsers.ts'
 import { table, toJson } from '../../output.ts'
 
-export const recoverCommand: Command = {
-  name: 'recover',
-  help: `Usage: quorumlite recover --data DIR... [--inspect | --rejoin] [--yes]
+type Flags = { inspect?: true; yes?: true; json?: true }
 
-Continues a cluster whose majority is lost for good. Stop all surviving nodes first. Shows the last log position of each
-directory and what may be missing, asks, and begins a new timeline from the best log. The data of the other directories is
-set aside. Then start all nodes with their usual options: the others join the recovered one. After a crash, run it again.
+export const define: DefineCommand = (command, io) => {
+  command
+    .usage('--data DIR... [--inspect | --rejoin] [--yes]')
+    .description(`Continues a cluster whose majority is lost for good. Stop all surviving nodes
+first. Shows the last log position of each directory and what may be missing, asks, and begins a
+new timeline from the best log. The data of the other directories is set aside. Then start all
+nodes with their usual options: the others join the recovered one. After a crash, run it again.
 
-If the survivors are on different machines, run --inspect on each. Recover only the one with the highest term, and among
-those the highest index. Run --rejoin on the others.
-
-  -d, --data DIR...        the directories of surviving nodes
-      --inspect            only shows the positions
-      --rejoin             moves the data to DIR/set-aside-N, so that the node joins the recovered cluster at its next start
-  -y, --yes                does not ask
-      --json               one line of JSON on standard output
-  -h, --help               this text`,
-  options: {
-    data: { type: 'string', short: 'd', multiple: true },
-    inspect: { type: 'boolean' },
-    rejoin: { type: 'boolean' },
-    yes: { type: 'boolean', short: 'y' },
-    json: { type: 'boolean' },
-    help: { type: 'boolean', short: 'h' },
-  },
-  async run(invocation) {
-    const { options, positionals } = invocation
-    const dataDirs = [...texts(options, 'data'), ...positionals]
-    if (dataDirs.length === 0) throw usage('--data DIR is missing', 'recover')
-    if (options['inspect'] && options['rejoin'])
-      throw usage('give either --inspect or --rejoin', 'recover')
-    await (options['rejoin'] ? rejoin : recoverBest)(dataDirs, invocation)
-    return 0
-  },
+If the survivors are on different machines, run --inspect on each. Recover only the one with the
+highest term, and among those the highest index. Run --rejoin on the others.`)
+    .argument('[DIR...]')
+    .option('-d, --data <DIR>', 'the directories of surviving nodes', repeatable)
+    .addOption(new Option('--inspect', 'only shows the positions').conflicts('rejoin'))
+    .option(
+      '--rejoin',
+      'moves the data to DIR/set-aside-N, so that the node joins the recovered cluster at its next start',
+    )
+    .option('-y, --yes', 'does not ask')
+    .option('--json', JSON_HELP)
+    .action((more, { data = [], ...options }) => {
+      const dataDirs = [...data, ...more]
+      if (dataDirs.length === 0) throw usage('--data DIR is missing')
+      return (options.rejoin ? rejoin : recoverBest)(dataDirs, options, io)
+    })
 }
 
-async function recoverBest(dataDirs: string[], { options, io }: Invocation): Promise<void> {
-  const show = options['json'] ? io.err : io.out
+async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): Promise<void> {
+  const show = options.json ? io.err : io.out
   const result = await recover(dataDirs, {
     confirm: async (plan) => {
       show(describePlan(plan))
-      if (options['inspect']) return false
-      if (!options['yes'])
+      if (options.inspect) return false
+      if (!options.yes)
         await requireConsent(`Begin a new timeline from ${plan.survivors[0].dataDir}?`, io)
       return true
     },
-    onProgress: ({ pages, pagesTotal }) => io.progress?.(`${pages} of ${pagesTotal} pages`),
+    onProgress: ({ pages, pagesTotal }) => io.progress(`${pages} of ${pagesTotal} pages`),
     signal: io.signal,
-  }).finally(() => io.progress?.(''))
-  if (options['json']) return io.out(toJson(result))
+  })
+  if (options.json) return io.out(toJson(result))
   if (!result.recovered) return
   const { dataDir, timeline, index, setAside } = result.recovered
   io.out(`\n${dataDir} is the only voter of timeline ${timeline}, which begins at index ${index}.`)
@@ -61,16 +55,16 @@ async function recoverBest(dataDirs: string[], { options, io }: Invocation): Pro
   io.out("Run 'quorumlite recover --rejoin' on any other survivor, and start all nodes as usual.")
 }
 
-async function rejoin(dataDirs: string[], { options, io }: Invocation): Promise<void> {
-  if (!options['yes']) await requireConsent(`Set the data of ${dataDirs.join(', ')} aside?`, io)
+async function rejoin(dataDirs: string[], options: Flags, io: CommandIo): Promise<void> {
+  if (!options.yes) await requireConsent(`Set the data of ${dataDirs.join(', ')} aside?`, io)
   const setAside: string[] = []
   for (const dataDir of dataDirs) {
     const path = await setDataAside(dataDir)
     if (path) setAside.push(path)
     const done = path ? `Old data was moved to ${path}` : `${dataDir} has no data`
-    if (!options['json']) io.out(`${done}. The node joins the cluster at its next start.`)
+    if (!options.json) io.out(`${done}. The node joins the cluster at its next start.`)
   }
-  if (options['json']) io.out(toJson({ setAside }))
+  if (options.json) io.out(toJson({ setAside }))
 }
 
 function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): string {
@@ -103,7 +97,7 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
 
 async function requireConsent(question: string, io: CommandIo): Promise<void> {
   const input = io.streams?.input
-  if (!input?.isTTY) throw usage('there is no terminal to ask: give --yes', 'recover')
+  if (!input?.isTTY) throw usage('there is no terminal to ask: give --yes')
   io.err(`${question} Type 'yes' to continue.`)
   const lines = createInterface({ input, signal: io.signal })
   const answer = await new Promise<string>((resolve) => {

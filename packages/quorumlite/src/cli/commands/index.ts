@@ -1,0 +1,42 @@
+import type { DefineCommand } from '../command.ts'
+
+type CommandEntry = readonly [
+  name: string,
+  summary: string,
+  load: () => Promise<{ define: DefineCommand }>,
+]
+
+/** The module of a command is loaded only when the command is called. */
+export const COMMANDS: readonly CommandEntry[] = [
+  ['secret', 'generates the secret of a new cluster', () => import('./access/secret.ts')],
+  ['start', 'runs a node', () => import('./node/start.ts')],
+  ['status', 'shows the state of all nodes', () => import('./cluster/status.ts')],
+  ['health', 'checks whether one node is live, ready or leads', () => import('./node/health.ts')],
+  ['top', 'shows load, latencies and slow statements, live', () => import('../top/top.ts')],
+  ['sql', 'runs SQL, or opens a shell', () => import('./data/sql.ts')],
+  ['databases', 'lists, creates, copies and drops databases', () => import('./data/databases.ts')],
+  ['principals', 'manages principals and their roles', () => import('./access/principals.ts')],
+  [
+    'tokens',
+    'lists, creates and revokes the tokens of clients',
+    () => import('./access/tokens.ts'),
+  ],
+  ['migrate', 'applies the SQL files that a database lacks', () => import('./data/migrate.ts')],
+  ['load', 'fills a database from an SQLite file or a script', () => import('./data/load.ts')],
+  ['export', 'writes a database to an SQLite file', () => import('./data/export.ts')],
+  ['join-token', 'creates a token for one new node', () => import('./access/join-token.ts')],
+  ['policy', 'manages the number of voters and standbys', () => import('./cluster/policy.ts')],
+  ['role', 'makes a node a voter, standby or spare', () => import('./cluster/role.ts')],
+  ['add', 'makes a node a voter', () => import('./cluster/add.ts')],
+  ['remove', 'removes a node from the cluster permanently', () => import('./cluster/remove.ts')],
+  ['transfer', 'transfers the leadership to another voter', () => import('./cluster/transfer.ts')],
+  ['verify', "checks a stopped node's directory for damage", () => import('./node/verify.ts')],
+  ['backup', 'backs up all databases, once or on a schedule', () => import('./recovery/backup.ts')],
+  ['restore', 'restores a cluster or one database', () => import('./recovery/restore.ts')],
+  ['recover', 'continues a cluster whose majority is lost', () => import('./recovery/recover.ts')],
+  [
+    'demo',
+    'starts three nodes, writes orders, and kills the leader',
+    () => import('../demo/demo.ts'),
+  ],
+]

@@ -1,0 +1,62 @@
+// Parsers for the values of options and arguments. Commander adds name and value to their errors.
+
+import type { NodeReference } from '@quorumlite/cluster'
+import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
+import { usage } from './command.ts'
+
+type Parser<Value> = (text: string) => Value
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 }
+
+/** The default maximum is the longest delay of a timer. */
+export function integer(min: number, max: number = 2 ** 31 - 1): Parser<number> {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
+    throw usage(`It must be a whole number from ${min} to ${max}.`)
+  }
+}
+
+export function oneOf<const Choice extends string | number>(
+  choices: readonly Choice[],
+): Parser<Choice> {
+  return (text) => {
+    const choice = choices.find((known) => String(known) === text)
+    if (choice !== undefined) return choice
+    throw usage(`It must be one of ${choices.join(', ')}.`)
+  }
+}
+
+export function durationMs(text: string): number {
+  const ms = /^\d+[smhd]$/.test(text) ? Number.parseInt(text) * UNIT_MS[text.at(-1)!]! : 0
+  if (ms > 0 && ms <= 36_500 * UNIT_MS['d']!) return ms
+  throw usage('It must be a duration from 1s to 36500d, like 90s, 30m or 6h.')
+}
+
+/** Digits are an id, everything else is a name. */
+export function nodeReference(text: string): NodeReference {
+  if (text === '') throw usage("It must be an id or a name of 'quorumlite status'.")
+  return /^\d+$/.test(text) ? Number(text) : text
+}
+
+/** Applies a check of the API before the command connects. */
+export function checkedBy(check: (text: string) => unknown): Parser<string> {
+  return (text) => {
+    try {
+      check(text)
+      return text
+    } catch (error) {
+      if (!(error instanceof QuorumliteError)) throw error
+      throw usage(error.code === 'INVALID_NAME' ? error.hint : error.message)
+    }
+  }
+}
+
+export const databaseName: Parser<string> = checkedBy(checkDatabaseName)
+
+export function repeatable(text: string, earlier: string[] = []): string[] {
+  return [...earlier, text]
+}
+
+export function commaSeparated(text: string, earlier: string[] = []): string[] {
+  return [...earlier, ...text.split(',')]
+}

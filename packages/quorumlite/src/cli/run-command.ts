@@ -1,0 +1,92 @@
+import { Command, CommanderError, type ParseOptionsResult } from '@commander-js/extra-typings'
+import { PRODUCT_VERSION } from '@quorumlite/node'
+import { QuorumliteError } from '@quorumlite/wire'
+import { usage, type CommandIo } from './command.ts'
+import { COMMANDS } from './commands/index.ts'
+import { toJson } from './output.ts'
+
+const EXIT_FAILURE = 1
+const EXIT_USAGE = 2
+/** A secret or token that was given in the wrong place would be quoted by the error. */
+const CREDENTIAL = /(ql[stj]_)[\w-]{16,}/g
+
+/** Runs a command line and prints its error, if any. Resolves with the exit code. */
+export async function runCommand(args: readonly string[], io: CommandIo): Promise<number> {
+  let exitCode = 0
+  let called = 'quorumlite'
+  const program = createProgram(io)
+  for (const [name, summary, load] of COMMANDS) {
+    const command = new Subcommand(name).copyInheritedSettings(program).summary(summary)
+    program.addCommand(command).hook('preSubcommand', async (_, chosen) => {
+      if (chosen !== command) return
+      called += ` ${name}`
+      const { define } = await load()
+      define(command, io, (code) => (exitCode = code))
+    })
+  }
+  try {
+    // Commander's own help command would not run the hook.
+    const words = args[0] === 'help' ? [...args.slice(1), '--help'] : args
+    await program.enablePositionalOptions().parseAsync(words, { from: 'user' })
+    return exitCode
+  } catch (error) {
+    const json = args.includes('--json')
+    if (!(error instanceof CommanderError)) return report(error, json, io)
+    if (error.code === 'commander.help') return EXIT_USAGE
+    if (error.exitCode === 0) return 0
+    const message = error.message.replace(/^error: /, '').replace(/\n\((.*)\)$/, '. $1')
+    const hint = `See '${called} --help'.`
+    return report(new QuorumliteError('INVALID_ARGUMENT', message, { hint }), json, io)
+  }
+}
+
+function createProgram(io: CommandIo): Command {
+  const print = (text: string): void => io.out(text.trimEnd())
+  return new Command('quorumlite')
+    .description(`quorumlite ${PRODUCT_VERSION}: SQLite, replicated by Raft`)
+    .version(PRODUCT_VERSION, '-v, --version', 'prints the version')
+    .helpOption('-h, --help', 'this text')
+    .helpCommand(false)
+    .addHelpText('after', "\n'quorumlite COMMAND --help' explains a command.")
+    .configureHelp({
+      // The actions of a command have its options; --version is only for the program.
+      showGlobalOptions: true,
+      visibleGlobalOptions: ({ parent }) => (parent?.parent ? [...parent.options] : []),
+      // Commander wraps paragraphs to the terminal. Indented lines stay apart.
+      commandDescription: (command) => command.description().replaceAll(/(?<=.)\n(?=\S)/g, ' '),
+    })
+    .configureOutput({ writeOut: print, writeErr: print, outputError: () => undefined })
+    .exitOverride()
+}
+
+class Subcommand extends Command {
+  override parseOptions(args: string[]): ParseOptionsResult {
+    const find = (flag: string) =>
+      this.options.find((each) => [each.short, each.long].includes(flag))
+    // Commander would read `--data $UNSET --bootstrap` as a directory named --bootstrap.
+    for (const [i, flag] of args.entries()) {
+      if (flag === '--') break
+      if (find(flag)?.required && /^-\D/.test(args[i + 1] ?? '')) {
+        throw usage(`option '${flag}' needs a value, and is followed by an option`)
+      }
+    }
+    const { operands, unknown } = super.parseOptions(args)
+    // With commander's default command, a misspelled action would be an argument of `list`.
+    if (this.commands.length > 0 && operands.length + unknown.length === 0) operands.push('list')
+    // Commander finds the nearest name only without `=value`.
+    const [name] = unknown[0]?.split('=') ?? []
+    return { operands, unknown: name && !find(name) ? unknown.with(0, name) : unknown }
+  }
+}
+
+function report(error: unknown, json: boolean, io: CommandIo): number {
+  const redact = (text: string): string => text.replaceAll(CREDENTIAL, '$1...')
+  if (!(error instanceof QuorumliteError)) {
+    io.err(redact(`quorumlite: ${(error instanceof Error && error.stack) || String(error)}`))
+    return EXIT_FAILURE
+  }
+  const { code, message, hint, retryable } = error
+  if (json) io.out(redact(toJson({ error: { code, message, hint, retryable } })))
+  else io.err(redact(`quorumlite: ${message} (${code})${hint ? `\n  ${hint}` : ''}`))
+  return code === 'INVALID_ARGUMENT' ? EXIT_USAGE : EXIT_FAILURE
+}
