@@ -1,6 +1,6 @@
-import { storageContract } from '@quorumlite/testing'
 import { describe, it } from 'vitest'
 
+import { storageContract } from '../../conformance/storage-cases.ts'
 import { levelFixture, memoryFixture, simulatedFixture } from './fixtures.ts'
 
 describe.each([

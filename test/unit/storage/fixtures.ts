@@ -2,9 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { createSimulatedDisk, type StorageFixture } from '@quorumlite/testing'
+import { createSimulatedDisk } from '@quorumlite/testing'
 import { openStorage } from '@quorumlite/storage'
 import { MemoryLevel } from 'memory-level'
+import type { StorageFixture } from '../../conformance/storage-fixtures.ts'
 
 /** A directory that is deleted after the test. */
 export async function temporaryDirectory(): Promise<{ location: string } & AsyncDisposable> {

@@ -1,5 +1,5 @@
-import { transportContract } from '@quorumlite/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { transportContract } from '../../conformance/transport-cases.ts'
 import { createLibp2pHarness, createMemoryHarness } from './harnesses.ts'
 
 const unhandled: unknown[] = []

@@ -8,10 +8,10 @@ import {
   createVirtualClock,
   type SimulatedNetwork,
   type VirtualClock,
-  type TransportHarness,
 } from '@quorumlite/testing'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { createIdentity, openLibp2pTransport, type Transport } from '@quorumlite/transport'
+import type { TransportHarness } from '../../conformance/transport-fixtures.ts'
 
 const TIMEOUT_MS = 20_000
 
