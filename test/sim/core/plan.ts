@@ -74,7 +74,7 @@ export function drawPlan(random: SeededRandom): CorePlan {
   const electionTicks = random.pick([4, 5, 10])
   const chosen = random.some(FAULTS, random.pick([0.3, 0.6]))
   return {
-    voters: random.pick([1, 3, 3, 3, 5, 5, 7]),
+    voters: random.pick([1, 2, 3, 3, 3, 3, 4, 5, 5, 7]),
     spares: random.below(3),
     tickMs: random.pick([100, 300]),
     electionTicks,

@@ -28,6 +28,7 @@ const FAULT_COUNTERS: readonly string[] = [
   'disk low',
   'failing syncs',
   'evicted database loaded',
+  'frozen network',
   'heal',
   'isolate client',
   'isolate leader',

@@ -21,6 +21,7 @@ export const FAULTS = [
   'disk ENOSPC',
   'disk low',
   'failing syncs',
+  'frozen network',
   'write burst',
   'heal',
   'isolate machine',

@@ -1,10 +1,15 @@
 // RawNode.step() returns an outcome for every message from the network and never throws.
 
-import { ConfChangeType, type Message, MessageType, singleConfChange } from '@quorumlite/raft'
+import {
+  ConfChangeType,
+  type Message,
+  MessageType,
+  singleConfChange,
+  RaftError,
+} from '@quorumlite/raft'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bytes, Cluster, voters } from './support/cluster.ts'
-import { attempt } from './support/random-choices.ts'
 import { append, entries, message, snapshotAt } from './support/messages.ts'
 import { Single } from './support/single.ts'
 
@@ -317,3 +322,12 @@ describe('any message', () => {
     )
   })
 })
+
+/** Ignores a refusal by Raft. Other errors are thrown. */
+function attempt(act: () => unknown): void {
+  try {
+    act()
+  } catch (error) {
+    if (!(error instanceof RaftError)) throw error
+  }
+}

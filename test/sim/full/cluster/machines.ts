@@ -167,8 +167,13 @@ export class Machines {
   }
 
   pause(i: number): void {
-    this.statuses[i]!.isPaused = true
     this.#clockOf(i)?.pause()
+    this.freezeNetwork(i)
+  }
+
+  /** Until `resume`, neither nodes nor clients hear from the machine. Its timers go on. */
+  freezeNetwork(i: number): void {
+    this.statuses[i]!.isPaused = true
     this.cluster.network.freeze(this.cluster.machines[i]!.peerId)
   }
 

@@ -135,7 +135,7 @@ export class FaultInjector {
           machines.crash(i, random.pick(['all', 'suffix', 'any'] as const)),
         )
       case 'crash at write':
-        status.stepsToCrash = 1 + random.below(12)
+        status.stepsToCrash = 1 + random.below(random.pick([12, 12, 40]))
         return
       case 'disk EIO':
       case 'disk ENOSPC':
@@ -162,8 +162,10 @@ export class FaultInjector {
       case 'slow disk':
         return this.#run(fault, () => (status.slowMs = random.pick([0, 5, 60, HANGING_MS])))
       case 'pause':
+      case 'frozen network':
         return this.#run(fault, () => {
-          machines.pause(i)
+          if (fault === 'pause') machines.pause(i)
+          else machines.freezeNetwork(i)
           machines.clock.setTimer(random.scale(50, 8_000), () => machines.resume(i))
         })
       case 'clock jump':
