@@ -2,7 +2,7 @@
 
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from './cluster/cluster.ts'
+import { ProcessCluster } from './cluster/process-cluster.ts'
 import { runLoad } from './load/load.ts'
 import { loadPeer, type Peer } from './peers/find-peers.ts'
 import { cpuSeconds } from './cluster/process-usage.ts'
@@ -31,7 +31,7 @@ export async function measureInserts(
   loads: readonly InsertLoad[],
   peers: readonly Peer[],
 ): Promise<Result[]> {
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   await client.execute(CREATE_TABLE)
   let firstKey = 0
@@ -84,7 +84,7 @@ function referenceOf(callers: number, measured: readonly Result[]): string | und
 
 /** One repeat of a load, into the table of `CREATE_TABLE`. */
 export async function measureLoad(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   client: Client,
   { callers, connections }: InsertLoad,
   firstKey: number,
@@ -132,8 +132,8 @@ interface Usage {
   readonly sentBytes: number
 }
 
-async function usageOf(cluster: BenchCluster, client: Client): Promise<Usage> {
-  const spent = cluster.nodes.reduce((sum, { child }) => sum + cpuSeconds(child.pid!), 0)
+async function usageOf(cluster: ProcessCluster, client: Client): Promise<Usage> {
+  const spent = cluster.nodes.reduce((sum, { ready }) => sum + cpuSeconds(ready.pid), 0)
   const { nodes } = await clusterOf(client).status()
   const peers = nodes.flatMap(({ status }) => (status?.role === 'leader' ? status.peers : []))
   return { cpuSeconds: spent, sentBytes: peers.reduce((sum, peer) => sum + peer.sentBytes, 0) }

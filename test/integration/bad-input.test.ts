@@ -16,7 +16,7 @@ import {
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // Wrong input for nodes and their directories. Each case has a typed error that says what to do,
 // and does not affect other clients.

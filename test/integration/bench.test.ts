@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,8 +10,6 @@ import { expect, onTestFinished, test } from 'vitest'
 
 const MAIN = fileURLToPath(new URL('../../bench/dist/main.js', import.meta.url))
 const SHORT = ['--seconds', '0.1', '--warm-up', '0', '--repeats', '1']
-const SUITES =
-  'writes bulk compare reads failover rolling replace freeze mixed metrics sqlite peers raft disk checkpoint memory restart move recover backup rotation testing databases fork many join rejoin access hostile'
 
 function bench(...args: readonly string[]): { status: number | null; out: string; err: string } {
   const env = { ...process.env, QUORUMLITE_BENCH_ETCD: '', QUORUMLITE_BENCH_DQLITE: '' }
@@ -25,8 +23,9 @@ function bench(...args: readonly string[]): { status: number | null; out: string
 test('help lists every suite', () => {
   const { status, out } = bench('--help')
   expect(status).toBe(0)
-  const listed = [...out.matchAll(/^ {2}(\w+) {2,}/gm)].map(([, name]) => name)
-  expect(listed).toEqual(SUITES.split(' '))
+  const listed = [...out.matchAll(/^ {2}(\w+) {2,}/gm)].map(([, name]) => `${name}.ts`)
+  const files = readdirSync(new URL('../../bench/src/suites', import.meta.url))
+  expect(listed.toSorted()).toEqual(files.toSorted())
 })
 
 test('an unknown suite or option ends with exit code 2 and an explanation', () => {

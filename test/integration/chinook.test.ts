@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { SqlValue } from '@quorumlite/wire'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadImage, readImage } from '../../packages/quorumlite/dist/cli/commands/data/load.js'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // The Chinook sample database is not part of this repository: QUORUMLITE_CHINOOK names a directory
 // with chinook.sqlite and chinook.sql. The results are compared with those of the sqlite3 shell.

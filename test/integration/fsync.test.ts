@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 const traceable = process.platform === 'linux' && spawnSync('strace', ['-V']).status === 0
 const why = traceable ? '' : ' (skipped: needs Linux and strace)'

@@ -2,7 +2,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // On three processes, a database grows to its limit, is reduced by VACUUM, and is loaded after a
 // restart. QUORUMLITE_DATABASE_MIB sets its size: 200 is the largest that one VACUUM can handle,

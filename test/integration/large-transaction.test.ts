@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // A transaction that is much larger than a log entry. QUORUMLITE_LARGE_MIB=240 is the maximum.
 

@@ -1,6 +1,6 @@
 import type { Client } from '@quorumlite/client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // One node with its real threads. test/unit/sql/reader-threads.test.ts tests the single parts.
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ShellOptions } from '../../packages/quorumlite/src/cli/shell/shell.ts'
 import { FakeTerminal, startShell } from '../support/fake-terminal.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // The shell without a terminal: scripts on standard input, and the command line as a process.
 

@@ -1,18 +1,24 @@
 import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { UsageError } from '../arguments.ts'
 
-/** Imports a file of `bench/dist` from another checkout, whose nodes and client it uses. @throws UsageError */
-export async function importFromBase(directory: string, file: string): Promise<unknown> {
-  const built = (name: string): string => join(resolve(directory), 'bench', 'dist', name)
-  if (!existsSync(built(file))) {
-    throw new UsageError(
-      `${directory} is not a built checkout: run 'npm ci && npm run build' there`,
-    )
-  }
-  const load = (name: string): Promise<unknown> => import(pathToFileURL(built(name)).href)
+/** Imports a file of `bench/dist` from another checkout, whose nodes and client it uses. */
+export async function importFromBase(checkout: string, file: string): Promise<unknown> {
+  const load = (name: string): Promise<unknown> =>
+    import(pathToFileURL(builtFile(checkout, `bench/dist/${name}`)).href)
   const leftovers = (await load('leftovers.js')) as { removeLeftoversAtExit: () => void }
   leftovers.removeLeftoversAtExit()
   return load(file)
+}
+
+/** The file that starts the nodes of a checkout. */
+export function commandLineOf(checkout: string): string {
+  return builtFile(checkout, 'packages/quorumlite/dist/cli/main.js')
+}
+
+function builtFile(checkout: string, file: string): string {
+  const path = resolve(checkout, file)
+  if (existsSync(path)) return path
+  throw new UsageError(`${checkout} is not a built checkout: run 'npm ci && npm run build' there`)
 }

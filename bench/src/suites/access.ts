@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { connect, type Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { cpuSeconds } from '../cluster/process-usage.ts'
 import type { FloodReport, FloodSettings } from '../hostile/flood-process.ts'
 import { runForked } from '../load/load.ts'
@@ -20,7 +20,7 @@ export const access: Suite = {
   summary: 'writes with a token, and while strangers flood the leader',
   async run(options) {
     const { seconds, warmUpSeconds } = options
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using admin = await cluster.connect()
     await admin.execute('CREATE TABLE item(v)')
     await clusterOf(admin).access.grant('bench', 'write', 'main')
@@ -28,7 +28,11 @@ export const access: Suite = {
     await using client = await connect({ addresses: cluster.addresses, token })
     const leader = cluster.nodes[await cluster.leader(admin)]!
     const flood = (rates: FloodReport, duration: number): Promise<FloodReport> => {
-      const settings: FloodSettings = { ...rates, address: leader.addresses[0]!, seconds: duration }
+      const settings: FloodSettings = {
+        ...rates,
+        address: leader.ready.addresses[0]!,
+        seconds: duration,
+      }
       return runForked(FLOOD_PROCESS, settings)
     }
 
@@ -42,10 +46,10 @@ export const access: Suite = {
       return { ...during, extra, reference: 'bar: p99Ratio at most 2' }
     }
     const refuse = async (name: string, rates: FloodReport): Promise<Result> => {
-      const before = cpuSeconds(leader.child.pid!)
+      const before = cpuSeconds(leader.ready.pid)
       const reached = await flood(rates, seconds)
       const opsPerSecond = reached.connectionsPerSecond + reached.tokensPerSecond
-      const cpuMs = (cpuSeconds(leader.child.pid!) - before) * 1000
+      const cpuMs = (cpuSeconds(leader.ready.pid) - before) * 1000
       return { name, opsPerSecond, extra: { cpuMsEach: cpuMs / (opsPerSecond * seconds) } }
     }
     const measurements: Record<string, (name: string) => Promise<Result>> = {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '@quorumlite/client'
 import { verifyBackup } from 'quorumlite'
-import { BenchCluster, runCommand } from '../cluster/cluster.ts'
+import { ProcessCluster, runCommand } from '../cluster/process-cluster.ts'
 import { fillDatabase, untilCaughtUp } from '../cluster/large-database.ts'
 import { Latencies } from '../load/latencies.ts'
 import type { LoadSummary } from '../load/load.ts'
@@ -20,7 +20,7 @@ export const backup: Suite = {
 
 async function measure(options: SuiteOptions): Promise<Result> {
   const { databaseMib, seconds, warmUpSeconds, progress } = options
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   await fillDatabase(client, databaseMib, progress)
   for (const name of NAMES) {
@@ -38,7 +38,7 @@ async function measure(options: SuiteOptions): Promise<Result> {
 
   progress('restore')
   await Promise.all(cluster.peers.map((_, i) => cluster.wipe(i)))
-  const restoreSeconds = await timed('restore', '--data', cluster.nodes[0]!.directory, directory)
+  const restoreSeconds = await timed('restore', '--data', cluster.directoryOf(0), directory)
   await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i)))
   await assertRestored(cluster, directory, indexes)
   return {
@@ -79,7 +79,7 @@ async function writeDuring(
 }
 
 async function assertRestored(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   directory: string,
   indexes: number[],
 ): Promise<void> {
@@ -87,7 +87,7 @@ async function assertRestored(
   const included = [...indexes.keys()].filter((k) => indexes[k]! <= position.index)
   assert(included.length < indexes.length, 'writes have continued during the backup')
   await using client = await cluster.connect()
-  for (const { nodeId } of cluster.nodes) {
+  for (const { nodeId } of cluster.nodes.map(({ ready }) => ready)) {
     if (nodeId !== (await client.waitForLeader()))
       await untilCaughtUp(client, nodeId, performance.now())
     for (const [i, name] of NAMES.entries()) {

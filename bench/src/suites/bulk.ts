@@ -1,7 +1,7 @@
 import assert from 'node:assert'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { openNative } from '../peers/native-sqlite.ts'
 import { inTurns, type Measurement, type Suite, type SuiteOptions } from '../suite.ts'
 
@@ -16,7 +16,7 @@ export const bulk: Suite = {
   name: 'bulk',
   summary: 'executeMany of 100,000 rows into three nodes, beside better-sqlite3 on one file',
   async run(options) {
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     const rows = Array.from({ length: ROWS }, (_, id) => [id, `user-${id}@example.com`, id / 7])
     let runs = 0

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'
 import { repeated, type Result, type Suite, type SuiteOptions } from '../suite.ts'
 
@@ -34,7 +34,7 @@ export const checkpoint: Suite = {
   name: 'checkpoint',
   summary: 'latency of inserts during checkpoints, and during a snapshot to a new node',
   async run(options) {
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await client.execute(CREATE_TABLE)
     options.progress('filling')
@@ -59,7 +59,7 @@ function counter(first: number): () => number {
 }
 
 async function measure(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   client: Client,
   nextKey: () => number,
   { seconds, warmUpSeconds }: SuiteOptions,
@@ -108,7 +108,7 @@ async function measure(
     await pause((warmUpSeconds + seconds) * 1000)
     const i = cluster.nodes.length
     await cluster.startNode(i)
-    const { nodeId } = cluster.nodes[i]!
+    const { nodeId } = cluster.nodes[i]!.ready
     const management = clusterOf(client)
     for (;;) {
       const { nodes } = await management.status()

@@ -1,4 +1,4 @@
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { runLoad } from '../load/load.ts'
 import { cpuSeconds } from '../cluster/process-usage.ts'
 import { inTurns, labelOf, type Result, type Suite } from '../suite.ts'
@@ -10,7 +10,7 @@ export const databases: Suite = {
   name: 'databases',
   summary: 'inserts over 16 connections into one database, and into 16',
   async run(options) {
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     const names = Array.from({ length: CALLERS }, (_, i) => `database-${i}`)
     for (const name of names) {
@@ -56,8 +56,8 @@ export const databases: Suite = {
   },
 }
 
-function nodesCpuSeconds({ nodes }: BenchCluster): number {
-  return nodes.reduce((sum, { child }) => sum + cpuSeconds(child.pid!), 0)
+function nodesCpuSeconds({ nodes }: ProcessCluster): number {
+  return nodes.reduce((sum, { ready }) => sum + cpuSeconds(ready.pid), 0)
 }
 
 function nameOf(count: number): string {

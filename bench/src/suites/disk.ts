@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { runLoad } from '../load/load.ts'
 import { diskBytesWritten } from '../cluster/process-usage.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'
@@ -33,7 +33,7 @@ export const disk: Suite = {
     for (const { rows, reference } of TABLES) {
       const name = `insert into ${rows.toLocaleString('en')} rows`
       if (!selects(name)) continue
-      await using cluster = await BenchCluster.start()
+      await using cluster = await ProcessCluster.start()
       await using client = await cluster.connect()
       await client.execute(CREATE_TABLE)
       progress(`${name}: filling`)
@@ -63,7 +63,7 @@ export const disk: Suite = {
 }
 
 function watchCheckpoints(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   client: Client,
 ): { stop: () => Promise<Mark[][]> } {
   const marks: Mark[][] = cluster.nodes.map(() => [])
@@ -78,8 +78,8 @@ function watchCheckpoints(
         const before = seen.get(member.nodeId)
         seen.set(member.nodeId, checkpoints)
         if (before === undefined || before === checkpoints) continue
-        const i = cluster.nodes.findIndex(({ nodeId }) => nodeId === member.nodeId)
-        const bytes = diskBytesWritten(cluster.nodes[i]!.child.pid!)
+        const i = cluster.nodes.findIndex(({ ready }) => ready.nodeId === member.nodeId)
+        const bytes = diskBytesWritten(cluster.nodes[i]!.ready.pid)
         marks[i]!.push({ appliedIndex: status.appliedIndex, bytes })
       }
       await pause(POLL_MS)

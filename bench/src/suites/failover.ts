@@ -1,4 +1,4 @@
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import type { Suite } from '../suite.ts'
 
 const ROUNDS = 20
@@ -8,7 +8,7 @@ export const failover: Suite = {
   summary: 'time until writes succeed again after the leader is killed',
   async run({ progress, selects }) {
     if (!selects('failover')) return []
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v BLOB)')
     const awayMs: number[] = []
@@ -16,7 +16,7 @@ export const failover: Suite = {
       await client.execute('INSERT INTO kv(v) VALUES(1)')
       const leader = await cluster.leader(client)
       const began = performance.now()
-      await cluster.kill(leader)
+      await cluster.nodes[leader]!.kill()
       await client.execute('INSERT INTO kv(v) VALUES(1)')
       awayMs.push(performance.now() - began)
       progress(`round ${round + 1}: ${Math.round(awayMs.at(-1)!)} ms`)

@@ -1,6 +1,6 @@
 import { createEngine, createMemory } from '@quorumlite/sqlite'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { untilCheckpointed } from '../cluster/large-database.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
@@ -48,7 +48,7 @@ async function measureStore({ repeats, selects }: SuiteOptions): Promise<Result[
 async function measureCommand(options: SuiteOptions): Promise<Result[]> {
   const { repeats, selects, progress } = options
   if (!selects('copyDatabase')) return []
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v BLOB)')
   for (let from = 0; from < ROWS; from += ROWS_PER_WRITE) {

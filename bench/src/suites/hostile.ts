@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { clusterOf } from '@quorumlite/cluster'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { fillDatabase, MIB, untilCheckpointed } from '../cluster/large-database.ts'
 import { peakResidentBytes, resetPeakResidentBytes } from '../cluster/process-usage.ts'
 import type { AttackSettings } from '../hostile/attack-process.ts'
@@ -27,7 +27,9 @@ export const hostile: Suite = {
     const results: Result[] = []
     const attacks = ATTACKS.filter(({ name }) => options.selects(`alone: ${name}`))
     if (attacks.length > 0) {
-      await using cluster = await BenchCluster.start(3, [], ['--require', PLANT_TRAPS])
+      await using cluster = await ProcessCluster.start(3, () => ({
+        execArgv: ['--require', PLANT_TRAPS],
+      }))
       await fill(cluster, options.databaseMib, options)
       for (const attack of attacks) {
         const result = await measure(cluster, attack.name, [attack], options)
@@ -35,7 +37,7 @@ export const hostile: Suite = {
       }
     }
     if (options.selects(MIXED)) {
-      await using cluster = await BenchCluster.start(3, ['--memory-mib', '512'])
+      await using cluster = await ProcessCluster.start(3, () => ({ args: ['--memory-mib', '512'] }))
       await fill(cluster, Math.min(options.databaseMib, MIXED_DATABASE_MIB_MAX), options)
       const mixed = ATTACKS.filter(({ isAloneOnly }) => !isAloneOnly)
       const result = await measure(cluster, MIXED, mixed, options)
@@ -45,7 +47,11 @@ export const hostile: Suite = {
   },
 }
 
-async function fill(cluster: BenchCluster, mib: number, { progress }: SuiteOptions): Promise<void> {
+async function fill(
+  cluster: ProcessCluster,
+  mib: number,
+  { progress }: SuiteOptions,
+): Promise<void> {
   await using client = await cluster.connect()
   await client.batch(['CREATE TABLE bystander(v)', 'CREATE TABLE sink(k INTEGER PRIMARY KEY, v)'])
   await fillDatabase(client, mib, progress)
@@ -53,7 +59,7 @@ async function fill(cluster: BenchCluster, mib: number, { progress }: SuiteOptio
 }
 
 async function measure(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   name: string,
   attacks: readonly Attack[],
   { seconds, progress, remark }: SuiteOptions,
@@ -62,7 +68,7 @@ async function measure(
   // A new client, which needs a new session after the earlier attacks.
   await using client = await cluster.connect()
   const before = await clusterOf(client).status()
-  for (const { child } of cluster.nodes) resetPeakResidentBytes(child.pid!)
+  for (const { ready } of cluster.nodes) resetPeakResidentBytes(ready.pid)
   const stop = new AbortController()
   const [{ gapMs, writes, errors }, outcomes] = await Promise.all([
     runBystander(client, stop.signal),
@@ -74,9 +80,9 @@ async function measure(
   for (const error of new Set(errors)) remark(`${name}: the other client got ${error}`)
   let peakMiB = 0
   let nodesEnded = 0
-  for (const [i, { child }] of cluster.nodes.entries()) {
-    if (child.exitCode === null && child.signalCode === null) {
-      peakMiB = Math.max(peakMiB, peakResidentBytes(child.pid!) / MIB)
+  for (const [i, { ready, running }] of cluster.nodes.entries()) {
+    if (running) {
+      peakMiB = Math.max(peakMiB, peakResidentBytes(ready.pid) / MIB)
     } else {
       nodesEnded++
       await cluster.startNode(i)
@@ -88,7 +94,7 @@ async function measure(
 
 /** Returns how many of their requests had each outcome. */
 async function runAttacks(
-  { addresses, secretFile }: BenchCluster,
+  { addresses, secretFile }: ProcessCluster,
   attacks: readonly Attack[],
   seconds: number,
 ): Promise<Map<string, number>> {

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { fillDatabase, MIB, untilCaughtUp, untilCheckpointed } from '../cluster/large-database.ts'
 import { PacedWrites } from '../load/paced-writes.ts'
 import { anonymousBytes } from '../cluster/process-usage.ts'
@@ -13,7 +13,7 @@ export const join: Suite = {
   name: 'join',
   summary: 'a new node joins a cluster with a large database: duration, memory and network',
   async run(options) {
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await fillDatabase(client, options.databaseMib, options.progress)
     await untilCheckpointed(client)
@@ -22,7 +22,7 @@ export const join: Suite = {
 }
 
 async function measure(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   client: Client,
   { databaseMib, warmUpSeconds }: SuiteOptions,
 ): Promise<Result> {
@@ -31,16 +31,16 @@ async function measure(
   const writes = await PacedWrites.start(client, WRITES_PER_SECOND)
   await pause(warmUpSeconds * 1000)
   const { term } = await management.status()
-  const before = anonymousBytes(sender.child.pid!)
+  const before = anonymousBytes(sender.ready.pid)
   let senderBytes = 0
   let pinnedBytes = 0
   const i = cluster.nodes.length
   const beganMs = performance.now()
   await cluster.startNode(i)
-  const { nodeId } = cluster.nodes[i]!
+  const { nodeId } = cluster.nodes[i]!.ready
   const joined = await untilCaughtUp(client, nodeId, beganMs, {
     onPoll: (leader) => {
-      senderBytes = Math.max(senderBytes, anonymousBytes(sender.child.pid!))
+      senderBytes = Math.max(senderBytes, anonymousBytes(sender.ready.pid))
       pinnedBytes = Math.max(pinnedBytes, leader.memory.pinnedBytes)
     },
   })

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { createHistogram } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { measureCalls } from '../load/measure-calls.ts'
 import type { Result, Suite } from '../suite.ts'
 
@@ -17,7 +17,7 @@ export const many: Suite = {
   summary: '2,000 databases with one write a minute each: latency and memory (use --seconds 600)',
   async run({ seconds, warmUpSeconds, selects, progress, remark }) {
     if (!selects('2,000 databases')) return []
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     // Memory that a node needs for any load is not counted.
     progress('warming up')
@@ -101,10 +101,10 @@ async function inParallel(
 }
 
 /** Memory of the largest node in MiB; 0 without /proc. */
-function largestMib(cluster: BenchCluster): number {
-  const sizes = cluster.nodes.map(({ child }) => {
+function largestMib(cluster: ProcessCluster): number {
+  const sizes = cluster.nodes.map(({ ready }) => {
     try {
-      const status = readFileSync(`/proc/${child.pid}/status`, 'utf8')
+      const status = readFileSync(`/proc/${ready.pid}/status`, 'utf8')
       const field = (name: string): number =>
         Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0)
       // Shared memory of the threads is not part of RssAnon.

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { runLoad } from '../load/load.ts'
 import { anonymousBytes } from '../cluster/process-usage.ts'
 import { CREATE_TABLE, insertRows } from '../load/rows.ts'
@@ -16,7 +16,7 @@ export const memory: Suite = {
   name: 'memory',
   summary: 'memory of nodes with 1 million rows',
   async run({ seconds, progress }) {
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await client.execute(CREATE_TABLE)
     progress('filling')
@@ -39,7 +39,7 @@ export const memory: Suite = {
     results.push({ ...(await figures(cluster, 'after inserts')), ...load })
     progress('starting again')
     for (const i of cluster.nodes.keys()) {
-      await cluster.kill(i)
+      await cluster.nodes[i]!.kill()
       await cluster.startNode(i)
     }
     await cluster.leader(client)
@@ -49,10 +49,10 @@ export const memory: Suite = {
   },
 }
 
-async function figures(cluster: BenchCluster, name: string): Promise<Result> {
+async function figures(cluster: ProcessCluster, name: string): Promise<Result> {
   await using client = await cluster.connect()
   const leader = await cluster.leader(client)
-  const megabytes = cluster.nodes.map(({ child }) => anonymousBytes(child.pid!) / 1e6)
+  const megabytes = cluster.nodes.map(({ ready }) => anonymousBytes(ready.pid) / 1e6)
   const extra = { mostMb: Math.max(...megabytes), leaderMb: megabytes[leader]! }
   return { name, extra, reference: REFERENCE }
 }

@@ -1,5 +1,5 @@
 import { clusterOf } from '@quorumlite/cluster'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { measureLoad } from '../inserts.ts'
 import { CREATE_TABLE } from '../load/rows.ts'
 import { median, type Result, type Suite, type SuiteOptions } from '../suite.ts'
@@ -16,9 +16,9 @@ export const metrics: Suite = {
   summary: 'inserts of 64 callers with metrics on against off, beside off against off',
   async run(options) {
     if (!NAMES.some((name) => options.selects(name))) return []
-    await using off = await BenchCluster.start(3, ['--no-metrics'])
-    await using on = await BenchCluster.start(3)
-    await using offAgain = await BenchCluster.start(3, ['--no-metrics'])
+    await using off = await ProcessCluster.start(3, () => ({ args: ['--no-metrics'] }))
+    await using on = await ProcessCluster.start(3)
+    await using offAgain = await ProcessCluster.start(3, () => ({ args: ['--no-metrics'] }))
     const clusters = [off, on, offAgain]
     const runs = clusters.map((): Result[] => [])
     for (let repeat = 0; repeat < options.repeats; repeat++) {
@@ -43,7 +43,7 @@ export const metrics: Suite = {
 }
 
 async function measure(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   collects: boolean,
   repeat: number,
   options: SuiteOptions,

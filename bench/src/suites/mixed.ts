@@ -1,4 +1,4 @@
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { runLoad, type LoadSettings } from '../load/load.ts'
 import { median, type Result, type Suite } from '../suite.ts'
 
@@ -16,7 +16,7 @@ export const mixed: Suite = {
   summary: 'latency of inserts with and without long queries at the same time',
   async run({ seconds, warmUpSeconds, repeats, progress, selects }) {
     if (!selects('writes alone and beside a scan')) return []
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v BLOB)')
     for (let from = 0; from < ROWS; from += FILL_AT_ONCE) {

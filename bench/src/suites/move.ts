@@ -1,5 +1,5 @@
 import { freeAddresses } from 'quorumlite'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import type { Suite } from '../suite.ts'
 
 const ROUNDS = 20
@@ -9,10 +9,10 @@ export const move: Suite = {
   summary: 'time from the start of all nodes, at permuted or new addresses, until a write succeeds',
   async run({ progress, selects }) {
     if (!selects('move')) return []
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     const awayMs: number[] = []
     for (let round = 0; round < ROUNDS; round++) {
-      await Promise.all(cluster.peers.map((_, i) => cluster.kill(i)))
+      await Promise.all(cluster.peers.map((_, i) => cluster.nodes[i]!.kill()))
       const host = round % 4 === 1 ? 'localhost' : '127.0.0.1'
       if (round % 2 === 0) cluster.peers.push(cluster.peers.shift()!)
       else cluster.peers = (await freeAddresses(3)).map((each) => each.replace('127.0.0.1', host))

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import type { EmbeddedSettings } from '../load/embedded-process.ts'
 import { makeDirectory, removeDirectory } from '../leftovers.ts'
 import { runForked, runLoad, type LoadSummary } from '../load/load.ts'
@@ -27,7 +27,7 @@ async function measureRemote(options: SuiteOptions): Promise<Result[]> {
     .flatMap((name) => [1, 16, 64].map((callers) => ({ name, callers, connections: 1 })))
     .filter((what) => options.selects(labelOf(what)))
   if (wanted.length === 0) return []
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v BLOB)')
   await client.execute(FILL)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
-import { BenchCluster, runCommand } from '../cluster/cluster.ts'
+import { ProcessCluster, runCommand } from '../cluster/process-cluster.ts'
 import { repeated, type Result, type Suite } from '../suite.ts'
 
 const ROWS = 100_000
@@ -15,7 +15,7 @@ export const recover: Suite = {
 }
 
 async function measure(): Promise<Result> {
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using writer = await cluster.connect()
   await writer.execute('CREATE TABLE t(v)')
   const values = Array.from({ length: ROWS_PER_WRITE }, () => '(randomblob(100))').join()
@@ -24,11 +24,12 @@ async function measure(): Promise<Result> {
   const leader = await cluster.leader(writer)
   const survivor = (leader + 1) % 3
   const lost = [leader, (leader + 2) % 3]
-  const { nodeId, directory } = cluster.nodes[survivor]!
+  const directory = cluster.directoryOf(survivor)
+  const { nodeId } = cluster.nodes[survivor]!.ready
   // Waits until the survivor has all rows.
   await writer.query('SELECT 1', [], { readFrom: nodeId })
   await writer.close()
-  await Promise.all([cluster.kill(survivor), ...lost.map((i) => cluster.wipe(i))])
+  await Promise.all([cluster.nodes[survivor]!.kill(), ...lost.map((i) => cluster.wipe(i))])
 
   const beganMs = performance.now()
   const seconds = (): number => (performance.now() - beganMs) / 1000

@@ -1,5 +1,5 @@
 import type { Client } from '@quorumlite/client'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import {
   fillDatabase,
   MIB,
@@ -19,7 +19,7 @@ export const rejoin: Suite = {
   name: 'rejoin',
   summary: 'data sent to a node that returns after 10 % of a large database has changed',
   async run(options) {
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await fillDatabase(client, options.databaseMib, options.progress)
     return await repeated(options, 'rejoin', (repeat) => measure(cluster, client, options, repeat))
@@ -27,16 +27,16 @@ export const rejoin: Suite = {
 }
 
 async function measure(
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   client: Client,
   { databaseMib, progress }: SuiteOptions,
   repeat: number,
 ): Promise<Result> {
   const leader = await cluster.leader(client)
   const follower = (leader + 1) % cluster.nodes.length
-  const { nodeId } = cluster.nodes[follower]!
+  const { nodeId } = cluster.nodes[follower]!.ready
   await untilCheckpointed(client)
-  await cluster.stop(follower)
+  await cluster.nodes[follower]!.stop()
   progress('changing pages')
   const rows = rowsOf(databaseMib)
   for (let i = 0; i < CHANGES * WRITES; i++) {
@@ -71,9 +71,9 @@ async function measure(
 async function sentTo(
   client: Client,
   leader: number,
-  cluster: BenchCluster,
+  cluster: ProcessCluster,
   nodeId: number,
 ): Promise<number> {
-  const { peers } = await client.status(cluster.nodes[leader]!.nodeId)
+  const { peers } = await client.status(cluster.nodes[leader]!.ready.nodeId)
   return peers.find((peer) => peer.nodeId === nodeId)?.sentBytes ?? 0
 }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { SteadyWriters } from '../load/steady-writers.ts'
 import { inTurns, type Result, type Suite } from '../suite.ts'
 
@@ -19,7 +19,7 @@ export const replace: Suite = {
 }
 
 async function measure(name: string, standbys: number | 'all'): Promise<Result> {
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   const admin = clusterOf(client)
   await admin.setPolicy({ standbys })
@@ -27,7 +27,7 @@ async function measure(name: string, standbys: number | 'all'): Promise<Result> 
   const writers = await SteadyWriters.start(client, CALLERS)
   const leader = await cluster.leader(client)
   const beganMs = performance.now()
-  await cluster.kill(leader)
+  await cluster.nodes[leader]!.kill()
   while ((await admin.status()).tolerates.nodes < 1) {
     if (performance.now() - beganMs > TIMEOUT_MS) throw new Error('the voter was not replaced')
     await pause(POLL_MS)

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import { SteadyWriters } from '../load/steady-writers.ts'
 import type { Result, Suite, SuiteOptions } from '../suite.ts'
 
@@ -27,17 +27,17 @@ async function measure(
   inTransactions: boolean,
   { progress, remark }: SuiteOptions,
 ): Promise<Result> {
-  await using cluster = await BenchCluster.start()
+  await using cluster = await ProcessCluster.start()
   await using client = await cluster.connect()
   const writers = await SteadyWriters.start(client, CALLERS, inTransactions)
   const ofLeaders: number[] = []
   const all: number[] = []
   for (let round = 0; round < ROUNDS; round++) {
-    for (const [i, { nodeId }] of cluster.nodes.entries()) {
+    for (const [i, { nodeId }] of cluster.nodes.map(({ ready }) => ready).entries()) {
       await pause(SETTLE_MS)
       const leads = (await cluster.leader(client)) === i
       writers.takePauseMs()
-      await cluster.stop(i)
+      await cluster.nodes[i]!.stop()
       await cluster.startNode(i)
       // This also connects to the node. Without that, a handshake is part of the pause when it becomes the leader.
       await client.query('SELECT 1', [], { readFrom: nodeId })

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { clusterOf } from '@quorumlite/cluster'
 import type { NodeStatus } from '@quorumlite/wire'
 import { addSecret, retireSecret } from 'quorumlite'
-import { BenchCluster } from '../cluster/cluster.ts'
+import { ProcessCluster } from '../cluster/process-cluster.ts'
 import type { Result, Suite } from '../suite.ts'
 
 const ROUNDS = 6
@@ -14,7 +14,7 @@ export const rotation: Suite = {
   summary: 'failed calls and pauses of 64 writers while the secret and the node keys rotate',
   async run({ progress, selects }) {
     if (!selects('rotation.secret') && !selects('rotation.key')) return []
-    await using cluster = await BenchCluster.start()
+    await using cluster = await ProcessCluster.start()
     await using client = await cluster.connect()
     await client.execute('CREATE TABLE kv(k INTEGER PRIMARY KEY, v)')
 
@@ -33,8 +33,8 @@ export const rotation: Suite = {
     }
     const rotateKey = async (round: number): Promise<void> => {
       const leader = await cluster.leader(client)
-      await cluster.stop(leader)
-      await cluster.startNode(leader, ['--key-generation', String(round + 2)])
+      await cluster.nodes[leader]!.stop()
+      await cluster.startNode(leader, { args: ['--key-generation', String(round + 2)] })
       await untilAll(({ members, peerId }) => members.some((member) => member.peerId === peerId))
     }
 

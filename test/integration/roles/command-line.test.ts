@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
-import { ProcessCluster } from '../../support/process-cluster.ts'
+import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
 
 const MAIN = fileURLToPath(
   new URL('../../../packages/quorumlite/dist/cli/main.js', import.meta.url),

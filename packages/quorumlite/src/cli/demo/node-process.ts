@@ -18,9 +18,13 @@ export interface NodeProcessOptions {
   readonly wrapper?: readonly string[]
   /** The file of the command line. Default: that of this build. */
   readonly main?: string
+  /** Options of Node.js. */
+  readonly execArgv?: readonly string[]
+  /** Gets the log of the node, and what V8 prints with flags such as --trace-gc. */
+  readonly onOutput?: (line: string) => void
 }
 
-const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
+export const MAIN: string = fileURLToPath(new URL('../main.js', import.meta.url))
 const START_TIMEOUT_MS = 60_000
 const ERROR_LINES_KEPT = 20
 
@@ -44,19 +48,33 @@ export class NodeProcess {
    */
   static async start(
     args: readonly string[],
-    { detached = false, wrapper = [], main = MAIN }: NodeProcessOptions = {},
+    {
+      detached = false,
+      wrapper = [],
+      main = MAIN,
+      execArgv = [],
+      onOutput,
+    }: NodeProcessOptions = {},
   ): Promise<NodeProcess> {
-    const [command = '', ...rest] = [...wrapper, process.execPath, main, 'start', ...args]
-    const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'pipe'], detached })
+    const [command = '', ...rest] = [...wrapper, process.execPath, ...execArgv, main]
+    const child = spawn(command, [...rest, 'start', ...args], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached,
+    })
     const exited = new Promise<number | null>((resolve) => child.once('exit', resolve))
     if (!detached) endWithParent(child)
     const errors: string[] = []
     createInterface({ input: child.stderr }).on('line', (line) => {
+      onOutput?.(line)
       errors.push(line)
       if (errors.length > ERROR_LINES_KEPT) errors.shift()
     })
     const timer = setTimeout(() => child.kill('SIGKILL'), START_TIMEOUT_MS)
-    const ready = await Promise.race([firstLine(child), exited])
+    const started = new Promise<string>((resolve) => {
+      const lines = createInterface({ input: child.stdout })
+      lines.on('line', (line) => (line.startsWith('{') ? resolve(line) : onOutput?.(line)))
+    })
+    const ready = await Promise.race([started, exited])
     clearTimeout(timer)
     if (typeof ready === 'string') {
       return new NodeProcess(child, JSON.parse(ready) as ReadyLine, exited)
@@ -95,13 +113,6 @@ export class NodeProcess {
 /** Kills the node if this process ends without stopping it, for example after an error. */
 function endWithParent(child: ChildProcess): void {
   const reap = (): void => void child.kill('SIGKILL')
-  process.once('exit', reap)
+  process.prependOnceListener('exit', reap)
   child.once('exit', () => process.off('exit', reap))
-}
-
-function firstLine(child: ChildProcess): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    if (!child.stdout) return resolve(undefined)
-    createInterface({ input: child.stdout }).once('line', resolve)
-  })
 }

@@ -1,29 +1,34 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { connect, type Client, type ConnectOptions } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSecretFile } from '@quorumlite/transport'
 import { freeAddresses } from 'quorumlite'
 import {
+  MAIN,
   NodeProcess,
   type NodeProcessOptions,
-} from '../../packages/quorumlite/dist/cli/demo/node-process.js'
+} from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
+import { makeDirectory, removeDirectory } from '../leftovers.ts'
 
-interface StartOptions extends NodeProcessOptions {
+export interface StartOptions extends NodeProcessOptions {
   /** Further options of `quorumlite start`. */
   readonly args?: readonly string[]
 }
 
 const POLL_MS = 50
 const TIMEOUT_MS = 60_000
+/** QUORUMLITE_BENCH_NODE_FLAGS='--cpu-prof --cpu-prof-dir=profiles' profiles the nodes. */
+const NODE_FLAGS = (process.env['QUORUMLITE_BENCH_NODE_FLAGS'] ?? '').split(' ').filter(Boolean)
 
 /**
  * Real node processes on loopback, each with its own directory, as `quorumlite start` creates them.
+ * For benchmarks and tests.
  */
 export class ProcessCluster implements AsyncDisposable {
-  readonly directory: string = mkdtempSync(join(tmpdir(), 'quorumlite-test-'))
+  readonly directory: string = makeDirectory('cluster')
   readonly nodes: NodeProcess[] = []
   /** For the next starts of node `i` that have no options of their own. */
   readonly startOptions: StartOptions[] = []
@@ -49,7 +54,8 @@ export class ProcessCluster implements AsyncDisposable {
   ): Promise<ProcessCluster> {
     const cluster = await ProcessCluster.prepare(size)
     try {
-      await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i, options(i))))
+      cluster.startOptions.push(...cluster.peers.map((_, i) => options(i)))
+      await Promise.all(cluster.peers.map((_, i) => cluster.startNode(i)))
       const client = await cluster.connect()
       await client.waitForLeader()
       await client.close()
@@ -68,20 +74,44 @@ export class ProcessCluster implements AsyncDisposable {
     return this.nodes.flatMap(({ ready }) => [...ready.addresses])
   }
 
+  directoryOf(i: number): string {
+    return join(this.directory, `node-${i}`)
+  }
+
   /** The arguments of `quorumlite start` for node `i`. */
   argumentsOf(i: number): string[] {
-    const own = ['--data', join(this.directory, `node-${i}`), '--name', `node-${i}`]
+    const own = ['--data', this.directoryOf(i), '--name', `node-${i}`]
     const shared = ['--peers', this.peers.join(), '--secret', this.secretFile]
-    return [...own, '--listen', this.peers[i]!, ...shared]
+    return [...own, '--listen', this.peers[i] ?? '127.0.0.1:0', ...shared]
   }
 
   async startNode(
     i: number,
     options: StartOptions = this.startOptions[i] ?? {},
   ): Promise<NodeProcess> {
-    const node = await NodeProcess.start([...this.argumentsOf(i), ...(options.args ?? [])], options)
+    const node = await NodeProcess.start([...this.argumentsOf(i), ...(options.args ?? [])], {
+      ...options,
+      execArgv: [...NODE_FLAGS, ...(options.execArgv ?? [])],
+      // Nodes are killed and overloaded on purpose, so only errors are news.
+      onOutput: (line) => {
+        if (!/^\S+ (INFO|WARN) /.test(line)) console.error(line)
+      },
+    })
     this.nodes[i] = node
     return node
+  }
+
+  /** Kills the node, and deletes its directory. */
+  async wipe(i: number): Promise<void> {
+    await this.nodes[i]!.kill()
+    removeDirectory(this.directoryOf(i))
+  }
+
+  /** Removes the last node from the cluster, and deletes its directory. */
+  async removeLast(client: Client): Promise<void> {
+    await clusterOf(client).removeNode(this.nodes.at(-1)!.ready.nodeId)
+    await this.wipe(this.nodes.length - 1)
+    this.nodes.pop()
   }
 
   async connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
@@ -105,7 +135,11 @@ export class ProcessCluster implements AsyncDisposable {
   /**
    * Returns the checksum of a database on every node, when all nodes have the same applied index.
    */
-  async checksums(client: Client, database = 'main', timeoutMs = TIMEOUT_MS): Promise<string[]> {
+  async checksums(
+    client: Client,
+    database = 'main',
+    timeoutMs: number = TIMEOUT_MS,
+  ): Promise<string[]> {
     let found: string[] = []
     await this.until(
       async () => {
@@ -125,7 +159,7 @@ export class ProcessCluster implements AsyncDisposable {
   async until(
     condition: () => Promise<boolean>,
     what: string,
-    timeoutMs = TIMEOUT_MS,
+    timeoutMs: number = TIMEOUT_MS,
   ): Promise<void> {
     const deadline = Date.now() + timeoutMs
     while (!(await condition())) {
@@ -136,7 +170,15 @@ export class ProcessCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.close()))
-    await Promise.all(this.nodes.filter(({ running }) => running).map((node) => node.kill()))
-    rmSync(this.directory, { recursive: true, force: true })
+    for (const node of this.nodes.filter(({ running }) => running)) {
+      // A killed process writes no profile.
+      await (NODE_FLAGS.length > 0 ? node.stop() : node.kill())
+    }
+    removeDirectory(this.directory)
   }
+}
+
+/** Runs the command line, and returns its standard output. */
+export async function runCommand(...args: string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [MAIN, ...args])).stdout
 }
