@@ -50,10 +50,12 @@ const FAULT_COUNTERS: readonly string[] = [
   'repeat frames',
   'repeat requests',
   'reset connections',
+  'restart after a split record',
   'ring',
   'session closed during a write',
   'slow disk',
   'split',
+  'split record',
   'transfer',
   'wipe',
 ]
@@ -97,9 +99,7 @@ const ALL_COUNTERS: readonly string[] = [
 /** Met by few seeds, since several events have to coincide. All others are met by at least a tenth of the seeds. */
 export const RARE_COUNTERS: readonly string[] = [
   'crash at conflict',
-  'lagging voter met an incomplete commit',
   'snapshot into a longer log',
-  'snapshot of an older checkpoint',
   'snapshot refused',
   'snapshot resumed',
 ]

@@ -38,6 +38,7 @@ export const FAULTS = [
   'ring',
   'slow disk',
   'split',
+  'split record',
   'lagging voter',
   'transfer',
   'isolate leader',
@@ -120,10 +121,20 @@ export function drawPlan(random: SeededRandom): FullPlan {
   return {
     nodes: random.pick([1, 3, 3, 3, 3, 5]),
     durationMs: 38_000,
-    scenarios: random.some(
-      ['write burst', 'frozen machine', 're-elect leader', 'lagging voter', 'isolate leader'],
-      0.45,
-    ),
+    scenarios: [
+      ...random.some(
+        [
+          'write burst',
+          'frozen machine',
+          're-elect leader',
+          'isolate leader',
+          'split record',
+        ] as const,
+        0.45,
+      ),
+      // Only a third of the seeds have the voters and limits that it needs.
+      'lagging voter',
+    ],
     faultMs: random.pick([500, 1_000, 2_500]),
     faults: chosen.flatMap((each) => Array.from({ length: WEIGHTS[each] ?? 1 }, () => each)),
     rates: Array.from({ length: 12 }, () => random.between(1 - drift, 1 + drift)),

@@ -19,6 +19,4 @@ export const RARE: ReadonlySet<string> = new Set([
   'a session read does not wait for its position',
   'ids of dropped databases are reused',
   'only one of several coalesced writes is recorded',
-  'a log record is not shortened by a conflict inside it',
-  'no snapshot is sent while a fragmented commit is incomplete',
 ])

@@ -11,8 +11,7 @@ import { MutantWorkspace, type Verdict } from './workspace.ts'
 export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...FULL_MUTANTS, ...FORMATION_MUTANTS]
 
 /** Number of seeds for each bug, unless the time limit ends earlier. */
-const NIGHTLY_SEEDS = { core: 10_000, full: 1_500, formation: 1_500 }
-const SCORE_MIN = 0.95
+const SEEDS_MAX = { core: 100_000, full: 1_500, formation: 1_500 }
 
 export interface MutantOptions {
   readonly first: number
@@ -38,7 +37,7 @@ export async function runMutants(options: MutantOptions): Promise<number> {
   using workspace = new MutantWorkspace(process.cwd())
   const verdicts: Verdict[] = []
   for (const [, mutant] of chosen) {
-    const trial = { seeds: NIGHTLY_SEEDS[mutant.layer], first, jobs, limitMs }
+    const trial = { seeds: SEEDS_MAX[mutant.layer], first, jobs, limitMs }
     const verdict = await workspace.try(mutant, trial)
     verdicts.push(verdict)
     const { outcome, reason } = verdict
@@ -49,6 +48,5 @@ export async function runMutants(options: MutantOptions): Promise<number> {
   const survivors = verdicts.filter(({ outcome }) => outcome !== 'killed')
   console.log(`${killed} of ${verdicts.length} planted bugs found`)
   for (const { mutant, outcome } of survivors) console.log(`  ${outcome}: ${mutant.name}`)
-  // In a small sample, one bug may survive.
-  return survivors.length <= Math.max(1, verdicts.length * (1 - SCORE_MIN)) ? 0 : 1
+  return verdicts.length > 0 && survivors.length === 0 ? 0 : 1
 }

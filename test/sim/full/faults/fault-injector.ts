@@ -14,6 +14,7 @@ import { reelectLeader } from './leader-reelection.ts'
 import type { MessageReplay } from './message-replay.ts'
 import type { ClientLoad, Scenario } from './scenario.ts'
 import { closeSessionDuringWrite } from './session-close.ts'
+import { splitRecord } from './split-record.ts'
 
 const MACHINES_MAX = 8
 const VOTERS_MIN = 3
@@ -29,6 +30,7 @@ const SCENARIOS = {
   're-elect leader': { scenario: reelectLeader, done: 'leader re-elected' },
   'lagging voter': { scenario: laggingVoter, done: 'lagging voter met an incomplete commit' },
   'isolate leader': { scenario: isolateLeader, done: 'isolated leader returned' },
+  'split record': { scenario: splitRecord, done: 'restart after a split record' },
 } as const satisfies Partial<Record<Fault, { scenario: Scenario; done: string }>>
 export type ScenarioName = keyof typeof SCENARIOS
 
@@ -111,6 +113,7 @@ export class FaultInjector {
       case 're-elect leader':
       case 'lagging voter':
       case 'isolate leader':
+      case 'split record':
         return void this.startScenario(fault)
       case 'crash at event':
         return this.#run(fault, () => this.#crashAfter.add(random.pick(RAFT_EVENTS)))

@@ -1,29 +1,45 @@
-// A fragmented commit is incomplete, and the leader needs a voter that lags behind the start of its log. The voter needs a snapshot
-// first, and the commit cannot complete without the voter.
+// A fragmented commit is incomplete, and the leader needs a voter that lags behind the start of its
+// log. The voter needs a snapshot first, and the commit cannot complete without the voter.
 
-import { disconnect, findLeadership, POLL_MS, reconnect, type Scenario } from './scenario.ts'
+import { disconnect, findLeadership, reconnect, type Scenario, waitFor } from './scenario.ts'
 
-/** How long the voter is disconnected before the leader trims its log. */
-const DISCONNECTED_MS = { min: 2_000, max: 5_000 }
-const POLLS_MAX = 2_500
-const POLLS_PER_WRITE = 100
+/** With a longer log behind the checkpoint, the scenario would need too many writes. */
+const TRAILING_MAX = 16
+const WRITES_MAX = 100
+const WRITE_MS = 20
+const BULK_WRITES_MAX = 4
+const BULK_WRITE_MS = 100
 
-export const laggingVoter: Scenario = ({ machines, random, load, isOver, onDone }) => {
-  const { cluster, clock } = machines
+export const laggingVoter: Scenario = (context) => {
+  const { machines, random, load, isOver, onDone } = context
+  const { cluster } = machines
   const leadership = findLeadership(machines)
   if (leadership?.voterCount !== 3 || leadership.others.length !== 2) return false
   const { leader, others, isLeading } = leadership
   const { replica } = cluster.node(leader).server
+  const { trailingEntries } = replica.limits
+  if (trailingEntries > TRAILING_MAX) return false
   const lagging = random.pick(others)
   const peers = cluster.machines.map(({ peerId }) => peerId)
-  disconnect(machines, peers, [peers[lagging]!])
-  let polls = 0
-  const poll = (): void => {
-    if (isOver() || ++polls > POLLS_MAX || !isLeading()) return
-    if (replica.state.isAtCommitBoundary) {
-      if (polls % POLLS_PER_WRITE === 0) load.bulk()
-      return void clock.setTimer(POLL_MS, poll)
+  const isOn = (): boolean => !isOver() && isLeading()
+
+  const trimLog = async (): Promise<void> => {
+    const targetIndex = replica.raft.lastIndex + trailingEntries + 1
+    const isLongEnough = (): boolean => replica.state.appliedIndex > targetIndex
+    for (let i = 0; i < WRITES_MAX && isOn() && !isLongEnough(); i++) {
+      load.burst(1)
+      await waitFor(context, isLongEnough, WRITE_MS)
     }
+    if (isOn()) await replica.checkpoint()
+  }
+
+  const interruptCommit = async (): Promise<void> => {
+    const isIncomplete = (): boolean => !replica.state.isAtCommitBoundary
+    for (let i = 0; i < BULK_WRITES_MAX && isOn() && !isIncomplete(); i++) {
+      load.bulk()
+      await waitFor(context, isIncomplete, BULK_WRITE_MS)
+    }
+    if (!isOn() || !isIncomplete()) return
     for (const other of others)
       if (other !== lagging && machines.isRunning(other)) machines.crash(other)
     // Messages still held by the network would make the snapshot unnecessary.
@@ -31,9 +47,8 @@ export const laggingVoter: Scenario = ({ machines, random, load, isOver, onDone 
     reconnect(machines, peers, [peers[lagging]!])
     onDone()
   }
-  clock.setTimer(random.between(DISCONNECTED_MS.min, DISCONNECTED_MS.max), () => {
-    if (isOver() || !isLeading()) return
-    void replica.checkpoint().then(poll)
-  })
+
+  disconnect(machines, peers, [peers[lagging]!])
+  void trimLog().then(interruptCommit)
   return true
 }

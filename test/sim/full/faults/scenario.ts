@@ -31,6 +31,24 @@ export type Scenario = (context: ScenarioContext) => boolean
 /** Interval at which scenarios check the cluster. */
 export const POLL_MS = 2
 
+const POLLS_PER_WAIT = 250
+/** Less than a round trip between nodes. */
+const POLL_MS_MIN = 0.4
+
+/** Resolves with false if the time or the scenario is over before the condition holds. */
+export async function waitFor(
+  { machines: { clock }, isOver }: ScenarioContext,
+  condition: () => boolean,
+  limitMs: number,
+): Promise<boolean> {
+  const pollMs = Math.max(POLL_MS_MIN, limitMs / POLLS_PER_WAIT)
+  for (let leftMs = limitMs; leftMs > 0 && !isOver(); leftMs -= pollMs) {
+    if (condition()) return true
+    await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve))
+  }
+  return false
+}
+
 /** Blocks all traffic between the peers of `left` and those of `right`. */
 export function disconnect(
   machines: Machines,
