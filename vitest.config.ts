@@ -1,4 +1,8 @@
+import { randomInt } from 'node:crypto'
 import { defaultExclude, defineConfig } from 'vitest/config'
+import { RunReporter } from './test/support/run-reporter.ts'
+
+process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
 
 // Tests import the packages' sources through the '@quorumlite/source' export condition, so they never see a stale
 // build. Process tests start the built files: `npm test` builds first.
@@ -11,6 +15,8 @@ export default defineConfig({
     exclude: defaultExclude.concat(
       process.env['QUORUMLITE_PREVIOUS_BUILD'] ? [] : ['test/upgrades/mixed-cluster.test.ts'],
     ),
+    setupFiles: ['test/support/setup.ts'],
+    reporters: ['minimal', new RunReporter()],
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine of two cores can be ten times as slow as an idle one.

@@ -3,9 +3,8 @@ import { expect, test } from 'vitest'
 import { crashAtStep } from '../support/crash-at-step.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
+import { SEED } from '../support/seed.ts'
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
-const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/checkpoint.test.ts`
 /** Small limits, so that checkpoints and snapshots happen often. */
 const LIMITS = {
   checkpointLogBytes: 8 << 10,
@@ -54,7 +53,7 @@ test('a node that lags behind the log gets a snapshot and serves reads', async (
   expect(cluster.failures).toEqual([])
 })
 
-test(`crashes at any step of a checkpoint lose nothing (${replay})`, async () => {
+test('crashes at any step of a checkpoint lose nothing', async () => {
   const random = createSeededRandom(SEED)
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 60_000 })

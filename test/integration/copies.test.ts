@@ -5,10 +5,9 @@ import { CopyLoad } from '../support/copy-load.ts'
 import { crashAtStep } from '../support/crash-at-step.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
+import { SEED } from '../support/seed.ts'
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const ROUNDS = Number(process.env['QUORUMLITE_COPY_ROUNDS'] ?? 25)
-const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/copies.test.ts`
 /** Small limits, so that checkpoints and snapshots happen often. */
 const LIMITS = {
   checkpointLogBytes: 8 << 10,
@@ -124,7 +123,7 @@ test('after a restart, a copy still shares its pages with its source', async () 
   expect(cluster.failures).toEqual([])
 })
 
-test(`copies are unchanged after crashes at any time (${replay})`, async () => {
+test('copies are unchanged after crashes at any time', async () => {
   const random = createSeededRandom(SEED)
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 60_000 })

@@ -2,18 +2,17 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import { test } from 'vitest'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
 import { InsertLoad } from '../support/insert-load.ts'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
+import { SEED } from '../support/seed.ts'
 
 // QUORUMLITE_CRASH_ROUNDS=100 runs longer. A seed repeats the choice of nodes, not the timing.
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
 const LEADER_KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 8)
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
-const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/crash.test.ts`
 /** For each round. Starting three nodes takes long on a busy machine. */
 const ROUND_TIMEOUT_MS = 60_000
 
 test(
-  `${ROUNDS} rounds of SIGKILL to one, two or all three nodes lose and duplicate nothing (${replay})`,
+  `${ROUNDS} rounds of SIGKILL to one, two or all three nodes lose and duplicate nothing`,
   async () => {
     const random = createSeededRandom(SEED)
     await using cluster = await ProcessCluster.start()

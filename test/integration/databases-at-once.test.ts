@@ -3,12 +3,11 @@ import { createSeededRandom, randomInteger, type SeededRandom } from '@quorumlit
 import { QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
+import { SEED } from '../support/seed.ts'
 
 // Many clients create, copy, import, drop, write, export and read databases with the same few names
 // at the same time.
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
-const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/databases-at-once.test.ts`
 const LIMITS = { checkpointLogBytes: 16 << 10, trailingEntries: 8, checkpointPagesPerBatch: 2 }
 const NAMES = ['a', 'b', 'c', 'd']
 const ACTORS = 8
@@ -108,7 +107,7 @@ async function exported(database: Pick<Client, 'export'>): Promise<Uint8Array> {
   return Buffer.concat(chunks)
 }
 
-test(`concurrent operations on databases with the same names stay consistent (${replay})`, async () => {
+test('concurrent operations on databases with the same names stay consistent', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits: LIMITS } })
   const client = await cluster.connect({ timeoutMs: 60_000 })
   await cluster.run(client.batch(['create table t (v)', 'insert into t values (1)']))

@@ -1,8 +1,8 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
+import { SEED } from '../support/seed.ts'
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const MIB = 1024 * 1024
 const LIMITS = { diskReserveBytes: 64 * MIB, diskCheckMs: 1_000 }
 
@@ -34,7 +34,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
   )
 }
 
-describe(`little disk space (QUORUMLITE_SEED=${SEED})`, () => {
+describe('little disk space', () => {
   test('on every node: writes are refused, reads are served, and writes resume when there is space', async () => {
     const cluster = await start()
     const client = await cluster.connect({ timeoutMs: 10_000 })

@@ -6,9 +6,8 @@ import { crashAtStep } from '../support/crash-at-step.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { flipOnDisk } from '../support/page-damage.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
+import { SEED } from '../support/seed.ts'
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
-const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/eviction.test.ts`
 const EVICT_IDLE_MS = 1_000
 
 function evicted(cluster: InlineCluster, i: number): string[] {
@@ -174,7 +173,7 @@ test.each([
   expect(cluster.failures).toEqual([])
 })
 
-test(`databases are evicted and loaded under load, with crashes (${replay})`, async () => {
+test('databases are evicted and loaded under load, with crashes', async () => {
   const random = createSeededRandom(SEED)
   const limits = {
     // Small limits, so that checkpoints, evictions and snapshots happen often.

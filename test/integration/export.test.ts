@@ -83,9 +83,9 @@ function inStockSqlite(file: Uint8Array, sql: string): string {
   return execFileSync('sqlite3', ['-readonly', path, script], { encoding: 'utf8' })
 }
 
-const stock = test.skipIf(spawnSync('sqlite3', ['--version']).status !== 0)
+const hasShell = spawnSync('sqlite3', ['--version']).status === 0
 
-stock.each(['leader', 'follower'])(
+test.runIf(hasShell).each(['leader', 'follower'])(
   'a %s exports a file that passes the integrity check of another SQLite',
   async (role) => {
     const leader = await cluster.awaitLeader()
@@ -104,21 +104,24 @@ stock.each(['leader', 'follower'])(
   },
 )
 
-stock('an export has the state at its start, and does not block writers', async () => {
-  let writes = 0
-  const write = async (): Promise<void> => {
-    await client.execute('insert into note (text) values (?)', [`late ${++writes}`])
-    await client.execute('delete from note where id = ?', [writes])
-  }
-  const [before] = await run(client.query('select count(*) as n from note'))
-  const file = await run(exported({ window: 1 }, write))
-  expect(writes).toBeGreaterThan(10)
-  expect(inStockSqlite(file, "select count(*) from note where text not like 'late%'")).toBe(
-    `ok\n${Number(before!['n'])}\n`,
-  )
-  expect(counter.inFlightMax).toBeLessThanOrEqual(8)
-  expect(totalPins()).toBe(0)
-})
+test.runIf(hasShell)(
+  'an export has the state at its start, and does not block writers',
+  async () => {
+    let writes = 0
+    const write = async (): Promise<void> => {
+      await client.execute('insert into note (text) values (?)', [`late ${++writes}`])
+      await client.execute('delete from note where id = ?', [writes])
+    }
+    const [before] = await run(client.query('select count(*) as n from note'))
+    const file = await run(exported({ window: 1 }, write))
+    expect(writes).toBeGreaterThan(10)
+    expect(inStockSqlite(file, "select count(*) from note where text not like 'late%'")).toBe(
+      `ok\n${Number(before!['n'])}\n`,
+    )
+    expect(counter.inFlightMax).toBeLessThanOrEqual(8)
+    expect(totalPins()).toBe(0)
+  },
+)
 
 test('an exported file can be imported as the same database', async () => {
   const file = await run(exported())

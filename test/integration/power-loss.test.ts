@@ -2,12 +2,11 @@ import { createSeededRandom, randomBetween, randomInteger } from '@quorumlite/ru
 import { expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
+import { SEED } from '../support/seed.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_POWER_ROUNDS'] ?? 10)
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
-const replay = `QUORUMLITE_SEED=${SEED} npx vitest run test/integration/power-loss.test.ts`
 
-test(`${ROUNDS} power failures of all nodes at once lose no acknowledged write (${replay})`, async () => {
+test(`${ROUNDS} power failures of all nodes at once lose no acknowledged write`, async () => {
   const random = createSeededRandom(SEED)
   const cluster = await InlineCluster.start({ seed: SEED })
   const client = await cluster.connect({ timeoutMs: 60_000 })

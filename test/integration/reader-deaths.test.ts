@@ -2,11 +2,11 @@ import { Worker } from 'node:worker_threads'
 import { createEngine, createMemory, type Connection, type PageStore } from '@quorumlite/sqlite'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
+import { SEED } from '../support/seed.ts'
 
 const ROWS = 3_000
 const READERS = 2
 const DEATHS = 8
-const SEED = 20261121
 
 const engine = await createEngine({ memory: createMemory({ shared: true }) })
 const random = createSeededRandom(SEED)
@@ -95,7 +95,7 @@ function write(store: PageStore, transfers: number): void {
   writer[Symbol.dispose]()
 }
 
-test(`readers see complete versions during writes, and may be terminated at any time (seed ${SEED})`, async () => {
+test(`readers see complete versions during writes, and may be terminated at any time`, async () => {
   const store = openAccounts()
   const readers = Array.from({ length: READERS }, () => new Reader(store))
   await Promise.all(readers.map((reader) => reader.hasRead()))

@@ -31,7 +31,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster.run(client.close())
   await cluster.close()
-  console.log(`sqllogictest: ${records} records, ${answers} answers compared`)
 })
 
 /** Each record expects a wrong result. The names are the line numbers. */

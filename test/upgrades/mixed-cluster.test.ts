@@ -14,10 +14,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
 import { InsertLoad } from '../support/insert-load.ts'
-import { ProcessCluster } from '../support/process-cluster.ts'
+import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
+import { SEED } from '../support/seed.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const ROUND_TIMEOUT_MS = 60_000
 
 const PREVIOUS = join(process.env['QUORUMLITE_PREVIOUS_BUILD']!, 'packages')
@@ -40,7 +40,7 @@ beforeEach(async () => {
 afterEach(() => cluster[Symbol.asyncDispose]())
 
 test(
-  `${ROUNDS} rounds of SIGKILL under leaders of both releases lose and duplicate nothing (QUORUMLITE_SEED=${SEED})`,
+  `${ROUNDS} rounds of SIGKILL under leaders of both releases lose and duplicate nothing`,
   async () => {
     const random = createSeededRandom(SEED)
     await found(OLD, NEW, NEW)

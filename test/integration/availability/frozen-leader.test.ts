@@ -3,12 +3,9 @@ import { createSeededRandom, randomBetween } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { MachineClock } from '../../sim/full/cluster/machine-clock.ts'
 import { InlineCluster, type InlineClusterOptions } from '../../support/inline-cluster.ts'
+import { seeds } from '../../support/seed.ts'
 
-const FIRST_SEED = Number(process.env['QUORUMLITE_SEED'] ?? 1)
-const SEEDS = Array.from(
-  { length: Number(process.env['QUORUMLITE_STALL_SEEDS'] ?? 4) },
-  (_, i) => FIRST_SEED + i,
-)
+const SEEDS = seeds(Number(process.env['QUORUMLITE_STALL_SEEDS'] ?? 4))
 const STALL_MS_MAX = 500
 const RUN_MS = 40_000
 const INSERT = 'insert into t values (1)'

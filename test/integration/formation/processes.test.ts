@@ -8,16 +8,16 @@ import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { freeAddresses } from 'quorumlite'
 import { expect, test } from 'vitest'
 import { ROOT } from '../../architecture/sources.ts'
-import { ProcessCluster } from '../../support/process-cluster.ts'
+import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { SEED } from '../../support/seed.ts'
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1_000_000)
 const FORMATION_ROUNDS = Number(process.env['QUORUMLITE_FORMATION_ROUNDS'] ?? 1)
 const MOVE_ROUNDS = Number(process.env['QUORUMLITE_MOVE_ROUNDS'] ?? 2)
 const ROUND_TIMEOUT_MS = 120_000
 const CLI = join(ROOT, 'packages/quorumlite/dist/cli/main.js')
 
 test(
-  `three processes form one cluster, with random delays and a kill (QUORUMLITE_SEED=${SEED})`,
+  'three processes form one cluster, with random delays and a kill',
   { timeout: FORMATION_ROUNDS * ROUND_TIMEOUT_MS },
   async () => {
     const random = createSeededRandom(SEED)

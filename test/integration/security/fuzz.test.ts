@@ -15,8 +15,8 @@ import {
   drawSnapshotStream,
   drawUndecodableAppend,
 } from './fuzz/raft-and-snapshot-frames.ts'
+import { SEED } from '../../support/seed.ts'
 
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 1)
 const MESSAGES = Number(process.env['QUORUMLITE_FUZZ_MESSAGES'] ?? 4_000)
 const ROUND_MESSAGES = 40
 const MACHINES = [0, 1, 2]
@@ -30,7 +30,7 @@ test.each([
   { what: 'snapshot streams', share: 0.02, sendRound: sendSnapshotStreams },
   { what: 'client requests', share: 0.3, sendRound: sendClientRequests },
   { what: 'requests with a token', share: 0.1, sendRound: sendTokenRequests },
-])(`invalid $what change nothing, seed ${SEED}`, async ({ share, sendRound }) => {
+])('invalid $what change nothing', async ({ share, sendRound }) => {
   const cluster = await InlineCluster.start({ seed: SEED })
   const client = await cluster.connect({ timeoutMs: 2_000 })
   await cluster.run(client.createDatabase(SCRATCH))

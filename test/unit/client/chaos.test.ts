@@ -1,5 +1,5 @@
 // Random writes and transactions, with random faults: lost, delayed and duplicated messages, and wrong redirects. The outcome that the client
-// reports for each write must match the log. A failure prints its seed: QUORUMLITE_SEED=<seed> runs only that one.
+// reports for each write must match the log.
 
 import { type Client, OutcomeUnknownError, WriteError } from '@quorumlite/client'
 import { randomInteger, type SeededRandom, createSeededRandom } from '@quorumlite/runtime'
@@ -7,9 +7,7 @@ import { QuorumliteError, type ClientRequest } from '@quorumlite/wire'
 import { describe, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
 import { type FakeNode, type FakeStream, textsOf } from './support/fake-node.ts'
-
-const SEED = process.env['QUORUMLITE_SEED']
-const SEEDS = SEED === undefined ? Array.from({ length: 12 }, (_, i) => `${i}`) : [SEED]
+import { seeds } from '../../support/seed.ts'
 
 type Verdict = 'executed' | 'not-executed' | { readonly ask: OutcomeUnknownError }
 
@@ -19,7 +17,7 @@ interface Operation {
 }
 
 describe('the reported outcome of each write matches the log', () => {
-  it.each(SEEDS)('with seed %s', async (seed) => {
+  it.each(seeds(12))('with seed %s', async (seed) => {
     const random = createSeededRandom(`chaos ${seed}`)
     const cluster = await FakeCluster.start()
     const clients = [await cluster.connect(), await cluster.connect({ outcomeGraceMs: 200 })]

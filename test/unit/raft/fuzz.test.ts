@@ -1,5 +1,5 @@
 // Sends malformed and well-formed random messages to a node in any state and with any options. No message may cause an
-// exception or decrease the term or the commit index. A failure prints the seed and the path of fast-check.
+// exception or decrease the term or the commit index.
 
 import {
   type ConfChange,
@@ -260,13 +260,6 @@ test('no message causes an exception or decreases the term or commit index', () 
         }
       },
     ),
-    { numRuns: 3000, ...replayed() },
+    { numRuns: 3000 },
   )
 })
-
-/** `RAFT_FUZZ_SEED` and `RAFT_FUZZ_PATH` repeat a failed run. The failure prints both values. */
-function replayed(): { seed?: number; path?: string } {
-  const seed = process.env['RAFT_FUZZ_SEED']
-  const path = process.env['RAFT_FUZZ_PATH']
-  return { ...(seed && { seed: Number(seed) }), ...(path && { path }) }
-}

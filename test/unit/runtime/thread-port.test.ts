@@ -12,6 +12,7 @@ import {
 import type { SqlCommand, SqlReport } from '../../../packages/sql/src/protocol/messages.ts'
 import { createThreadPort, type PortCodecs } from '../../../packages/runtime/src/thread-port.ts'
 import { SeededRandom } from '../../sim/random.ts'
+import { SEED } from '../../support/seed.ts'
 
 const ports: Port<never, never>[] = []
 afterEach(() => ports.splice(0).forEach((port) => port.close()))
@@ -136,14 +137,13 @@ describe('a port between threads', () => {
   })
 
   test('delivers batches in which some, all or no messages are packed', async () => {
-    const seed = Date.now() % 1_000_000
-    const random = new SeededRandom(seed)
+    const random = new SeededRandom(SEED)
     for (let round = 0; round < 50; round++) {
       const [replica, sql] = open()
       const posted = Array.from({ length: 1 + random.below(20) }, () => random.pick(COMMANDS))
       for (const command of posted) replica.post(command)
       const brought = await nextBatch(sql)
-      expect(isDeepStrictEqual(brought, posted), `seed ${seed}, round ${round}`).toBe(true)
+      expect(isDeepStrictEqual(brought, posted), `round ${round}`).toBe(true)
     }
   })
 

@@ -49,9 +49,9 @@ function inStockSqlite(file: Uint8Array, sql: string): string {
   return execFileSync('sqlite3', ['-readonly', path, script], { encoding: 'utf8' })
 }
 
-const stock = test.skipIf(spawnSync('sqlite3', ['--version']).status !== 0)
+const hasShell = spawnSync('sqlite3', ['--version']).status === 0
 
-stock('an export is a file that stock SQLite finds intact', async () => {
+test.runIf(hasShell)('an export is a file that stock SQLite finds intact', async () => {
   await fill(2_000)
   const requestId = startExport(64)
   await worker.runPending()
@@ -59,7 +59,7 @@ stock('an export is a file that stock SQLite finds intact', async () => {
   expect(answer).toBe('ok\n2000|2000\n')
 })
 
-stock(
+test.runIf(hasShell)(
   'an export has the state at its start, whatever is committed or dropped meanwhile',
   async () => {
     await fill(2_000)
@@ -73,7 +73,7 @@ stock(
   },
 )
 
-stock('an export has zeros for pages that SQLite never wrote', async () => {
+test.runIf(hasShell)('an export has zeros for pages that SQLite never wrote', async () => {
   await fill(2_000)
   await worker.result('DELETE FROM t')
   const requestId = startExport(64)

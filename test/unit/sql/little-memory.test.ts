@@ -2,6 +2,7 @@ import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import type { Executed } from '../../../packages/sql/src/protocol/request-messages.ts'
 import { MAIN, openWorker, openLeader, outcomeOf, type TestWorker } from './support/sql-worker.ts'
+import { SEED } from '../../support/seed.ts'
 
 /** Replicates a commit like the log: in one entry, or in fragments and a final header. */
 async function replicate(
@@ -30,8 +31,7 @@ async function replicate(
 }
 
 test('commits that fill the memory are replicated in fragments', async () => {
-  const seed = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1e9)
-  const random = createSeededRandom(seed)
+  const random = createSeededRandom(SEED)
   const below = (n: number): number => randomInteger(random, 0, n - 1)
   let fragmentedCommits = 0
   let refusals = 0
@@ -61,13 +61,13 @@ test('commits that fill the memory are replicated in fragments', async () => {
     for (let width = 0; width < 300; width += 5) {
       const code = await execute(`UPDATE t SET v = randomblob(1000) WHERE id % 400 < ${width}`)
       if (code) refusals++
-      expect([undefined, 'MEMORY_LOW'], `QUORUMLITE_SEED=${seed}`).toContain(code)
+      expect([undefined, 'MEMORY_LOW']).toContain(code)
       if (below(4) === 0) await commit()
     }
     await commit()
     // The follower verifies the checksum of each commit.
     await follower.runPending()
   }
-  expect(fragmentedCommits, `QUORUMLITE_SEED=${seed}`).toBeGreaterThan(0)
-  expect(refusals, `QUORUMLITE_SEED=${seed}`).toBeGreaterThan(0)
+  expect(fragmentedCommits).toBeGreaterThan(0)
+  expect(refusals).toBeGreaterThan(0)
 })

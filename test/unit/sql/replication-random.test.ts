@@ -3,6 +3,7 @@ import { createSeededRandom, type Random } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import type { Executed } from '../../../packages/sql/src/protocol/request-messages.ts'
 import { checksumAfter, MAIN, openWorker, sql, type TestWorker } from './support/sql-worker.ts'
+import { seeds } from '../../support/seed.ts'
 
 /** Executed again after each loss of commits, which may have included it. */
 const SCHEMA = `
@@ -217,22 +218,13 @@ async function expectEqual(pair: Pair): Promise<void> {
   }
 }
 
-const SEEDS = process.env['QUORUMLITE_SEED']
-  ? [Number(process.env['QUORUMLITE_SEED'])]
-  : [1, 2, 3, 4, 5, 6]
-
-test.each(SEEDS)(
+test.each(seeds(3))(
   'two workers have the same content after random requests, seed %i',
   async (seed) => {
-    try {
-      // Without pipelining, each commit takes a round trip, so more steps are needed for as many commits.
-      const pipeline = seed % 3 !== 0
-      const pair = await runPair(seed, pipeline ? 800 : 2_400, pipeline)
-      expect(pair.log.length).toBeGreaterThan(50)
-      await expectEqual(pair)
-    } catch (cause) {
-      const replay = `QUORUMLITE_SEED=${seed} npx vitest run test/unit/sql/replication-random.test.ts`
-      throw new Error(`failed with seed ${seed}; replay: ${replay}`, { cause })
-    }
+    // Without pipelining, each commit takes a round trip, so more steps are needed for as many commits.
+    const pipeline = seed % 3 !== 0
+    const pair = await runPair(seed, pipeline ? 800 : 2_400, pipeline)
+    expect(pair.log.length).toBeGreaterThan(50)
+    await expectEqual(pair)
   },
 )

@@ -1,9 +1,10 @@
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { openLeader, outcomeOf, sql, type TestWorker } from './support/sql-worker.ts'
+import { SEED } from '../../support/seed.ts'
 
 // Requests can share a transaction or be coalesced. They must have the same results and leave the same rows as requests that
-// run one by one. QUORUMLITE_SEED=N replays a random run.
+// run one by one.
 
 type Grouping = 'alone' | 'together' | 'coalesced'
 
@@ -166,8 +167,7 @@ test(
   'random requests have the same results together, coalesced and alone',
   { timeout: 120_000 },
   async () => {
-    const seed = Number(process.env['QUORUMLITE_SEED'] ?? Date.now() % 1e9)
-    const random = createSeededRandom(seed)
+    const random = createSeededRandom(SEED)
     const below = (n: number): number => randomInteger(random, 0, n - 1)
     const waves = Array.from({ length: 60 }, () =>
       Array.from({ length: 1 + below(12) }, () => randomRequest(below)),
@@ -176,7 +176,7 @@ test(
     const alone = await play(scenario, 'alone')
     for (const grouping of ['together', 'coalesced'] as const) {
       for (const [i, wave] of (await play(scenario, grouping)).entries()) {
-        expect(wave, `wave ${i}, ${grouping}: QUORUMLITE_SEED=${seed}`).toEqual(alone[i])
+        expect(wave, `wave ${i}, ${grouping}`).toEqual(alone[i])
       }
     }
   },

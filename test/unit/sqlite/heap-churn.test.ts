@@ -2,6 +2,7 @@ import { createEngine, type Connection } from '@quorumlite/sqlite'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { expect, test } from 'vitest'
 import { createDatabase, openReader, openWriter } from './support.ts'
+import { SEED } from '../../support/seed.ts'
 
 // Linear memory never shrinks, so fragmentation would be permanent. After many operations of every
 // kind, the heap may have 1.3 times the size of all pages that existed at once, plus 64 MiB.
@@ -10,10 +11,9 @@ import { createDatabase, openReader, openWriter } from './support.ts'
 
 const MIB = 1024 * 1024
 const ROUNDS = Number(process.env['QUORUMLITE_CHURN_ROUNDS'] ?? 600)
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 5)
 
 test(
-  `the heap stays near the size of the pages in use (QUORUMLITE_SEED=${SEED})`,
+  'the heap stays near the size of the pages in use',
   {
     timeout: 3_600_000,
   },

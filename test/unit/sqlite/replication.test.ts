@@ -18,8 +18,9 @@ import {
   rows,
   thrownBy,
   value,
-  withSeed,
+  createRandom,
 } from './support.ts'
+import { SEED } from '../../support/seed.ts'
 
 let leader: Database
 let followerEngine: Engine
@@ -219,7 +220,7 @@ describe('a follower becomes leader', () => {
 
 describe('after random statements', () => {
   test('leader and follower have the same valid content', () => {
-    withSeed(20261121, (random) => stress(random, 1500))
+    stress(createRandom(SEED), 1500)
   })
 
   function stress(random: Random, rounds: number): void {

@@ -91,14 +91,3 @@ export function createRandom(seed: number): Random {
     bytes: (length) => Uint8Array.from({ length }, () => Math.floor(next() * 256)),
   }
 }
-
-/** Runs a test that depends on a seed. On failure, prints how to repeat it. */
-export function withSeed(defaultSeed: number, body: (random: Random) => void): void {
-  const seed = Number(process.env['QUORUMLITE_SEED'] ?? defaultSeed)
-  try {
-    body(createRandom(seed))
-  } catch (error) {
-    const replay = `QUORUMLITE_SEED=${seed} npx vitest run test/unit/sqlite`
-    throw new Error(`failed with seed ${seed}; replay: ${replay}`, { cause: error })
-  }
-}

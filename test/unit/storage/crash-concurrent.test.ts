@@ -1,6 +1,5 @@
 // Several groups append, write checkpoints and compact their logs concurrently, with small
-// segments, crashes and disk errors. Replay one: SEED=17 npx vitest run
-// test/unit/storage/crash-concurrent.test.ts
+// segments, crashes and disk errors.
 
 import type { Entry, HardState } from '@quorumlite/raft'
 import { type GroupStorage, type NodeStorage, openStorage } from '@quorumlite/storage'
@@ -8,12 +7,9 @@ import { createSimulatedDisk } from '@quorumlite/testing'
 import { expect, it } from 'vitest'
 
 import { seededRandom } from './fixtures.ts'
+import { seeds } from '../../support/seed.ts'
 
 const LIVES = 8
-const SEEDS =
-  process.env['SEED'] === undefined
-    ? Array.from({ length: 60 }, (_, i) => i + 1)
-    : [Number(process.env['SEED'])]
 
 type Random = ReturnType<typeof seededRandom>
 
@@ -169,9 +165,4 @@ async function live(seed: number): Promise<void> {
   }
 }
 
-it.each(SEEDS)('concurrent groups keep their logs, seed %i', async (seed) => {
-  await live(seed).catch((error: unknown) => {
-    const replay = `SEED=${seed} npx vitest run test/unit/storage/crash-concurrent.test.ts`
-    throw new Error(`seed ${seed} failed; replay: ${replay}`, { cause: error })
-  })
-})
+it.each(seeds(60))('concurrent groups keep their logs, seed %i', live)

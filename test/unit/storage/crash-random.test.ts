@@ -1,5 +1,4 @@
-// Random operations with random crashes. Replay one: SEED=17 npx vitest run
-// test/unit/storage/crash-random.test.ts
+// Random operations with random crashes.
 
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { openStorage } from '@quorumlite/storage'
@@ -28,12 +27,9 @@ import {
   vote,
   writePages,
 } from './operations.ts'
+import { seeds } from '../../support/seed.ts'
 
 const CRASHES_PER_SEED = 8
-const SEEDS =
-  process.env['SEED'] === undefined
-    ? Array.from({ length: 60 }, (_, i) => i + 1)
-    : [Number(process.env['SEED'])]
 
 type Random = ReturnType<typeof seededRandom>
 
@@ -122,9 +118,4 @@ async function live(seed: number): Promise<void> {
   expect(disk.counters.unsyncedMax).toBe(1)
 }
 
-it.each(SEEDS)('acknowledged writes survive random crashes, seed %i', async (seed) => {
-  await live(seed).catch((error: unknown) => {
-    const replay = `SEED=${seed} npx vitest run test/unit/storage/crash-random.test.ts`
-    throw new Error(`seed ${seed} failed; replay: ${replay}`, { cause: error })
-  })
-})
+it.each(seeds(60))('acknowledged writes survive random crashes, seed %i', live)

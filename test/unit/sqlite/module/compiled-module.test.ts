@@ -4,8 +4,7 @@ import { createEngine, loadModule } from '@quorumlite/sqlite'
 import { expect, test } from 'vitest'
 import type { Exports } from '../../../../packages/sqlite/src/module/abi.ts'
 import { instantiate } from '../../../../packages/sqlite/src/module/instantiate.ts'
-
-const SEED = Number(process.env['QUORUMLITE_SEED'] ?? 7)
+import { SEED } from '../../../support/seed.ts'
 
 interface Allocator extends Exports {
   realloc(address: number, bytes: number): number
@@ -22,7 +21,7 @@ test.each<[number, (i: number) => number, string]>([
   expect(engine.matchesHash(pgno, page, Buffer.from(hash, 'hex').toReversed())).toBe(true)
 })
 
-test(`allocated blocks are aligned, keep their content, and are freed (QUORUMLITE_SEED=${SEED})`, async () => {
+test('allocated blocks are aligned, keep their content, and are freed', async () => {
   const { exports, memory } = instantiate({
     module: await loadModule(),
     poll: () => 0,
