@@ -44,7 +44,7 @@ test('a status request waits until the node knows a leader', async () => {
 test('a client without a leader asks each node about once a second', async () => {
   const { others } = await isolateFirst()
   let asked = 0
-  const { leaderWaiters } = cluster.node(0).server.replica
+  const leaderWaiters = cluster.node(0).server.replica.leadership.waiters
   const ask = leaderWaiters.wait.bind(leaderWaiters)
   leaderWaiters.wait = (request, answer) => {
     // Probes of a silent connection do not wait, and are not part of the search.

@@ -255,8 +255,8 @@ describe('a transaction', () => {
     await client.ask(step(transaction, 'insert into t values (1)'))
     const waiting = client.send(write(client.key(), 'insert into t values (2)'))
     await cluster.clock.advance(20)
-    const { leadership } = cluster.node(leader).server.replica
-    const transfer = leadership.transfer(0)
+    const { transfers } = cluster.node(leader).server.replica.leadership
+    const transfer = transfers.transfer(0)
     await cluster.clock.advance(20)
     expect(recordedOf(await client.ask(commit(transaction, client.key()))).kind).toBe('ok')
     expect(recordedOf(await cluster.run(waiting.answer)).kind).toBe('ok')

@@ -54,7 +54,7 @@ test('a surplus standby becomes a spare, and serves its old data neither then, n
   await cluster.run(admin.setRole(4, 'standby'))
   const { appliedIndex } = cluster.replica(0).state
   inline.network.heal()
-  await inline.until(() => !cluster.replica(3).spare.refusal, 'end of the refusals')
+  await inline.until(() => !cluster.replica(3).membership.spare.refusal, 'end of the refusals')
   expect(cluster.replica(3).published.index).toBeGreaterThanOrEqual(appliedIndex)
   expect(await cluster.run(client.query(COUNT, [], STALE))).toEqual([{ n: 1 }])
 })

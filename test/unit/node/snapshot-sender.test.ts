@@ -42,6 +42,7 @@ function streamToPeer(): { channel: never; receive: (bytes: Uint8Array) => void 
 function createSender(
   clock: VirtualClock,
   options: Partial<SnapshotSenderOptions>,
+  refreshCheckpoint = () => Promise.resolve(),
 ): { sender: SnapshotSender; retention: LogRetention; reports: string[]; events: NodeEvent[] } {
   const reports: string[] = []
   const events: NodeEvent[] = []
@@ -53,21 +54,23 @@ function createSender(
   const limits = DEFAULT_NODE_LIMITS
   const storage = {} as never
   const retention = new LogRetention(storage, raft, clock, limits)
-  const sender = new SnapshotSender({
-    group: 1,
-    raft,
-    loop: { wake: () => undefined },
-    clock,
-    limits,
-    storage,
-    retention,
-    databases: { corruption: undefined },
-    compression: { codecs: [] } as never,
-    network: { openStream: () => Promise.reject(new Error('there is no peer')) },
-    refreshCheckpoint: () => Promise.resolve(),
-    onEvent: (event) => void events.push(event),
-    ...options,
-  })
+  const sender = new SnapshotSender(
+    {
+      group: 1,
+      raft,
+      loop: { wake: () => undefined },
+      clock,
+      limits,
+      storage,
+      retention,
+      databases: { corruption: undefined },
+      compression: { codecs: [] } as never,
+      network: { openStream: () => Promise.reject(new Error('there is no peer')) },
+      onEvent: (event) => void events.push(event),
+      ...options,
+    },
+    refreshCheckpoint,
+  )
   return { sender, retention, reports, events }
 }
 
@@ -124,10 +127,13 @@ test.each([
 test('a snapshot requested by the Raft node during a repair is reported as failed, so that it is requested again', async () => {
   const clock = createVirtualClock()
   let endCheckpoint = (): void => undefined
-  const { sender, reports } = createSender(clock, {
-    refreshCheckpoint: () => new Promise((resolve) => (endCheckpoint = () => resolve())),
-    databases: { corruption: new QuorumliteError('DIVERGED', 'a page is corrupt') },
-  })
+  const { sender, reports } = createSender(
+    clock,
+    {
+      databases: { corruption: new QuorumliteError('DIVERGED', 'a page is corrupt') },
+    },
+    () => new Promise((resolve) => (endCheckpoint = () => resolve())),
+  )
   const served = sender.serve(new SnapshotStream(streamToPeer().channel, clock), REQUEST)
   sender.send({ to: PEER, term: 1 } as never)
   endCheckpoint()

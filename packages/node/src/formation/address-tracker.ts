@@ -92,13 +92,13 @@ export class AddressTracker {
     const { caller, self: side, discovery, network, replica } = this.#options
     const { leader } = replica.raft
     if (leader === 0 || (this.#surveys === 0 && !discovery.isListed)) return false
-    const { members, clusterVersion } = replica.spare.view
+    const { members, clusterVersion } = replica.membership.spare.view
     const self = toRecordable(discovery.self, clusterVersion)
     const recorded = members.get(side.nodeId)
     if (!recorded || isUpToDate(recorded, self)) return false
     if (leader === side.nodeId) {
       // Fails if the leadership is just beginning or ending.
-      await replica.membership.join(self).catch(() => undefined)
+      await replica.membership.changes.join(self).catch(() => undefined)
       return true
     }
     const addresses = network.peers.find(({ nodeId }) => nodeId === leader)?.addresses ?? []

@@ -46,13 +46,13 @@ async function drainClients(
 ): Promise<undefined> {
   const deadlineMs = clock.nowMs() + drainMs
   const wasLeader = raft.role === 'leader'
-  await leadership.resign(drainMs)
+  await leadership.transfers.resign(drainMs)
   listener.refuseNewWork()
   if (wasLeader && raft.role !== 'leader') await pause(clock, Math.min(HANDOVER_MS, drainMs))
   while ((writes.isBusy || !listener.isIdle) && clock.nowMs() < deadlineMs)
     await pause(clock, POLL_MS)
   // Another node that stops may have made this one the leader meanwhile.
-  await leadership.resign(0)
+  await leadership.transfers.resign(0)
   await Promise.race([listener.flush(), pause(clock, FLUSH_MS)])
 }
 
@@ -62,8 +62,9 @@ async function leaveCluster(
   network: PeerNetwork,
   timeoutMs: number,
 ): Promise<QuorumliteError | undefined> {
-  const { nodeId, group, raft, state, spare, membership, decommission, clock } = replica
-  if (spare.view.members.all().every((member) => member.nodeId === nodeId)) {
+  const { nodeId, group, raft, state, clock } = replica
+  const { changes, decommission } = replica.membership
+  if (replica.members.all().every((member) => member.nodeId === nodeId)) {
     return new QuorumliteError('INVALID_ARGUMENT', 'the last node cannot leave its cluster')
   }
   decommission.expectRemoval()
@@ -71,10 +72,10 @@ async function leaveCluster(
   const value = { nodeId, force: false }
   while (!decommission.isComplete) {
     // A draining leader would refuse all writes.
-    await replica.leadership.resign(0)
+    await replica.leadership.transfers.resign(0)
     try {
       if (raft.leader === 0) throw notLeader(raft, state)
-      if (raft.leader === nodeId) await membership.remove(value)
+      if (raft.leader === nodeId) await changes.remove(value)
       else await requestPeer({ group, network, clock }, raft.leader, { kind: 'removeNode', value })
       return undefined
     } catch (cause) {

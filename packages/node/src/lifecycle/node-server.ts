@@ -1,6 +1,7 @@
 import { createScopedClock, type Port } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
+import type { NodeStorage } from '@quorumlite/storage'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
 import { type NodeEventListener, EVENT_LEVELS } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
@@ -17,6 +18,7 @@ import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { openReplica } from '../replica/wiring/open-replica.ts'
+import type { ReplicaOptions } from '../replica/wiring/replica-options.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
 import { Logins } from '../server/access/logins.ts'
 import { StreamListener } from '../server/stream-listener.ts'
@@ -89,8 +91,7 @@ export class NodeServer implements AsyncDisposable {
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)
       const resources = { options, metrics, platform, clock, storage, transport, key }
-      const measured = { ...events, ...measureReports(metrics, events) }
-      return await NodeServer.#startReplica(resources, sqlPort, measured)
+      return await NodeServer.#startReplica(resources, sqlPort, events)
     } catch (cause) {
       await transport?.close()
       await storage.close()
@@ -103,17 +104,19 @@ export class NodeServer implements AsyncDisposable {
     sqlPort: Port<SqlCommand, SqlReport>,
     events: NodeServerEvents,
   ): Promise<NodeServer> {
-    const { options, platform, clock, storage, transport, key } = resources
+    const { options, platform, clock, storage, transport, key, metrics } = resources
+    const { random, readFreeBytes } = platform
     const { size } = options
-    const { signal, onHealth, onEvent = () => undefined } = events
-    const audit = new AuditLog(clock, resources.metrics, onEvent)
+    const { signal } = events
+    const { onEvent, onHealth } = measureReports(metrics, events)
+    const audit = new AuditLog(clock, metrics, onEvent)
     const onWrongProof = (peer: string): void =>
       audit.recordLoginFailure(peer, { reason: 'wrong_secret' })
-    const caller = { transport, clock, random: platform.random, key, onWrongProof }
+    const caller = { transport, clock, random, key, onWrongProof }
     const discovery = new Discovery(caller, storage, options, platform.resolveAddress)
     await discovery.listen()
     const onWaiting = (reason: string): void =>
-      onHealth?.({ live: true, ready: false, leader: false, reason })
+      onHealth({ live: true, ready: false, leader: false, reason })
     const assertMayFound = async (): Promise<void> => platform.assertMayFound?.(options)
     const formation = { caller, discovery, storage, size, signal, onWaiting, assertMayFound }
     const identity = await establishIdentity(formation, options)
@@ -127,26 +130,48 @@ export class NodeServer implements AsyncDisposable {
     onWaiting('the node is loading its data')
     const { clusterVersionMax } = options.limits
     const self = { ...toHandshakeSide(storage, identity), clusterVersionMax }
-    const network = new PeerNetwork({ ...caller, self })
+    const network = new PeerNetwork({ transport, clock, random, self, key, onWrongProof })
     // The log may not have them yet.
     for (const member of identity.members) network.locate(member)
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
     const logins = new Logins(clock)
+    const storeClusterVersion = followClusterVersion(storage)
     let replica: Replica | undefined
     try {
       replica = await openReplica({
-        ...replicaOptions(resources, events, logins),
-        nodeId: identity.nodeId,
+        nodeId,
+        group: FIRST_GROUP,
+        clock,
+        random,
+        limits: options.limits,
+        timing: options.timing,
+        metrics,
         clusterId: self.clusterId,
         sqlPort,
         network,
+        storage: storage.group(FIRST_GROUP),
+        peers: options.peers,
+        size,
         knownMembers: identity.members,
+        compression: platform.compression,
+        openReader: platform.openReader,
+        readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),
+        readProcessMemory: platform.readProcessMemory,
+        storageFailure: () => storage.failed,
+        onEvent,
+        onHealth,
+        onProgress: events.onProgress,
+        onApplied: (state) => {
+          logins.refresh(state.access)
+          events.onApplied?.(state)
+          storeClusterVersion(state)
+        },
         onMembersChanged: (view) => {
           network.setMembers(view.members)
           void storeMembers(storage, view)
         },
-        onFailure: (cause) => {
+        onFailed: (cause) => {
           events.onFailure(cause)
           // Closed connections tell peers and clients at once to use other nodes.
           void network.close()
@@ -164,7 +189,7 @@ export class NodeServer implements AsyncDisposable {
         peerId: transport.peerId,
         addresses: transport.addresses,
         clusterId: identity.clusterId,
-        members: replica.spare.view.members.all(),
+        members: replica.members.all(),
       }
       return new NodeServer(info, replica, listener, resources, network)
     } catch (cause) {
@@ -202,50 +227,11 @@ export class NodeServer implements AsyncDisposable {
   }
 }
 
-function replicaOptions(
-  { options, platform, clock, storage, metrics }: PlatformResources,
-  { onProgress, onApplied, onEvent, onHealth }: NodeServerEvents,
-  logins: Logins,
-): Omit<
-  Parameters<typeof openReplica>[0],
-  'nodeId' | 'clusterId' | 'sqlPort' | 'network' | 'knownMembers' | 'onMembersChanged' | 'onFailure'
-> {
-  const { random, compression, openReader, readFreeBytes, readProcessMemory } = platform
-  let storedVersion = storedClusterVersion(storage.identity!)
-  return {
-    storage: storage.group(FIRST_GROUP),
-    clock,
-    random,
-    compression,
-    timing: options.timing,
-    limits: options.limits,
-    metrics,
-    peers: options.peers,
-    size: options.size,
-    openReader,
-    readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),
-    readProcessMemory,
-    storageFailure: () => storage.failed,
-    onProgress,
-    onApplied: (state) => {
-      logins.refresh(state.access)
-      onApplied?.(state)
-      if (state.clusterVersion <= storedVersion) return
-      storedVersion = state.clusterVersion
-      void storeMembers(storage, state)
-    },
-    onEvent: (event) => onEvent?.(event),
-    onHealth: (health) => onHealth?.(health),
-  }
-}
-
-interface Listeners {
-  readonly onEvent?: NodeEventListener
-  readonly onHealth?: (health: NodeHealth) => void
-}
-
 /** Returns listeners that turn the events and the health of a node into metrics, and pass them on. */
-function measureReports(metrics: MetricRegistry, next: Listeners): Required<Listeners> {
+function measureReports(
+  metrics: MetricRegistry,
+  next: NodeServerEvents,
+): Pick<ReplicaOptions, 'onEvent' | 'onHealth'> {
   const events = metrics.counter('events_total', 'Events, including those that the log left out.')
   for (const [kind, level] of Object.entries(EVENT_LEVELS)) events.with({ kind, level })
   let isReady = false
@@ -259,5 +245,15 @@ function measureReports(metrics: MetricRegistry, next: Listeners): Required<List
       isReady = health.ready
       next.onHealth?.(health)
     },
+  }
+}
+
+/** Returns a listener that stores the members and the cluster version whenever that has risen. */
+function followClusterVersion(storage: NodeStorage): (state: StateMachine) => void {
+  let storedVersion = storedClusterVersion(storage.identity!)
+  return (state) => {
+    if (state.clusterVersion <= storedVersion) return
+    storedVersion = state.clusterVersion
+    void storeMembers(storage, state)
   }
 }

@@ -4,6 +4,8 @@ import type { NodeLimits } from '../api/limits.ts'
 /** Free bytes on the disk of the data directory; undefined if they cannot be determined. */
 export type ReadFreeBytes = () => Promise<number | undefined>
 
+export type DiskSpace = Pick<DiskSpaceMonitor, 'isLow' | 'freeBytes' | 'reserveBytes'>
+
 export interface DiskSpaceMonitorOptions {
   readonly clock: Clock
   readonly readFreeBytes: ReadFreeBytes | undefined

@@ -5,14 +5,12 @@ import type { NodeMetrics, NodeStatus, QuorumliteError, StatusRequest } from '@q
 import type { NodeLimits } from '../api/limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
-import type { LeaderWaiters } from './leadership/leader-waiters.ts'
-import type { LeadershipTransfer } from './leadership/leadership-transfer.ts'
-import type { Decommission } from './membership/decommission.ts'
-import type { MembershipChanges } from './membership/membership-changes.ts'
-import type { SpareMode } from './membership/spare-mode.ts'
+import type { Leadership } from './leadership/leadership.ts'
+import type { Membership } from './membership/membership.ts'
 import type { RaftMessageReceiver } from './raft/message-receiver.ts'
 import type { ReadConsistency } from './reads/read-consistency.ts'
 import type { SnapshotExchange } from './snapshot/snapshot-exchange.ts'
+import type { MemberTable } from './state-machine/member-table.ts'
 import type { StateMachine } from './state-machine/state-machine.ts'
 import type { WriteService } from './writes/write-service.ts'
 
@@ -43,11 +41,10 @@ export interface Replica {
   readonly reads: ReadConsistency
   readonly points: PointReads
   readonly messages: RaftMessageReceiver
-  readonly membership: MembershipChanges
-  readonly spare: SpareMode
-  readonly decommission: Decommission
-  readonly leadership: LeadershipTransfer
-  readonly leaderWaiters: LeaderWaiters
+  /** The most recent that this node knows. On a spare, they are newer than those of `state`. */
+  readonly members: MemberTable
+  readonly membership: Membership
+  readonly leadership: Leadership
   readonly snapshots: SnapshotExchange
   readonly memory: MemoryMonitor
   readonly metrics: MetricRegistry

@@ -8,14 +8,14 @@ export class Teardown {
   /** Rejects with the cause if a component fails. */
   readonly failed: Promise<never>
   readonly #sql: SqlClient
-  readonly #onFailure: (cause: Error) => void
+  readonly #onFailed: (cause: Error) => void
   readonly #steps: Step[] = []
   #reject: (cause: Error) => void = () => undefined
   #reason: QuorumliteError | undefined
 
-  constructor(sql: SqlClient, onFailure: (cause: Error) => void) {
+  constructor(sql: SqlClient, onFailed: (cause: Error) => void) {
     this.#sql = sql
-    this.#onFailure = onFailure
+    this.#onFailed = onFailed
     this.failed = new Promise((_resolve, reject) => (this.#reject = reject))
     this.failed.catch(() => undefined)
   }
@@ -38,7 +38,7 @@ export class Teardown {
     void this.#run(reason)
     this.#sql.close(reason)
     this.#reject(error)
-    this.#onFailure(error)
+    this.#onFailed(error)
   }
 
   /** Resolves when nothing is being written any more. */

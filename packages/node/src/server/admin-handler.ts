@@ -27,7 +27,7 @@ export function handleAdminRequest(
     responder.send({ kind: 'status', value: { ...replica.status(body.value), limits } })
   }
   // Many clients send this request at the same time when the leader is lost: it must be cheap.
-  if (body.value.withoutDatabases) replica.leaderWaiters.wait(body.value, respond)
+  if (body.value.withoutDatabases) replica.leadership.waiters.wait(body.value, respond)
   else replica.memory.refresh(respond)
 }
 
@@ -39,7 +39,7 @@ async function changeCluster(
 ): Promise<void> {
   switch (body.kind) {
     case 'join': {
-      const { nodeId } = await membership.join({ ...body.value, peerId: remotePeer })
+      const { nodeId } = await membership.changes.join({ ...body.value, peerId: remotePeer })
       const { clusterId, members } = state
       return responder.send({
         kind: 'joined',
@@ -47,16 +47,16 @@ async function changeCluster(
       })
     }
     case 'changeRole':
-      await membership.changeRole(body.value)
+      await membership.changes.changeRole(body.value)
       break
     case 'setPolicy':
-      await membership.setPolicy(body.value)
+      await membership.changes.setPolicy(body.value)
       break
     case 'removeNode':
-      await membership.remove(body.value)
+      await membership.changes.remove(body.value)
       break
     case 'transferLeadership':
-      await leadership.transfer(body.value.nodeId)
+      await leadership.transfers.transfer(body.value.nodeId)
       break
   }
   responder.send({ kind: 'done', value: { position: reads.positionAt(state.appliedIndex) } })

@@ -168,7 +168,7 @@ export class ClientConnection {
     if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
     if (this.#isClosed || hasEnded) throw new QuorumliteError('CLOSED', 'the stream was closed')
     // A spare does not learn of revocations.
-    const spareRefusal = principal !== SECRET_HOLDER && this.#replica.spare.refusal
+    const spareRefusal = principal !== SECRET_HOLDER && this.#replica.membership.spare.refusal
     if (spareRefusal) throw spareRefusal
     const refusal = authorize(principal, body, state.sessions)
     const isAct = isAdministrative(body)

@@ -13,24 +13,21 @@ import {
   type EntryBody,
   type RequestKey,
 } from '@quorumlite/wire'
-// Internal to the package.
-import { Proposals } from '../../../../packages/node/src/replica/raft/proposals.ts'
-import { PublishedIndex } from '../../../../packages/sql/src/client/published-index.ts'
-import { ApplyQueue } from '../../../../packages/node/src/replica/apply/apply-queue.ts'
-import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
-import { PageApplier } from '../../../../packages/node/src/replica/apply/page-applier.ts'
-import { CommitProposer } from '../../../../packages/node/src/replica/writes/commit-proposer.ts'
-import { PendingWrites } from '../../../../packages/node/src/replica/writes/pending-writes.ts'
-import { WriteAdmission } from '../../../../packages/node/src/replica/writes/write-admission.ts'
-import { WriteService } from '../../../../packages/node/src/replica/writes/write-service.ts'
-import { WriterEpochs } from '../../../../packages/node/src/replica/writes/writer-epochs.ts'
-import { SqlClient } from '../../../../packages/sql/src/client/sql-client.ts'
-import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protocol/messages.ts'
-import type { Port } from '../../../../packages/runtime/src/port.ts'
-import type { WriteOperation } from '../../../../packages/node/src/replica/writes/write-operation.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 import { MetricRegistry } from '../../../../packages/node/src/monitoring/metrics.ts'
-import { CommitStages } from '../../../../packages/node/src/replica/writes/commit-stages.ts'
+import { ApplyQueue } from '../../../../packages/node/src/replica/apply/apply-queue.ts'
+import { PageApplier } from '../../../../packages/node/src/replica/apply/page-applier.ts'
+import { Proposals } from '../../../../packages/node/src/replica/raft/proposals.ts'
+import { StateMachine } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
+import type { WriteOperation } from '../../../../packages/node/src/replica/writes/write-operation.ts'
+import { WriteService } from '../../../../packages/node/src/replica/writes/write-service.ts'
+import { WriterEpochs } from '../../../../packages/node/src/replica/writes/writer-epochs.ts'
+import { createWrites } from '../../../../packages/node/src/replica/writes/writes.ts'
+import type { Port } from '../../../../packages/runtime/src/port.ts'
+import { PublishedIndex } from '../../../../packages/sql/src/client/published-index.ts'
+import { SqlClient } from '../../../../packages/sql/src/client/sql-client.ts'
+import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protocol/messages.ts'
+// Internal to the package.
 
 // The writes of a leader. The test appends to the log and answers the requests to the SQL worker.
 
@@ -106,16 +103,19 @@ export function beginLeading(): void {
   const storage = { entries: (index: number) => [log[index - 1]!] }
   const small = { partsInFlightMax: 2, pendingWritesMax: 4, pendingBytesMax: 1_000 }
   const limits = { ...DEFAULT_NODE_LIMITS, ...small }
-  const pending = new PendingWrites(state)
   const epochs = new WriterEpochs()
-  const stages = new CommitStages(new MetricRegistry(), clock)
-  const shared = { raft, stages, state, sql, published, proposals, pending, epochs }
-  const disk = { isLow: false, freeBytes: undefined, reserveBytes: 0 }
-  pages = new PageApplier({ ...shared, queue: new ApplyQueue(sql, storage as never, limits) })
-  writes = new WriteService({
-    ...shared,
-    admission: new WriteAdmission(state, pending, disk, limits),
-    commits: new CommitProposer({ ...shared, clock, limits, wake: () => undefined }),
+  const queue = new ApplyQueue(sql, storage as never, limits)
+  pages = new PageApplier({ state, sql, queue, proposals, epochs })
+  const context = { clock, limits, metrics: new MetricRegistry() }
+  writes = createWrites(context, {
+    raft,
+    state,
+    sql,
+    published,
+    proposals,
+    epochs,
+    diskSpace: { isLow: false, freeBytes: undefined, reserveBytes: 0 },
+    wake: () => undefined,
     blank: {
       kind: 'started',
       sqliteVersion: '',

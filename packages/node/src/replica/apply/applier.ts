@@ -15,12 +15,12 @@ export interface ApplierOptions {
   readonly sql: SqlClient
   readonly pages: PageApplier
   readonly queue: ApplyQueue
-  readonly memory: MemoryAdmission
+  readonly admission: MemoryAdmission
   readonly leader: LeaderActivation
   readonly restart: Restart
   readonly checkpointer: Checkpointer
   /** Called after entries were applied and before any of them is published. */
-  readonly onApplied: (membersChanged: boolean) => void
+  readonly onStateChanged: (membersChanged: boolean) => void
   readonly onFailure: (cause: unknown) => void
 }
 
@@ -69,7 +69,7 @@ export class Applier {
   }
 
   #run(): void {
-    const { raft, state, pages, queue, leader, restart, checkpointer, onApplied } = this.#options
+    const { raft, state, pages, queue, leader, restart, checkpointer } = this.#options
     leader.endIfLost()
     let membersChanged = false
     let count = 0
@@ -87,7 +87,7 @@ export class Applier {
     }
     if (count === 0) return
     this.#entries = count < this.#entries.length ? this.#entries.slice(count) : NONE
-    onApplied(membersChanged)
+    this.#options.onStateChanged(membersChanged)
     queue.markApplied(state.appliedIndex)
     leader.activate()
     restart.checkFinished(state)
@@ -95,7 +95,7 @@ export class Applier {
 
   #admits(payload: EntryPayload | undefined): boolean {
     const wait = {}
-    const isAdmitted = this.#options.memory.admits(payload, () => {
+    const isAdmitted = this.#options.admission.admits(payload, () => {
       if (this.#wait === wait) this.#resume()
     })
     this.#wait = isAdmitted ? undefined : wait

@@ -12,7 +12,7 @@ import type { WriteService } from '../writes/write-service.ts'
 export interface LeadershipTransferOptions {
   readonly raft: RawNode
   readonly state: StateMachine
-  readonly queue: AdminQueue
+  readonly adminQueue: AdminQueue
   readonly writes: WriteService
   readonly loop: ReadyLoop
   readonly network: PeerNetwork
@@ -38,8 +38,8 @@ export class LeadershipTransfer {
    * writes back and waits for those in flight; each for at most `transferDrainMs`. If the transfer fails, this node continues as the leader.
    */
   transfer(target: number): Promise<void> {
-    const { queue, raft, state, writes, limits } = this.#options
-    return queue.run(async () => {
+    const { adminQueue, raft, state, writes, limits } = this.#options
+    return adminQueue.run(async () => {
       if (!writes.isOpen) throw notLeader(raft, state)
       const nodeId = target === 0 ? this.#successors()[0] : target
       if (nodeId === undefined)
@@ -58,24 +58,28 @@ export class LeadershipTransfer {
    * follower, and never throws. It does not wait for changes of members, which the next leader continues.
    */
   async resign(drainMs: number): Promise<void> {
-    const { queue, raft, timing } = this.#options
+    const { adminQueue, raft, timing } = this.#options
     if (this.#successors().length === 0) return
     await this.#whileDrained(drainMs, async () => {
       for (const nodeId of this.#successors()) await this.#transferTo(nodeId)
     })
     // The successor may need the vote of this node.
     const isDecided = (): boolean => raft.leader !== 0 || !this.#reachesMajority()
-    await queue.waitUntil(isDecided, timing.electionTimeoutMs)
+    await adminQueue.waitUntil(isDecided, timing.electionTimeoutMs)
   }
 
   async #whileDrained(transactionsMs: number, transfer: () => Promise<void>): Promise<void> {
-    const { queue, writes, limits } = this.#options
+    const { adminQueue, writes, limits } = this.#options
     try {
       // Other writes continue meanwhile, so that one slow transaction does not pause all databases.
       writes.refuseTransactions()
-      await queue.waitUntil(() => writes.openTransactions.size === 0, transactionsMs, DRAIN_POLL_MS)
+      await adminQueue.waitUntil(
+        () => writes.openTransactions.size === 0,
+        transactionsMs,
+        DRAIN_POLL_MS,
+      )
       writes.closeQueues()
-      await queue.waitUntil(() => writes.isDrained, limits.transferDrainMs, DRAIN_POLL_MS)
+      await adminQueue.waitUntil(() => writes.isDrained, limits.transferDrainMs, DRAIN_POLL_MS)
       await transfer()
     } finally {
       writes.reopenQueues()
@@ -84,7 +88,7 @@ export class LeadershipTransfer {
 
   /** Returns why it has failed. */
   async #transferTo(nodeId: number): Promise<string | undefined> {
-    const { queue, raft, loop, network } = this.#options
+    const { adminQueue, raft, loop, network } = this.#options
     const leads = (): boolean => raft.role === 'leader'
     if (!leads()) return 'this node has lost it meanwhile'
     const outcome = raft.transferLeader(nodeId)
@@ -92,7 +96,7 @@ export class LeadershipTransfer {
     loop.wake()
     const isOver = (): boolean =>
       !leads() || raft.status().transferTarget !== nodeId || !network.isConnected(nodeId)
-    await queue.waitUntil(isOver, TRANSFER_TIMEOUT_MS)
+    await adminQueue.waitUntil(isOver, TRANSFER_TIMEOUT_MS)
     return leads() ? 'the target did not take over in time' : undefined
   }
 

@@ -1,5 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
+import type { RaftTiming } from '../../api/options.ts'
 import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
@@ -12,12 +13,11 @@ export interface StepDownOptions {
   readonly state: StateMachine
   readonly writes: WriteService
   readonly databases: DatabaseAvailability
-  readonly leadership: LeadershipTransfer
+  readonly transfers: LeadershipTransfer
   readonly diskSpace: DiskSpaceMonitor
   readonly loop: ReadyLoop
   readonly clock: Clock
-  readonly electionTimeoutMs: number
-  readonly tickMs: number
+  readonly timing: RaftTiming
 }
 
 /** A write to the log may take an election timeout, and this many times as long as the slowest recent one ... */
@@ -56,7 +56,7 @@ export class StepDown {
 
   /** Transfers the leadership without waiting for writes in flight, to the voter with the highest match index first. */
   transferNow(): void {
-    const { raft, state, loop, clock, electionTimeoutMs } = this.#options
+    const { raft, state, loop, clock, timing } = this.#options
     if (raft.role !== 'leader' || clock.nowMs() < this.#nextTransferMs) return
     const voters = votersByProgress(raft, state)
     if (voters.every((id) => this.#tried.has(id))) this.#tried.clear()
@@ -64,7 +64,7 @@ export class StepDown {
     if (target === undefined) return
     this.#tried.add(target)
     // The Raft node gives an attempt up after an election timeout.
-    this.#nextTransferMs = clock.nowMs() + electionTimeoutMs
+    this.#nextTransferMs = clock.nowMs() + timing.electionTimeoutMs
     raft.transferLeader(target)
     loop.wake()
   }
@@ -74,7 +74,8 @@ export class StepDown {
    * them only when its own disk has them.
    */
   #isDiskHung(): boolean {
-    const { raft, loop, electionTimeoutMs, tickMs } = this.#options
+    const { raft, loop, timing } = this.#options
+    const { electionTimeoutMs, tickMs } = timing
     const { role, commit, appliableIndex } = raft.status()
     if (role !== 'leader' || commit <= appliableIndex || appliableIndex !== this.#appliableIndex) {
       this.#appliableIndex = appliableIndex
@@ -89,7 +90,7 @@ export class StepDown {
 
   /** Transfers the leadership to each of the other voters in turn: only the next leader knows whether its own disk has space. */
   #transferInTurn(): void {
-    const { writes, clock, leadership } = this.#options
+    const { writes, clock, transfers } = this.#options
     if (!writes.isOpen || this.#isTransferring) return
     if (clock.nowMs() < this.#nextLowDiskTransferMs) return
     const voters = this.#replicatingVoters()
@@ -99,7 +100,7 @@ export class StepDown {
     this.#nextLowDiskTransferMs = clock.nowMs() + LOW_DISK_PAUSE_MS
     this.#isTransferring = true
     // If the transfer fails, this node continues as the leader and tries the next voter later.
-    leadership
+    transfers
       .transfer(target)
       .catch(() => undefined)
       .finally(() => (this.#isTransferring = false))

@@ -13,7 +13,7 @@ export interface ClusterUpgradeOptions {
   readonly state: StateMachine
   readonly network: PeerNetwork
   readonly writes: WriteService
-  readonly queue: AdminQueue
+  readonly adminQueue: AdminQueue
   readonly clock: Clock
   readonly limits: Pick<NodeLimits, 'clusterVersionMax'>
   readonly onEvent: NodeEventListener
@@ -35,7 +35,7 @@ export class ClusterUpgrade {
   }
 
   tick(): void {
-    const { clock, queue } = this.#options
+    const { clock, adminQueue } = this.#options
     if (!this.#isNextAccepted()) {
       this.#acceptedSinceMs = undefined
       return
@@ -44,7 +44,7 @@ export class ClusterUpgrade {
     if (clock.nowMs() - this.#acceptedSinceMs < STABLE_MS) return
     this.#acceptedSinceMs = undefined
     // In the queue, no node joins between the check and the entry. It fails only with the leadership.
-    queue.run(() => this.#raise()).catch(() => undefined)
+    adminQueue.run(() => this.#raise()).catch(() => undefined)
   }
 
   async #raise(): Promise<void> {

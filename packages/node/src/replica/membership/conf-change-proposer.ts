@@ -30,7 +30,7 @@ import type { Assignment } from './membership-plan.ts'
 export interface ConfChangeProposerOptions {
   readonly raft: RawNode
   readonly state: StateMachine
-  readonly queue: AdminQueue
+  readonly adminQueue: AdminQueue
   readonly network: PeerNetwork
   readonly proposals: Proposals
   readonly published: PublishedIndex
@@ -100,12 +100,12 @@ export class ConfChangeProposer {
    * might wait for votes of nodes that are gone.
    */
   async waitUntilSpread(): Promise<void> {
-    const { raft, state, queue } = this.#options
+    const { raft, state, adminQueue } = this.#options
     const isSimple = (): boolean => state.confState.votersOutgoing.length === 0
-    if (!(await queue.waitUntil(isSimple, WAIT_TIMEOUT_MS))) throw notSpread()
+    if (!(await adminQueue.waitUntil(isSimple, WAIT_TIMEOUT_MS))) throw notSpread()
     const index = state.appliedIndex
     const isOver = (): boolean => raft.role !== 'leader' || this.#isKnownToMajority(index)
-    const isInTime = await queue.waitUntil(isOver, WAIT_TIMEOUT_MS)
+    const isInTime = await adminQueue.waitUntil(isOver, WAIT_TIMEOUT_MS)
     if (raft.role !== 'leader') throw this.#notLeader()
     if (!isInTime) throw notSpread()
   }
@@ -136,7 +136,7 @@ export class ConfChangeProposer {
 
   /** Raft refuses a change until the previous one is applied and its joint configuration has ended: tries again until then. */
   async #propose(change: ConfChange): Promise<number> {
-    const { raft, queue, clock, limits } = this.#options
+    const { raft, adminQueue, clock, limits } = this.#options
     const deadlineMs = clock.nowMs() + limits.requestTimeoutMs
     for (;;) {
       try {
@@ -148,7 +148,7 @@ export class ConfChangeProposer {
           (cause instanceof ConfChangeRefusedError && (cause.retryable || cause.reason === 'joint'))
         if (!isRetryable || clock.nowMs() >= deadlineMs) throw refused(cause)
       }
-      await queue.pause()
+      await adminQueue.pause()
     }
   }
 

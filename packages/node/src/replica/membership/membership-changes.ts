@@ -43,7 +43,7 @@ import { checkPolicy, DEFAULT_VOTERS_MAX, roleSettingsOf, voterTargetFor } from 
 export interface MembershipChangesOptions {
   readonly raft: RawNode
   readonly state: StateMachine
-  readonly queue: AdminQueue
+  readonly adminQueue: AdminQueue
   readonly proposer: ConfChangeProposer
   readonly observer: MemberObserver
   /** To any other voter. */
@@ -184,8 +184,8 @@ export class MembershipChanges {
   }
 
   #run<T>(change: () => Promise<T>): Promise<T> {
-    const { queue, writes } = this.#options
-    return queue.run(() => (writes.isOpen ? change() : Promise.reject(this.#notLeader())))
+    const { adminQueue, writes } = this.#options
+    return adminQueue.run(() => (writes.isOpen ? change() : Promise.reject(this.#notLeader())))
   }
 
   /** Under a limit of standbys, a new node gets no data before the policy needs it. */
@@ -221,7 +221,7 @@ export class MembershipChanges {
    * @throws QuorumliteError UNAVAILABLE while that member catches up
    */
   async #handOverVote(nodeId: number, fixedRole: FixedRole): Promise<void> {
-    const { raft, state, observer, queue, network, timing, transferLeadership } = this.#options
+    const { raft, state, observer, adminQueue, network, timing, transferLeadership } = this.#options
     // A transfer waits for open transactions. The client then repeats its request at the next leader.
     if (nodeId === raft.id) await transferLeadership().catch(() => undefined)
     const findSuccessor = (): number | undefined => {
@@ -238,21 +238,21 @@ export class MembershipChanges {
       // A new leader has not heard from all connected members yet.
       const isKnown = (each: ObservedMember): boolean =>
         each.silentMs === 0 || !network.isConnected(each.nodeId)
-      await queue.waitUntil(() => observer.observe().every(isKnown), timing.electionTimeoutMs)
+      await adminQueue.waitUntil(() => observer.observe().every(isKnown), timing.electionTimeoutMs)
       if (findSuccessor()) await this.#proposer.put({ ...member, ...toPlacement(fixedRole) })
     })
-    if (await queue.waitUntil(() => !findSuccessor(), WAIT_TIMEOUT_MS)) return
+    if (await adminQueue.waitUntil(() => !findSuccessor(), WAIT_TIMEOUT_MS)) return
     const message = `node ${findSuccessor()} is catching up, to take over the vote of node ${nodeId}`
     throw new QuorumliteError('UNAVAILABLE', message)
   }
 
   /** The voters that remain are up, spread over their failure domains, and include the leader. */
   async #surplusVoters(count: number): Promise<Assignment[]> {
-    const { raft, state, queue } = this.#options
+    const { raft, state, adminQueue } = this.#options
     const { voters } = state.confState
     if (voters.length <= count) return []
     const isUp = await this.#proposer.probe()
-    await queue.waitUntil(() => voters.every(isUp), VOTERS_TIMEOUT_MS)
+    await adminQueue.waitUntil(() => voters.every(isUp), VOTERS_TIMEOUT_MS)
     const up = [raft.id, ...voters.filter((id) => id !== raft.id && isUp(id))]
     if (up.length < count) {
       throw new QuorumliteError(
@@ -272,13 +272,13 @@ export class MembershipChanges {
 
   /** @throws QuorumliteError LOWER_AVAILABILITY, after it has waited for voters that may just be connecting */
   async #assertAvailableWithout(nodeId: number): Promise<void> {
-    const { state, queue } = this.#options
+    const { state, adminQueue } = this.#options
     const { voters } = state.confState
     if (!voters.includes(nodeId)) return
     const isUp = await this.#proposer.probe()
     const findRisk = (): string | undefined =>
       findRemovalRisk(nodeId, voters, new Set(voters.filter(isUp)))
-    if (await queue.waitUntil(() => findRisk() === undefined, VOTERS_TIMEOUT_MS)) return
+    if (await adminQueue.waitUntil(() => findRisk() === undefined, VOTERS_TIMEOUT_MS)) return
     const risk = findRisk()
     if (risk !== undefined) throw new QuorumliteError('LOWER_AVAILABILITY', risk)
   }

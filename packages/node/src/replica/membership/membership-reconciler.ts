@@ -9,7 +9,7 @@ import { CONTACT_TIMEOUTS, roleSettingsOf } from './role-policy.ts'
 export interface MembershipReconcilerOptions {
   readonly state: StateMachine
   readonly observer: MemberObserver
-  readonly membership: MembershipChanges
+  readonly changes: MembershipChanges
   /** The number of nodes according to the options of this one. */
   readonly size: number
   readonly timing: RaftTiming
@@ -28,7 +28,7 @@ export class MembershipReconciler {
   tick(): void {
     if (!this.#plan() || this.#isChanging) return
     this.#isChanging = true
-    void this.#options.membership
+    void this.#options.changes
       .execute(() => this.#plan())
       // The next tick, or the next leader, plans again.
       .catch(() => undefined)

@@ -35,7 +35,7 @@ export interface PeerNetworkOptions {
   /** The cluster secret. */
   readonly key: SecretRing
   /** Called with the peer id of a stranger that fails to prove it. */
-  readonly onWrongProof?: (peer: string) => void
+  readonly onWrongProof: (peer: string) => void
 }
 
 /** Connections of this node to the other members: one for Raft messages with each of them, and streams for snapshots. */
@@ -68,8 +68,14 @@ export class PeerNetwork {
 
   /** Accepts connections of other members from now on, and dials those that `setMembers` has named. */
   async connect(events: PeerConnectionsOptions['events']): Promise<void> {
+    const { transport, clock, random, self, key, onWrongProof } = this.#options
     const connections = await createPeerConnections({
-      ...this.#options,
+      transport,
+      clock,
+      random,
+      self,
+      key,
+      onWrongProof,
       isRemoved: (nodeId) => this.#members.isRemoved(nodeId),
       events: {
         ...events,

@@ -9,7 +9,7 @@ import { PIN_ATTEMPTS, SnapshotSender, type SnapshotSenderOptions } from './snap
 import { SnapshotStream, unexpected } from './snapshot-stream.ts'
 
 export interface SnapshotExchangeOptions
-  extends Omit<SnapshotSenderOptions, 'refreshCheckpoint' | 'databases'>, SnapshotInstallerOptions {
+  extends Omit<SnapshotSenderOptions, 'databases'>, SnapshotInstallerOptions {
   readonly receiver: SnapshotReceiver
   readonly applier: Applier
 }
@@ -25,8 +25,7 @@ export class SnapshotExchange {
 
   constructor(options: SnapshotExchangeOptions) {
     this.#options = options
-    const refreshCheckpoint = (): Promise<void> => this.#refreshCheckpoint()
-    this.#sender = new SnapshotSender({ ...options, refreshCheckpoint })
+    this.#sender = new SnapshotSender(options, () => this.#refreshCheckpoint())
     this.#installer = new SnapshotInstaller(options)
   }
 

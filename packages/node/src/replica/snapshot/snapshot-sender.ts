@@ -33,8 +33,6 @@ export interface SnapshotSenderOptions {
   readonly clock: Clock
   readonly compression: Compression
   readonly limits: NodeLimits
-  /** Writes a checkpoint of what is applied now, if possible. Resolves when no checkpoint is running. */
-  readonly refreshCheckpoint: () => Promise<void>
   readonly onEvent: NodeEventListener
 }
 
@@ -56,14 +54,17 @@ interface Failure {
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions
+  /** Writes a checkpoint of what is applied now, if possible. Resolves when no checkpoint is running. */
+  readonly #refreshCheckpoint: () => Promise<void>
   readonly #rateLimit: RateLimit
   readonly #transfers = new Map<number, TransferProgress>()
   readonly #channels = new Map<number, Channel>()
   /** Peers whose last transfer failed. */
   readonly #failures = new Map<number, Failure>()
 
-  constructor(options: SnapshotSenderOptions) {
+  constructor(options: SnapshotSenderOptions, refreshCheckpoint: () => Promise<void>) {
     this.#options = options
+    this.#refreshCheckpoint = refreshCheckpoint
     this.#rateLimit = new RateLimit(options.clock, options.limits.snapshotBytesPerSecond)
   }
 
@@ -201,9 +202,9 @@ export class SnapshotSender {
 
   /** Pins a checkpoint as new as possible, and not older than the peer's own state: what follows it comes from the log. */
   async #pinCheckpoint(stream: SnapshotStream, newestIndex: number): Promise<PinnedCheckpoint> {
-    const { storage, databases, refreshCheckpoint } = this.#options
+    const { storage, databases } = this.#options
     for (let attempt = 0; attempt < PIN_ATTEMPTS; attempt++) {
-      await refreshCheckpoint()
+      await this.#refreshCheckpoint()
       if (databases.corruption) throw refused(databases.corruption.message)
       const pinned = storage.pinCheckpoint()
       if (!pinned) continue

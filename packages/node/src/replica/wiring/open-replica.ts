@@ -1,19 +1,36 @@
-import { type PublishedIndex, SqlClient } from '@quorumlite/sql'
+import { PointReads, type PublishedIndex, SqlClient } from '@quorumlite/sql'
 import { encodeRaftFrames } from '@quorumlite/wire'
+import type { NodeEventListener } from '../../api/events.ts'
+import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
+import { Applier } from '../apply/applier.ts'
+import { ApplyQueue } from '../apply/apply-queue.ts'
+import { MemoryAdmission } from '../apply/memory-admission.ts'
+import { PageApplier } from '../apply/page-applier.ts'
+import { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import { createIntegrity } from '../integrity/integrity.ts'
+import { createLeadership } from '../leadership/leadership.ts'
+import { AdminQueue } from '../membership/admin-queue.ts'
+import { ClusterUpgrade } from '../membership/cluster-upgrade.ts'
+import { createMembership } from '../membership/membership.ts'
+import { RaftMessageReceiver } from '../raft/message-receiver.ts'
+import { Proposals } from '../raft/proposals.ts'
+import type { ReplicaContext } from '../raft/replica-context.ts'
 import { ReadConsistency } from '../reads/read-consistency.ts'
+import { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
+import { ReplicaHealth } from '../replica-health.ts'
 import { describeStatus } from '../replica-status.ts'
 import { FOUNDING_TERM, type Replica } from '../replica.ts'
+import { ChangeReporter } from '../reporting/change-reporter.ts'
 import { SlowStatementLog } from '../reporting/slow-statement-log.ts'
-import { registerStateMetrics } from '../reporting/state-metrics.ts'
+import { type MetricSources, registerStateMetrics } from '../reporting/state-metrics.ts'
+import { SnapshotExchange } from '../snapshot/snapshot-exchange.ts'
+import { SnapshotReceiver } from '../snapshot/snapshot-receiver.ts'
 import { Teardown } from '../teardown.ts'
-import { createClusterComponents, type ClusterComponents } from './cluster-components.ts'
-import { createPageComponents, type PageComponents } from './page-components.ts'
-import { restoreCore, type ReplicaCore } from './replica-core.ts'
+import { WriterEpochs } from '../writes/writer-epochs.ts'
+import { createWrites } from '../writes/writes.ts'
+import { type ReplicaCore, restoreCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
-import { createRequestComponents, type RequestComponents } from './request-components.ts'
-
-type Components = ReplicaCore & RequestComponents & ClusterComponents & PageComponents
 
 /**
  * Opens one Raft group on this node: restores the last checkpoint, replays the log and connects the peers. `Replica.start` has to be
@@ -22,7 +39,7 @@ type Components = ReplicaCore & RequestComponents & ClusterComponents & PageComp
  */
 export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   const sql = new SqlClient(options.sqlPort)
-  const teardown = new Teardown(sql, options.onFailure)
+  const teardown = new Teardown(sql, options.onFailed)
   try {
     return await Promise.race([teardown.failed, open(options, sql, teardown)])
   } catch (cause) {
@@ -32,33 +49,236 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
 }
 
 async function open(options: ReplicaOptions, sql: SqlClient, teardown: Teardown): Promise<Replica> {
-  const core = await restoreCore(options, sql, teardown)
-  const withRequests = { ...core, ...createRequestComponents(core) }
-  const withCluster = { ...withRequests, ...createClusterComponents(withRequests) }
-  const components = { ...withCluster, ...createPageComponents(withCluster) }
-  await replayLog(components)
-  await connectPeers(components)
-  await components.diskSpace.start()
-  return createReplica(components)
+  const { nodeId, group, clock, random, limits, timing, metrics } = options
+  const onEvent: NodeEventListener = (event) => {
+    if (!teardown.hasBegun) options.onEvent(event)
+  }
+  const onFailure = teardown.fail
+  const context = { nodeId, group, clock, random, limits, timing, metrics, onEvent, onFailure }
+  const core = await restoreCore(context, options, sql)
+  const requests = buildRequests(context, options, core)
+  const cluster = buildCluster(context, options, core, requests)
+  const pages = buildPages(context, options, core, requests, cluster)
+  const parts = { context, options, teardown, core, requests, cluster, pages }
+  addTeardownSteps(parts)
+  await replayLog(parts)
+  await connectPeers(parts)
+  await requests.diskSpace.start()
+  return createReplica(parts)
+}
+
+interface Parts {
+  readonly context: ReplicaContext
+  readonly options: ReplicaOptions
+  readonly teardown: Teardown
+  readonly core: ReplicaCore
+  readonly requests: ReturnType<typeof buildRequests>
+  readonly cluster: ReturnType<typeof buildCluster>
+  readonly pages: ReturnType<typeof buildPages>
+}
+
+/** Writes, reads, and messages of peers. */
+function buildRequests(
+  context: ReplicaContext,
+  { network, readFreeBytes, openReader }: ReplicaOptions,
+  { raft, state, sql, loop, published, checkpointer, blank }: ReplicaCore,
+) {
+  const { group, clock, random, timing, limits, onFailure } = context
+  const wake = (): void => loop.wake()
+  const databases = new DatabaseAvailability(checkpointer)
+  const diskSpace = new DiskSpaceMonitor({ clock, readFreeBytes, limits, onChange: wake })
+  const proposals = new Proposals(raft, wake)
+  const epochs = new WriterEpochs()
+  const writes = createWrites(context, {
+    raft,
+    state,
+    sql,
+    published,
+    proposals,
+    epochs,
+    diskSpace,
+    blank,
+    wake,
+  })
+  // Contexts must not repeat those of an earlier run of this node, which may still be answered.
+  const firstContext = Math.floor(random.next() * 2 ** 51)
+  const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
+  const points = new PointReads({ sql, clock, openReader, onFailure })
+  const messages = new RaftMessageReceiver({ group, raft, loop, network, clock, onFailure })
+  return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages }
+}
+
+/** Leadership and members, and the reports of their changes. */
+function buildCluster(
+  context: ReplicaContext,
+  { network, peers, size, knownMembers, onMembersChanged, onHealth }: ReplicaOptions,
+  { raft, state, loop, published }: ReplicaCore,
+  { databases, diskSpace, proposals, writes, readIndexes, messages }: Parts['requests'],
+) {
+  const { clock, limits, metrics, onEvent } = context
+  const adminQueue = new AdminQueue(clock)
+  const leadership = createLeadership(context, {
+    raft,
+    state,
+    loop,
+    network,
+    messages,
+    writes,
+    databases,
+    diskSpace,
+    adminQueue,
+  })
+  const membership = createMembership(context, {
+    raft,
+    state,
+    loop,
+    network,
+    messages,
+    published,
+    proposals,
+    writes,
+    readIndexes,
+    adminQueue,
+    peers,
+    size,
+    knownMembers,
+    onMembersChanged,
+    transferLeadership: () => leadership.transfers.transfer(0),
+  })
+  const upgrade = new ClusterUpgrade({
+    raft,
+    state,
+    network,
+    writes,
+    adminQueue,
+    clock,
+    limits,
+    onEvent,
+  })
+  const health = new ReplicaHealth({
+    raft,
+    spare: membership.spare,
+    network,
+    readIndexes,
+    published,
+    databases,
+    wake: () => loop.wake(),
+    onHealth,
+  })
+  const reporter = new ChangeReporter({ raft, state, network, diskSpace, metrics, onEvent })
+  return { leadership, membership, upgrade, health, reporter }
+}
+
+/** What changes the pages of this node: committed entries, repairs and snapshots. */
+function buildPages(
+  context: ReplicaContext,
+  { storage, network, compression, onApplied, onMembersChanged }: ReplicaOptions,
+  { raft, state, sql, loop, published, loader, restart, retention, checkpointer }: ReplicaCore,
+  { databases, proposals, epochs, writes, readIndexes }: Parts['requests'],
+  { leadership, membership }: Parts['cluster'],
+) {
+  const { group, clock, limits, onEvent, onFailure } = context
+  const onStateChanged = (membersChanged: boolean): void => {
+    onApplied(state)
+    if (membersChanged) onMembersChanged(membership.spare.view)
+  }
+  const queue = new ApplyQueue(sql, storage, limits)
+  const applier = new Applier({
+    raft,
+    state,
+    sql,
+    queue,
+    pages: new PageApplier({ state, sql, queue, proposals, epochs }),
+    admission: new MemoryAdmission(state, epochs, sql, storage, limits),
+    leader: leadership.activation,
+    restart,
+    checkpointer,
+    onStateChanged,
+    onFailure,
+  })
+  const receiver = new SnapshotReceiver({
+    group,
+    raft,
+    loop,
+    state,
+    storage,
+    checkpointer,
+    network,
+    clock,
+    compression,
+  })
+  const { repair, scrubber } = createIntegrity(context, {
+    raft,
+    state,
+    sql,
+    storage,
+    published,
+    checkpointer,
+    databases,
+    queue,
+    writes,
+    readIndexes,
+    peerPages: receiver,
+    leader: leadership.activation,
+    stepDown: leadership.stepDown,
+  })
+  const snapshots = new SnapshotExchange({
+    group,
+    raft,
+    state,
+    sql,
+    storage,
+    loop,
+    network,
+    checkpointer,
+    retention,
+    loader,
+    databases,
+    queue,
+    applier,
+    receiver,
+    repair,
+    compression,
+    clock,
+    limits,
+    onEvent,
+    onStateRestored: () => onStateChanged(true),
+  })
+  return { applier, repair, scrubber, snapshots }
+}
+
+/** The order in which the components end. */
+function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): void {
+  teardown.add(() => core.loop.stop())
+  teardown.add(() => requests.diskSpace.stop())
+  teardown.add((reason) => requests.readIndexes.failAll(reason))
+  teardown.add(() => requests.points.close())
+  teardown.add(() => cluster.leadership.detector.stop())
+  teardown.add(() => pages.scrubber.stop())
+  teardown.add(() => pages.repair.stop())
+  teardown.add(() => core.checkpointer.idle())
 }
 
 /** Starts the Ready loop. Resolves when the databases are consistent and published. */
-async function replayLog(components: Components): Promise<void> {
-  const { sql, state, published, restart, loop, wake, group, network } = components
-  const { proposals, writes, readIndexes, leader, leaderWaiters, applier, snapshots } = components
-  sql.on('batchEnd', wake)
+async function replayLog({ options, core, requests, cluster, pages }: Parts): Promise<void> {
+  const { group, network } = options
+  const { sql, state, published, restart, loop } = core
+  const { proposals, writes, readIndexes } = requests
+  const { activation, waiters } = cluster.leadership
+  const { applier, snapshots } = pages
+  sql.on('batchEnd', () => loop.wake())
   loop.start({
     propose: () => {
-      leader.endIfLost()
+      activation.endIfLost()
       proposals.flush()
       readIndexes.flush()
     },
     expectsEntries: () => writes.isBusy,
     onSoftState: () => {
-      leader.endIfLost()
-      leaderWaiters.refresh()
-      components.changes.checkLeader()
-      components.health.refresh()
+      activation.endIfLost()
+      waiters.refresh()
+      cluster.reporter.checkLeader()
+      cluster.health.refresh()
     },
     send: (to, messages) => {
       for (const frame of encodeRaftFrames({ group, messages })) network.send(to, frame)
@@ -67,7 +287,7 @@ async function replayLog(components: Components): Promise<void> {
     apply: (entries) => applier.apply(entries),
     whenApplied: (acknowledge) => applier.whenApplied(acknowledge),
     onReadStates: (states) => {
-      if (readIndexes.onReadStates(states)) wake()
+      if (readIndexes.onReadStates(states)) loop.wake()
     },
     onDroppedReads: (contexts) => readIndexes.onDroppedReads(contexts),
     install: (snapshot, hardState) => {
@@ -81,24 +301,32 @@ async function replayLog(components: Components): Promise<void> {
   await whenPublished(published, state.appliedIndex)
 }
 
-async function connectPeers(components: Components): Promise<void> {
-  const { network, raft, teardown, messages, snapshots, detector, decommission } = components
-  components.onMembersChanged()
-  await network.connect({
+async function connectPeers({
+  options,
+  teardown,
+  core,
+  requests,
+  cluster,
+  pages,
+}: Parts): Promise<void> {
+  const { raft, state, loop } = core
+  const { spare, decommission } = cluster.membership
+  options.onMembersChanged(spare.view)
+  await options.network.connect({
     onFrame: (peer, frame) => {
-      if (!teardown.hasBegun) messages.onFrame(peer, frame)
+      if (!teardown.hasBegun) requests.messages.onFrame(peer, frame)
     },
     onConnected: () => {
       // A new cluster need not wait for an election timeout. Only one founder campaigns, so that the votes are not split.
-      if (raft.term !== FOUNDING_TERM || components.state.confState.voters[0] !== raft.id) return
+      if (raft.term !== FOUNDING_TERM || state.confState.voters[0] !== raft.id) return
       raft.campaign()
-      components.wake()
+      loop.wake()
     },
     onDisconnected: (peer) => {
       raft.reportUnreachable(peer)
-      snapshots.onDisconnected(peer)
+      pages.snapshots.onDisconnected(peer)
     },
-    onProcessGone: (peer) => detector.suspect(peer),
+    onProcessGone: (peer) => cluster.leadership.detector.suspect(peer),
     onRefused: (peer, error) => {
       if (error.code === 'REMOVED') decommission.onRefused(peer)
       else if (error.code === 'STORAGE_ID_MISMATCH' || error.code === 'TIMELINE_CHANGED')
@@ -107,72 +335,123 @@ async function connectPeers(components: Components): Promise<void> {
   })
 }
 
-function createReplica(components: Components): Replica {
-  const { options, clock, sql, teardown, messages, snapshots, databases, checkpointer } = components
+function createReplica(parts: Parts): Replica {
+  const { options, teardown, core } = parts
+  const { nodeId, group, clock, limits, timing, metrics, onEvent } = parts.context
+  const { raft, state, sql, published, checkpointer } = core
+  const { databases, diskSpace, proposals, writes, readIndexes, points, messages } = parts.requests
+  const { leadership, membership } = parts.cluster
+  const { snapshots, repair, scrubber } = parts.pages
   const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
   const reads = new ReadConsistency({
-    ...components,
+    nodeId,
+    group,
+    state,
+    published,
+    readIndexes,
+    clock,
+    limits,
+    timing,
     stalenessMs: () => messages.stalenessMs,
     outOfService: () => databases.corruption,
-    refusal: () => components.spare.refusal,
+    refusal: () => membership.spare.refusal,
     whenLoaded: (run) => snapshots.whenLoaded(run),
   })
-  const sources = { ...components, memory }
-  registerStateMetrics(sources)
-  const slow = new SlowStatementLog(components)
-  return {
-    ...components,
-    reads,
+  const sources: MetricSources = {
+    raft,
+    state,
+    sql,
+    published,
+    storage: options.storage,
+    network: options.network,
+    loader: core.loader,
+    checkpointer,
+    proposals,
+    writes,
+    readIndexes,
+    snapshots,
+    repair,
+    scrubber,
+    spare: membership.spare,
+    diskSpace,
     memory,
+    clock,
+    limits,
+    timing,
+    metrics,
+    startMs: core.startMs,
+  }
+  registerStateMetrics(sources)
+  const slow = new SlowStatementLog({ sql, state, clock, onEvent })
+  return {
+    group,
+    nodeId,
+    clock,
+    limits,
+    metrics,
+    raft,
+    state,
+    sql,
+    published,
+    writes,
+    reads,
+    points,
+    messages,
+    membership,
+    leadership,
+    snapshots,
+    memory,
+    get members() {
+      return membership.spare.view.members
+    },
     get outOfService() {
       return databases.corruption
     },
     status: ({ withoutDatabases = false } = {}) => describeStatus(sources, withoutDatabases),
     collectMetrics: async () => {
       await new Promise<void>((resolve) => memory.refresh(resolve))
-      return { metrics: options.metrics.collect(), slowStatements: slow.statements }
+      return { metrics: metrics.collect(), slowStatements: slow.statements }
     },
-    start: () => Promise.race([teardown.failed, start(components)]),
+    wake: () => core.loop.wake(),
+    start: () => Promise.race([teardown.failed, start(parts)]),
     checkpoint: () => checkpointer.checkpoint(),
     beforeClose: (close) => teardown.add(close),
     stop: () => teardown.stop(),
   }
 }
 
-async function start(components: Components): Promise<void> {
-  const { nodeId, raft, state, published, serving, repair, scrubber, teardown } = components
+async function start(parts: Parts): Promise<void> {
+  const { raft, state, published, serving } = parts.core
   serving.hasBegun = true
-  repair.start()
-  scrubber.start()
-  tick(components)
+  parts.pages.repair.start()
+  parts.pages.scrubber.start()
+  tick(parts)
   const { voters } = state.confState
   // No other node can win an election.
-  if (voters.length === 1 && voters.includes(nodeId)) raft.campaign()
+  if (voters.length === 1 && voters.includes(raft.id)) raft.campaign()
   await whenPublished(published, raft.commit)
   // A removed node runs only until the others know of the removal. `Decommission` ends it.
-  if (state.members.isRemoved(nodeId)) await teardown.failed
+  if (state.members.isRemoved(raft.id)) await parts.teardown.failed
 }
 
 /** Runs periodic work, now and at each interval. If the process was paused, there is one tick afterwards, not many. */
-function tick(components: Components): void {
-  const { options, clock, raft, checkpointer, stepDown, decommission, teardown } = components
+function tick(parts: Parts): void {
+  const { context, options, teardown, core, requests, cluster } = parts
   if (teardown.hasBegun) return
   const failure = options.storageFailure()
   if (failure) return teardown.fail(failure)
-  clock.setTimer(options.timing.tickMs, () => tick(components))
-  raft.tick()
-  components.heartbeats.tick()
-  checkpointer.tick()
-  components.upgrade.tick()
-  stepDown.tick()
-  decommission.tick()
-  components.reconciler.tick()
-  components.spare.tick()
-  components.health.refresh()
-  components.changes.tick()
-  components.readIndexes.expire()
-  components.published.expire(clock.nowMs())
-  components.wake()
+  context.clock.setTimer(context.timing.tickMs, () => tick(parts))
+  core.raft.tick()
+  cluster.leadership.heartbeats.tick()
+  core.checkpointer.tick()
+  cluster.upgrade.tick()
+  cluster.leadership.stepDown.tick()
+  cluster.membership.tick()
+  cluster.health.refresh()
+  cluster.reporter.tick()
+  requests.readIndexes.expire()
+  core.published.expire(context.clock.nowMs())
+  core.loop.wake()
 }
 
 function whenPublished(published: PublishedIndex, index: number): Promise<void> {

@@ -1,22 +1,17 @@
 import { RawNode, type RaftStorage } from '@quorumlite/raft'
 import { PublishedIndex, type SqlClient, type Started } from '@quorumlite/sql'
 import { MESSAGE_BYTES_MAX, PEER_QUEUE_BYTES_MAX, failureToError } from '@quorumlite/wire'
-import type { NodeEventListener } from '../../api/events.ts'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
-import { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
 import { Restart } from '../checkpoint/restart.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
-import { FIRST_GROUP } from '../replica.ts'
-import type { Teardown } from '../teardown.ts'
+import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
 /** What all other components of a replica build on. */
-export interface ReplicaCore extends ReplicaOptions {
-  readonly options: ReplicaOptions
-  readonly group: number
+export interface ReplicaCore {
   readonly sql: SqlClient
   readonly state: StateMachine
   readonly raft: RawNode
@@ -27,24 +22,18 @@ export interface ReplicaCore extends ReplicaOptions {
   readonly restart: Restart
   readonly retention: LogRetention
   readonly checkpointer: Checkpointer
-  readonly databases: DatabaseAvailability
-  readonly teardown: Teardown
   readonly startMs: number
   readonly serving: { hasBegun: boolean }
-  /** Starts a turn of the Ready loop. */
-  readonly wake: () => void
-  /** Fails the replica. */
-  readonly onFailure: (cause: unknown) => void
 }
 
 /** Loads the last checkpoint, with its pages into the SQL worker, and a Raft node that continues from there. */
 export async function restoreCore(
+  context: ReplicaContext,
   options: ReplicaOptions,
   sql: SqlClient,
-  teardown: Teardown,
 ): Promise<ReplicaCore> {
-  const { storage, clock, limits } = options
-  const onFailure = teardown.fail
+  const { nodeId, clock, limits, metrics, onFailure } = context
+  const { storage } = options
   const startMs = clock.nowMs()
   // Peers can only help a node that serves requests: `Repair` handles corruption from then on.
   const serving = { hasBegun: false }
@@ -63,24 +52,41 @@ export async function restoreCore(
   const unfinished = await restart.loadPages(state, options.onProgress)
   options.onApplied(state)
   sql.send({ kind: 'markApplied', index: state.appliedIndex })
-  const raft = createRaftNode(options, restart.log, state)
-  const loop = new ReadyLoop(raft, storage, clock, options.metrics, onFailure)
+  const raft = createRaftNode(context, restart.log, state)
+  const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
   const retention = new LogRetention(storage, raft, clock, limits)
-  const core = { ...options, group: FIRST_GROUP, sql, state, raft, loop, published, onFailure }
-  const checkpointer = new Checkpointer({ ...core, retention })
+  const checkpointer = new Checkpointer({
+    nodeId,
+    storage,
+    sql,
+    state,
+    retention,
+    clock,
+    limits,
+    metrics,
+    // A stop waits for the running checkpoint, whose end is still reported.
+    onEvent: options.onEvent,
+    onFailure,
+  })
   await checkpointer.adopt(unfinished)
-  const databases = new DatabaseAvailability(checkpointer)
-  const restored = { loader, blank, restart, retention, checkpointer, databases }
-  const wake = (): void => loop.wake()
-  const onEvent: NodeEventListener = (event) => {
-    if (!teardown.hasBegun) options.onEvent(event)
+  return {
+    state,
+    raft,
+    loop,
+    published,
+    loader,
+    blank,
+    restart,
+    retention,
+    checkpointer,
+    sql,
+    startMs,
+    serving,
   }
-  teardown.add(() => loop.stop())
-  return { ...core, ...restored, options, teardown, serving, startMs, wake, onEvent }
 }
 
 function createRaftNode(
-  { nodeId, random, timing, limits }: ReplicaOptions,
+  { nodeId, random, timing, limits }: ReplicaContext,
   storage: RaftStorage,
   state: StateMachine,
 ): RawNode {

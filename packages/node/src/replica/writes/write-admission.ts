@@ -1,6 +1,6 @@
 import { QuorumliteError, limitExceeded, type RequestKey } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
-import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
+import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { obsoleteRequest, type PendingWrite, type PendingWrites } from './pending-writes.ts'
 import type { WriteOperation } from './write-operation.ts'
@@ -15,15 +15,10 @@ const REDUCED_WINDOW = 4
 export class WriteAdmission {
   readonly #state: StateMachine
   readonly #pending: PendingWrites
-  readonly #disk: Pick<DiskSpaceMonitor, 'isLow' | 'freeBytes' | 'reserveBytes'>
+  readonly #disk: DiskSpace
   readonly #limits: NodeLimits
 
-  constructor(
-    state: StateMachine,
-    pending: PendingWrites,
-    disk: Pick<DiskSpaceMonitor, 'isLow' | 'freeBytes' | 'reserveBytes'>,
-    limits: NodeLimits,
-  ) {
+  constructor(state: StateMachine, pending: PendingWrites, disk: DiskSpace, limits: NodeLimits) {
     this.#state = state
     this.#pending = pending
     this.#disk = disk

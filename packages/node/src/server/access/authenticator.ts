@@ -48,7 +48,7 @@ export class Authenticator {
     let failure: LoginFailure = { reason: 'wrong_secret' }
     const findToken: FindToken = async (id, isProven) => {
       // A spare does not learn of revocations.
-      if (this.#replica.spare.isActive) throw cannotVerify()
+      if (this.#replica.membership.spare.isActive) throw cannotVerify()
       let result = this.#verify(channel, id, isProven)
       // The token may be newer than the state of this node. All refusals wait, so that they cannot be told apart.
       if ('reason' in result) {

@@ -1,0 +1,25 @@
+import type { Clock, Random } from '@quorumlite/runtime'
+import type { NodeEventListener } from '../../api/events.ts'
+import type { NodeLimits } from '../../api/limits.ts'
+import type { RaftTiming } from '../../api/options.ts'
+import type { MetricRegistry } from '../../monitoring/metrics.ts'
+
+/** The environment of a replica, the same for all of its parts. It never holds a component. */
+export interface ReplicaContext {
+  readonly nodeId: number
+  readonly group: number
+  readonly clock: Clock
+  readonly random: Random
+  readonly limits: NodeLimits
+  readonly timing: RaftTiming
+  readonly metrics: MetricRegistry
+  readonly onEvent: NodeEventListener
+  /** Fails the replica. For a component that cannot continue. */
+  readonly onFailure: (cause: unknown) => void
+}
+
+/** The options of some components, without the context and what is `Built` together with them. */
+export type Collaborators<Options, Built extends keyof Options> = Omit<
+  Options,
+  Built | keyof ReplicaContext
+>
