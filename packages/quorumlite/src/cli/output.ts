@@ -1,5 +1,6 @@
 import type { SqlValue } from '@quorumlite/wire'
 import { printable } from './shell/rendering/display-width.ts'
+import { TableLayout } from './shell/rendering/table-layout.ts'
 
 /** Encodes bigints as numbers if they are exact, otherwise as text, and blobs as {"$blob": hex}. */
 export function toJson(value: unknown): string {
@@ -11,7 +12,7 @@ export function toJson(value: unknown): string {
   })
 }
 
-export function showValue(value: SqlValue): string {
+function showValue(value: SqlValue): string {
   if (value === null) return 'NULL'
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
   return printable(String(value))
@@ -19,21 +20,6 @@ export function showValue(value: SqlValue): string {
 
 /** A text table with aligned columns. Control characters are escaped. */
 export function table(names: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
-  const columns = names.map(printable)
-  const cells = rows.map((row) => row.map(showValue))
-  const widths = columns.map((column, i) =>
-    cells.reduce((width, row) => Math.max(width, (row[i] ?? '').length), column.length),
-  )
-  const numeric = columns.map((_, i) =>
-    rows.every((row) => typeof row[i] === 'number' || typeof row[i] === 'bigint'),
-  )
-  const line = (row: readonly string[]): string =>
-    row
-      .map((cell, i) =>
-        numeric[i] && rows.length > 0 ? cell.padStart(widths[i]!) : cell.padEnd(widths[i]!),
-      )
-      .join('  ')
-      .trimEnd()
-  const rule = widths.map((width) => '-'.repeat(width)).join('  ')
-  return [line(columns), rule, ...cells.map(line)].join('\n')
+  const layout = new TableLayout(names, rows, Infinity, showValue)
+  return (layout.head + rows.map((row) => layout.row(row)).join('')).slice(0, -1)
 }

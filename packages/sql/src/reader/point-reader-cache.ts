@@ -5,6 +5,7 @@ import {
   type StoreAddress,
 } from '@quorumlite/sqlite'
 import type { Statement } from '@quorumlite/wire'
+import { LRUCache } from 'lru-cache'
 import { PointReader, type PointRows } from './point-reader.ts'
 
 /** Databases with an open connection. */
@@ -16,11 +17,15 @@ interface CachedReader {
 }
 
 /** The point readers of one engine, by the names that their thread uses for databases. */
-export class PointReaderCache<Name> {
+export class PointReaderCache<Name extends string | number> {
   readonly #engine: ReaderEngine
   readonly #nowMs: () => number
-  /** In the order of their last use. */
-  readonly #readers = new Map<Name, CachedReader>()
+  readonly #readers = new LRUCache<Name, CachedReader>({
+    max: READERS_MAX,
+    dispose: ({ reader }) => {
+      if (!this.#engine.closed) reader.close()
+    },
+  })
 
   /** `engine` needs a step limit whenever `query` is called. */
   constructor(engine: ReaderEngine, nowMs: () => number) {
@@ -40,25 +45,15 @@ export class PointReaderCache<Name> {
   }
 
   forget(name: Name): void {
-    const known = this.#readers.get(name)
     this.#readers.delete(name)
-    if (!this.#engine.closed) known?.reader.close()
   }
 
   #reader(name: Name, address: StoreAddress): PointReader {
     const known = this.#readers.get(name)
-    if (known?.storeId === address.id) {
-      if (this.#readers.size > 1) {
-        this.#readers.delete(name)
-        this.#readers.set(name, known)
-      }
-      return known.reader
-    }
+    if (known?.storeId === address.id) return known.reader
     this.forget(name)
     const reader = new PointReader(this.#engine.open(address), this.#nowMs)
     this.#readers.set(name, { storeId: address.id, reader })
-    const [oldest] = this.#readers.keys()
-    if (this.#readers.size > READERS_MAX && oldest !== undefined) this.forget(oldest)
     return reader
   }
 }

@@ -7,6 +7,7 @@ import {
   type Statement,
 } from '@quorumlite/sqlite'
 import type { Statement as StatementText } from '@quorumlite/wire'
+import { LRUCache } from 'lru-cache'
 import { areNamesShort } from '../execution/result-encoding.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
 
@@ -58,7 +59,7 @@ export class PointReader {
   readonly #store: ReaderStore
   readonly #nowMs: () => number
   #connection: Connection
-  readonly #plans = new Map<string, Plan>()
+  readonly #plans = new LRUCache<string, Plan>({ max: PLANS_MAX })
   /** The schema for which the plans were made, and a version of the database that has it. */
   #schemaCookie: unknown
   #version = -1
@@ -130,7 +131,7 @@ export class PointReader {
   #isPointRead(statement: Statement, sql: string): boolean {
     this.#checkSchema()
     const isPointRead = hasBoundedSteps(this.#connection, statement)
-    if (isPointRead) this.#remember(sql, { isPointRead, skipsLeft: 0, slowRuns: 0 })
+    if (isPointRead) this.#plans.set(sql, { isPointRead, skipsLeft: 0, slowRuns: 0 })
     return isPointRead
   }
 
@@ -148,14 +149,7 @@ export class PointReader {
   }
 
   #skip(sql: string): undefined {
-    this.#remember(sql, { isPointRead: false, skipsLeft: SKIPS, slowRuns: 0 })
-  }
-
-  #remember(sql: string, plan: Plan): void {
-    this.#plans.delete(sql)
-    this.#plans.set(sql, plan)
-    const [oldest] = this.#plans.keys()
-    if (this.#plans.size > PLANS_MAX && oldest !== undefined) this.#plans.delete(oldest)
+    this.#plans.set(sql, { isPointRead: false, skipsLeft: SKIPS, slowRuns: 0 })
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Engine, EngineSharing, PageStore } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
 import type { Failure, Statement } from '@quorumlite/wire'
+import { LRUCache } from 'lru-cache'
 import { failure } from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'
@@ -32,6 +33,8 @@ export interface ReaderSetup {
 const BLOCKED_MS = 500
 /** A thread keeps its number until it has ended, and the page store has few to spare. */
 const ENDING_THREADS_MAX = 2
+const LONG_QUERIES_MAX = 512
+const LONG_QUERY_UNITS_MAX = 8 * 1024
 
 type ThreadServices = ReadServices & { readonly report: SendReport }
 
@@ -62,7 +65,8 @@ export class ReaderThreads {
   readonly #threads = new Set<ReaderThread>()
   readonly #ending = new Set<ReaderThread>()
   readonly #memory: ReaderMemory
-  readonly #longQueries = new LongQueries()
+  /** The texts of queries that took long when they ran last. */
+  readonly #longQueries = new LRUCache<string, true>({ max: LONG_QUERIES_MAX })
 
   /** `engine`: with shared memory. */
   constructor(engine: Engine, services: ThreadServices, options: ReaderThreadsOptions) {
@@ -86,7 +90,7 @@ export class ReaderThreads {
   ): void {
     const { sql } = statement
     const startedMs = this.#services.scheduler.clock.nowMs()
-    this.#longQueries.add(sql)
+    if (sql.length <= LONG_QUERY_UNITS_MAX) this.#longQueries.set(sql, true)
     const thread = this.#place(owner)
     const onEnd = (): void => {
       const tookMs = this.#services.scheduler.clock.nowMs() - startedMs
@@ -344,27 +348,3 @@ function transferOf(report: ReaderReport): ArrayBuffer[] {
   if (report.kind === 'rows') return transferable(report.cells)
   return report.kind === 'stepped' ? transferable(report.result) : []
 }
-
-/** The texts of queries that took long when they ran last. */
-class LongQueries {
-  readonly #texts = new Set<string>()
-
-  has(sql: string): boolean {
-    return this.#texts.has(sql)
-  }
-
-  add(sql: string): void {
-    if (sql.length > TEXT_UNITS_MAX) return
-    this.#texts.delete(sql)
-    this.#texts.add(sql)
-    const [oldest] = this.#texts
-    if (this.#texts.size > TEXTS_MAX && oldest !== undefined) this.#texts.delete(oldest)
-  }
-
-  delete(sql: string): void {
-    this.#texts.delete(sql)
-  }
-}
-
-const TEXTS_MAX = 512
-const TEXT_UNITS_MAX = 8 * 1024

@@ -4,6 +4,7 @@
 // LevelDB does not verify these checksums when it reads, and a corrupt block can fail an assertion that ends the process. So
 // every table is verified before LevelDB opens it.
 
+import snappy from 'snappyjs'
 import { crc32c, maskCrc } from './crc32c.ts'
 import { readVarint } from './varint.ts'
 
@@ -12,6 +13,8 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb)
 const BLOCK_TRAILER_BYTES = 5
 const UNCOMPRESSED = 0
 const SNAPPY = 1
+/** The densest element of Snappy makes 64 bytes of 3. */
+const SNAPPY_RATIO_MAX = 22
 
 interface BlockHandle {
   readonly offset: number
@@ -51,12 +54,18 @@ function findBlockCorruption(bytes: Uint8Array, { offset, size }: BlockHandle): 
   return undefined
 }
 
-/** The decompressed content of a verified block. */
+/** The decompressed content of a block. Its checksum must be verified: snappyjs trusts its input. */
 function readBlock(bytes: Uint8Array, { offset, size }: BlockHandle): Uint8Array | undefined {
   const content = bytes.subarray(offset, offset + size)
   const type = bytes[offset + size]
   if (type === UNCOMPRESSED) return content
-  return type === SNAPPY ? decompressSnappy(content) : undefined
+  if (type !== SNAPPY) return undefined
+  try {
+    // snappyjs refuses a Uint8Array of another context, as under Jest, but no Buffer.
+    return snappy.uncompress(Buffer.from(content), size * SNAPPY_RATIO_MAX)
+  } catch {
+    return undefined
+  }
 }
 
 /** The values of a block's entries: shared key length, key length, value length, rest of the key, value. */
@@ -83,42 +92,4 @@ function readHandles(bytes: Uint8Array, count: number): BlockHandle[] {
     end = size.end
   }
   return handles
-}
-
-/** https://github.com/google/snappy/blob/main/format_description.txt; undefined if the bytes are invalid. */
-function decompressSnappy(input: Uint8Array): Uint8Array | undefined {
-  const { value: length, end: start } = readVarint(input, 0)
-  const output = new Uint8Array(length)
-  let written = 0
-  for (let offset = start; offset < input.length;) {
-    const tag = input[offset++] as number
-    if ((tag & 3) === 0) {
-      const extra = Math.max(0, (tag >>> 2) - 59)
-      const count = (extra === 0 ? tag >>> 2 : readLittleEndian(input, offset, extra)) + 1
-      offset += extra
-      if (offset + count > input.length || written + count > length) return undefined
-      output.set(input.subarray(offset, offset + count), written)
-      offset += count
-      written += count
-      continue
-    }
-    const extra = (tag & 3) === 3 ? 4 : tag & 3
-    const low = readLittleEndian(input, offset, extra)
-    offset += extra
-    const isShort = extra === 1
-    const count = isShort ? 4 + ((tag >>> 2) & 7) : (tag >>> 2) + 1
-    const distance = isShort ? ((tag >>> 5) << 8) | low : low
-    if (distance === 0 || distance > written || written + count > length) return undefined
-    // Byte by byte: a copy may overlap what it writes.
-    for (let i = 0; i < count; i++, written++) {
-      output[written] = output[written - distance] as number
-    }
-  }
-  return written === length ? output : undefined
-}
-
-function readLittleEndian(bytes: Uint8Array, offset: number, count: number): number {
-  let value = 0
-  for (let i = count - 1; i >= 0; i--) value = value * 256 + (bytes[offset + i] ?? 0)
-  return value
 }

@@ -1,9 +1,11 @@
+import stringWidth from 'string-width'
+
+/** A longer text fits no terminal, and Node 20 takes quadratic time to find its graphemes. */
+const MEASURED_UNITS_MAX = 4_096
+
 /** The number of terminal columns that the text takes. */
 export function displayWidth(text: string): number {
-  if (ASCII.test(text)) return text.length
-  let width = 0
-  for (const { segment } of GRAPHEMES.segment(text)) width += graphemeWidth(segment)
-  return width
+  return text.length > MEASURED_UNITS_MAX ? text.length : stringWidth(text)
 }
 
 /** Truncates the text to `width` columns, including an ellipsis. */
@@ -12,7 +14,7 @@ export function fit(text: string, width: number): string {
   let fitting = ''
   let used = 0
   for (const { segment } of GRAPHEMES.segment(text)) {
-    const next = graphemeWidth(segment)
+    const next = stringWidth(segment)
     if (used + next > width - 1) break
     fitting += segment
     used += next
@@ -39,21 +41,11 @@ export function printableLines(text: string): string {
   )
 }
 
-function graphemeWidth(grapheme: string): number {
-  if (WIDE.test(grapheme)) return 2
-  return INVISIBLE.test(grapheme) ? 0 : 1
-}
-
 function hexEscape(control: string): string {
   return `\\u{${control.codePointAt(0)!.toString(16)}}`
 }
 
-const ASCII = /^[\x20-\x7e]*$/
 const GRAPHEMES = new Intl.Segmenter('und', { granularity: 'grapheme' })
-/** East Asian wide and fullwidth characters, and emoji: https://www.unicode.org/reports/tr11/ */
-const WIDE =
-  /\p{Emoji_Presentation}|\uFE0F|\p{Script=Han}|\p{Script=Hangul}|\p{Script=Hiragana}|\p{Script=Katakana}|[\u3000-\u303E\uFF01-\uFF60\uFFE0-\uFFE6]/u
-const INVISIBLE = /^[\p{Mn}\p{Me}\p{Cf}]+$/u
 /** Includes marks that reverse the direction of text, which could make a value look like another one. */
 const CONTROLS = /\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/gu
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }

@@ -1,5 +1,11 @@
 import type { SqlValue } from '@quorumlite/wire'
-import { distinctNames, rowAsJson, formatForCsv, formatForLine } from './cell-text.ts'
+import {
+  distinctNames,
+  rowAsJson,
+  formatForCsv,
+  formatForLine,
+  formatForTable,
+} from './cell-text.ts'
 import { displayWidth, pad, printable } from './display-width.ts'
 import { TableLayout } from './table-layout.ts'
 
@@ -38,8 +44,8 @@ function tableWriter(columns: readonly string[], width: number): RowWriter {
   let layout: TableLayout | undefined
   const begin = (rows: Batch): string => {
     if (layout) return ''
-    layout = new TableLayout(columns, rows, width)
-    return layout.head(columns)
+    layout = new TableLayout(columns, rows, width, formatForTable)
+    return layout.head
   }
   return {
     batch: (rows) => begin(rows) + rows.map((row) => layout!.row(row)).join(''),

@@ -1,5 +1,4 @@
 import type { SqlValue } from '@quorumlite/wire'
-import { formatForTable } from './cell-text.ts'
 import { displayWidth, fit, pad, printable } from './display-width.ts'
 
 const GAP = '  '
@@ -11,6 +10,9 @@ const COLUMN_WIDTH_MIN = 4
  * table of any length can be printed while its rows are received.
  */
 export class TableLayout {
+  /** The names of the columns, and a rule below them. */
+  readonly head: string
+  readonly #format: (value: SqlValue) => string
   readonly #widths: readonly number[]
   readonly #isNumeric: readonly boolean[]
 
@@ -18,11 +20,13 @@ export class TableLayout {
     columns: readonly string[],
     firstRows: readonly (readonly SqlValue[])[],
     width: number,
+    format: (value: SqlValue) => string,
   ) {
+    this.#format = format
     const needed = columns.map((column, i) => {
       let widest = displayWidth(printable(column))
       for (const row of firstRows) {
-        widest = Math.max(widest, displayWidth(formatForTable(row[i] ?? null)))
+        widest = Math.max(widest, displayWidth(format(row[i] ?? null)))
       }
       return widest
     })
@@ -32,15 +36,12 @@ export class TableLayout {
         firstRows.some((row) => isNumber(row[i])) &&
         firstRows.every((row) => isNumber(row[i]) || row[i] === null),
     )
-  }
-
-  head(columns: readonly string[]): string {
     const rule = this.#widths.map((width) => '-'.repeat(width)).join(GAP)
-    return `${this.#line(columns.map(printable))}\n${rule}\n`
+    this.head = `${this.#line(columns.map(printable))}\n${rule}\n`
   }
 
   row(row: readonly SqlValue[]): string {
-    return `${this.#line(row.map(formatForTable))}\n`
+    return `${this.#line(row.map(this.#format))}\n`
   }
 
   #line(cells: readonly string[]): string {
