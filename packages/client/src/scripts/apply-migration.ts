@@ -1,4 +1,4 @@
-import { QuorumliteError } from '@quorumlite/wire'
+import { firstTokens, parsePragma, QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { OperationOptions } from '../api/options.ts'
 import type { StatementInput } from '../api/statement.ts'
@@ -21,10 +21,6 @@ export interface MigrationRecord {
 }
 
 const SQLITE_CONSTRAINT = 19
-const COMMENT = /--.*|\/\*[^]*?\*\//g
-/** Matches a whole statement: after a missing semicolon, the next one must not be left out with it. */
-const FOREIGN_KEYS_SETTING =
-  /^\s*pragma\s+(?:\W?main\W?\s*\.\s*)?["'`[]?foreign_keys["'`\]]?\s*[=(][\s'"]*(\w+)[\s'")]*$/i
 const ON = /^(on|yes|true|[1-9]\d*)$/i
 
 /**
@@ -72,11 +68,12 @@ function parseScript(script: string): { statements: ScriptStatement[]; foreignKe
   const statements: ScriptStatement[] = []
   let foreignKeysOff = false
   let end = 0
-  for (const { text, verb } of splitStatements(script)) {
+  for (const { text } of splitStatements(script)) {
     const offset = script.indexOf(text, end)
     end = offset + text.length
-    const setting = verb === 'pragma' && FOREIGN_KEYS_SETTING.exec(text.replace(COMMENT, ' '))?.[1]
-    if (setting) foreignKeysOff ||= !ON.test(setting)
+    const { schema, name, value = '' } = parsePragma(text) ?? {}
+    const isSetting = schema === 'main' && name === 'foreign_keys' && /^\w+$/.test(value)
+    if (isSetting) foreignKeysOff ||= !ON.test(value)
     else statements.push({ sql: text, offset })
   }
   return { statements, foreignKeysOff }
@@ -84,6 +81,6 @@ function parseScript(script: string): { statements: ScriptStatement[]; foreignKe
 
 /** The line of the first word of a statement, from 1. */
 function lineOf(script: string, { sql, offset }: ScriptStatement): number {
-  const firstWord = sql.replace(COMMENT, (comment) => ' '.repeat(comment.length)).search(/\S/)
-  return script.slice(0, offset + firstWord).split('\n').length
+  const start = firstTokens(sql, 1)[0]?.start ?? 0
+  return script.slice(0, offset + start).split('\n').length
 }

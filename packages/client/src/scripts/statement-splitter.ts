@@ -1,3 +1,5 @@
+import { tokenize, type SqlToken } from '@quorumlite/wire'
+
 export interface SplitStatement {
   /** Without its semicolon and surrounding white space. */
   readonly text: string
@@ -5,15 +7,11 @@ export interface SplitStatement {
   readonly verb: string
 }
 
-type Quote = "'" | '"' | '`' | ']'
-type Mode = 'code' | 'line comment' | 'block comment' | Quote
-
 /**
  * The position in a CREATE TRIGGER statement: none, in its body, after a semicolon in the body, after the END that follows it.
  */
 type TriggerState = 'none' | 'body' | 'semicolon' | 'end'
 
-const QUOTES: Readonly<Record<string, Quote>> = { "'": "'", '"': '"', '`': '`', '[': ']' }
 const MAIN_VERBS: ReadonlySet<string> = new Set([
   'select',
   'values',
@@ -28,18 +26,18 @@ const MAIN_VERBS: ReadonlySet<string> = new Set([
  * name, a comment, or the body of a trigger, which ends with `; END ;`. https://sqlite.org/c3ref/complete.html
  */
 export class StatementSplitter {
-  #mode: Mode = 'code'
+  /** The quote or comment mark of a token that continues in the next line. */
+  #unclosed = ''
   #text = ''
   /** The first words of the statement, to recognize CREATE TRIGGER. */
   #words: string[] = []
   #verb = ''
   #parentheses = 0
   #trigger: TriggerState = 'none'
-  #isEmpty = true
 
   /** Whether a statement has begun and not ended. */
   get isPending(): boolean {
-    return !this.#isEmpty || this.#mode !== 'code'
+    return this.#words.length > 0 || this.#unclosed !== ''
   }
 
   /** The text of the incomplete statement. */
@@ -48,23 +46,18 @@ export class StatementSplitter {
   }
 
   /** Adds complete lines. Returns the statements that end in them. */
-  push(text: string): SplitStatement[] {
+  push(lines: string): SplitStatement[] {
     const statements: SplitStatement[] = []
-    let from = 0
-    for (let at = 0; at < text.length;) {
-      if (this.#mode !== 'code') {
-        at = this.#skipToEndOfMode(text, at)
-        continue
-      }
-      const character = text[at]!
-      if (character === ';' && this.#endsAtSemicolon()) {
-        this.#text += text.slice(from, at)
-        from = ++at
+    const text = this.#unclosed + lines
+    let from = this.#unclosed.length
+    for (const token of tokenize(text)) {
+      this.#unclosed = token.unclosed ?? ''
+      if (token.text === ';' && !this.#isInTrigger) {
+        this.#text += text.slice(from, token.start)
+        from = token.start + 1
         const statement = this.#reset()
         if (statement) statements.push(statement)
-        continue
-      }
-      at = this.#readToken(text, at)
+      } else if (token.kind !== 'blank') this.#onToken(token)
     }
     this.#text += text.slice(from)
     if (!this.isPending) this.#text = ''
@@ -73,10 +66,9 @@ export class StatementSplitter {
 
   /** Returns the last statement, which needs no semicolon; `broken` if the input ends within a string, comment or trigger. */
   end(): SplitStatement | undefined | 'broken' {
-    const isBroken = QUOTE_ENDS.has(this.#mode) || this.#mode === 'block comment'
-    const inTrigger = this.#trigger === 'body' || this.#trigger === 'semicolon'
+    const isBroken = this.#unclosed !== '' || this.#isInTrigger
     const statement = this.#reset()
-    return isBroken || inTrigger ? 'broken' : statement
+    return isBroken ? 'broken' : statement
   }
 
   /** Discards the incomplete statement. */
@@ -84,47 +76,14 @@ export class StatementSplitter {
     this.#reset()
   }
 
-  /** Reads one character, comment mark, quote or word. Returns the position after it. */
-  #readToken(text: string, at: number): number {
-    const character = text[at]!
-    if (text.startsWith('--', at) || text.startsWith('/*', at)) {
-      this.#mode = character === '-' ? 'line comment' : 'block comment'
-      return at + 2
-    }
-    if (SPACE.test(character)) return at + 1
-    this.#isEmpty = false
-    const quote = QUOTES[character]
-    if (quote) {
-      this.#mode = quote
-      this.#onWord('')
-      return at + 1
-    }
-    if (character === '(') this.#parentheses++
-    if (character === ')') this.#parentheses--
-    if (character === ';') {
-      // Only within the body of a trigger.
-      this.#trigger = 'semicolon'
-      return at + 1
-    }
-    WORD.lastIndex = at
-    const word = WORD.exec(text)?.[0] ?? ''
-    this.#onWord(word.toLowerCase())
-    return at + Math.max(1, word.length)
-  }
-
-  #skipToEndOfMode(text: string, at: number): number {
-    const end =
-      this.#mode === 'line comment' ? '\n' : this.#mode === 'block comment' ? '*/' : this.#mode
-    const found = text.indexOf(end, at)
-    if (found < 0) return text.length
-    // A doubled quote is read as the end of one string and the start of another, with the same result.
-    this.#mode = 'code'
-    return found + end.length
-  }
-
-  /** `word` is empty for a character that is not part of a word. */
-  #onWord(word: string): void {
-    if (this.#trigger === 'semicolon') this.#trigger = word === 'end' ? 'end' : 'body'
+  #onToken({ kind, text }: SqlToken): void {
+    // Statements are trimmed, also of spaces like U+00A0, which are letters for SQLite.
+    if (text.trim() === '') return
+    const word = kind === 'word' ? text.trim().toLowerCase() : ''
+    if (text === '(') this.#parentheses++
+    if (text === ')') this.#parentheses--
+    if (text === ';') this.#trigger = 'semicolon'
+    else if (this.#trigger === 'semicolon') this.#trigger = word === 'end' ? 'end' : 'body'
     else if (this.#trigger === 'end') this.#trigger = 'body'
     if (this.#words.length < TRIGGER_WORDS_MAX) {
       this.#words.push(word)
@@ -135,20 +94,19 @@ export class StatementSplitter {
     if (isAfterWith && MAIN_VERBS.has(word)) this.#verb = word
   }
 
-  #endsAtSemicolon(): boolean {
-    return this.#trigger === 'none' || this.#trigger === 'end'
+  get #isInTrigger(): boolean {
+    return this.#trigger === 'body' || this.#trigger === 'semicolon'
   }
 
   #reset(): SplitStatement | undefined {
     const statement = { text: this.#text.trim(), verb: this.#verb }
-    const isEmpty = this.#isEmpty
-    this.#mode = 'code'
+    const isEmpty = this.#words.length === 0
+    this.#unclosed = ''
     this.#text = ''
     this.#words = []
     this.#verb = ''
     this.#parentheses = 0
     this.#trigger = 'none'
-    this.#isEmpty = true
     return isEmpty ? undefined : statement
   }
 }
@@ -164,9 +122,6 @@ export function splitStatements(text: string): SplitStatement[] {
   return last ? [...statements, last] : statements
 }
 
-const SPACE = /\s/
-const WORD = /[\p{L}\p{N}_$]+/uy
-const QUOTE_ENDS: ReadonlySet<Mode> = new Set(["'", '"', '`', ']'])
 /** `explain query plan create temp trigger` */
 const TRIGGER_WORDS_MAX = 6
 const CREATE_TRIGGER = /^(explain (query plan )?)?create (temp |temporary )?trigger$/

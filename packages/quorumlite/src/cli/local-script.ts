@@ -1,6 +1,5 @@
-import { type SplitStatement, splitStatements } from '@quorumlite/client'
 import type { Connection, Statement } from '@quorumlite/sqlite'
-import { QuorumliteError } from '@quorumlite/wire'
+import { firstWord, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
 
 const ON = ['on', 'true', 'yes', '1']
 const OFF = ['off', 'false', 'no', '0']
@@ -33,16 +32,16 @@ export class LocalScript {
 
   /** @throws SqliteError; QuorumliteError STATEMENT_REFUSED */
   run(statement: Statement): void {
-    const [split] = splitStatements(statement.sql)
-    if (split?.verb === 'pragma') this.#applyPragma(split)
-    const keepsChildren = split?.verb === 'drop' && this.#wereForeignKeysTurnedOff
+    const verb = firstWord(statement.sql)
+    const pragma = verb === 'pragma' && parsePragma(statement.sql)
+    if (pragma) this.#applyPragma(pragma)
+    const keepsChildren = verb === 'drop' && this.#wereForeignKeysTurnedOff
     if (keepsChildren) this.#connection.set('foreign_keys', false)
     statement.run()
     if (keepsChildren) this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
 
-  #applyPragma({ text }: SplitStatement): void {
-    const { name, value } = parsePragma(text)
+  #applyPragma({ name, value }: Pragma): void {
     if (!this.#pragmaNames.has(name)) {
       throw refused(`PRAGMA ${name} is unknown`, 'Correct its name, or leave it out.')
     }
@@ -57,13 +56,6 @@ export class LocalScript {
     this.#wereForeignKeysTurnedOff ||= !this.#hasForeignKeys
     this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
-}
-
-/** For a statement that SQLite has compiled. Name and value are in lower case, without schema and quotes. */
-function parsePragma(text: string): { name: string; value: string | undefined } {
-  const bare = text.toLowerCase().replaceAll(/--.*|\/\*[^]*?\*\/|[\s"'`[\])]/g, '')
-  const [name = '', value] = bare.replace(/^pragma(\w+\.)?/, '').split(/[=(]/)
-  return { name, value }
 }
 
 function refused(message: string, hint: string): QuorumliteError {

@@ -1,12 +1,12 @@
 import type { Connection, Statement } from '@quorumlite/sqlite'
 import {
+  firstWord,
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
 } from '@quorumlite/wire'
 import { RowError, isOrdinarySqlError } from './errors.ts'
 import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
-import { firstWord } from './sql-text.ts'
 
 const ROWS_MAX = 0x7fff_ffff
 /** The engine counts the header of its output as output. */

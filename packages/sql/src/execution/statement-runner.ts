@@ -1,5 +1,6 @@
 import type { Connection, Setting, SettingChange, Statement } from '@quorumlite/sqlite'
 import {
+  firstWord,
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
@@ -7,7 +8,6 @@ import {
 import { SETTING_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
-import { firstWord } from './sql-text.ts'
 import { prepareOrdinary, runPrepared } from './statement-execution.ts'
 
 /** The savepoint that stands for BEGIN in the SQL of a client. */

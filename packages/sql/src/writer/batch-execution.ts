@@ -1,5 +1,7 @@
 import { type Connection, SqliteError } from '@quorumlite/sqlite'
 import {
+  firstWord,
+  firstWords,
   QuorumliteError,
   type StatementBatch,
   type Failure,
@@ -7,7 +9,6 @@ import {
 } from '@quorumlite/wire'
 import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { toStatementFailure, wasStopped, type FailureSource } from '../execution/errors.ts'
-import { isMaintenance, isVacuum } from '../execution/sql-text.ts'
 import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
@@ -95,8 +96,9 @@ function runAll(
     // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
     // clause FAIL it would otherwise commit the rows changed before the error.
     const run = (): StatementResult => runWithoutRows(writer, prepared, only)
-    if (isVacuum(prepared.sql)) rules.growth.checkVacuum(pagesInUse(writer))
-    const result = isMaintenance(prepared.sql) ? rules.maintain(run) : run()
+    const verb = firstWord(prepared.sql)
+    if (verb === 'vacuum') rules.growth.checkVacuum(pagesInUse(writer))
+    const result = isMaintenance(verb, prepared.sql) ? rules.maintain(run) : run()
     return encodeOk([result], recordedResultBytesMax)
   }
   writer.begin()
@@ -166,4 +168,10 @@ function runEach(
 function endedTransaction(): QuorumliteError {
   const message = 'the statement ended the transaction that it was part of'
   return new QuorumliteError('STATEMENT_REFUSED', message)
+}
+
+/** True for statements that read a whole table or database, and cannot be split. */
+function isMaintenance(verb: string, sql: string): boolean {
+  if (verb === 'create') return /^create (unique )?index\b/.test(firstWords(sql, 3))
+  return verb === 'vacuum' || verb === 'reindex' || verb === 'analyze'
 }

@@ -1,5 +1,5 @@
 import type { OpenTransaction, SplitStatement } from '@quorumlite/client'
-import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { firstWords, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { createRowWriter, type RowWriter } from './rendering/output-modes.ts'
 import { parseSetting, type SettingPragma } from './session-settings.ts'
 import type { Session } from './session.ts'
@@ -35,32 +35,26 @@ export async function runStatement(statement: SplitStatement, options: RunOption
 export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
 /** No setting affects these. They are sent alone: VACUUM cannot be part of a batch, and the others have more time then. */
 const MAINTENANCE_VERBS: ReadonlySet<string> = new Set(['vacuum', 'analyze', 'reindex', 'create'])
-const ROLLBACK_TO = /^rollback\s+(transaction\s+)?to\b/i
-const READ_ONLY = /^begin\s+read\s+only$/i
+const ROLLBACK_TO = /^rollback (transaction )?to\b/
 
 function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
   const { text, verb } = statement
   switch (verb) {
     case 'begin':
-      return begin(READ_ONLY.test(withoutComments(text)), options)
+      return begin(firstWords(text, 4) === 'begin read only', options)
     case 'commit':
     case 'end':
       return commit(options)
     case 'rollback':
-      if (!ROLLBACK_TO.test(withoutComments(text))) return rollback(options)
+      if (!ROLLBACK_TO.test(firstWords(text, 3))) return rollback(options)
   }
   const { transaction } = options.session
-  const setting = verb === 'pragma' ? parseSetting(withoutComments(text)) : undefined
+  const setting = parseSetting(text)
   if (setting) return runSetting(setting, options)
   if (transaction) return runInTransaction(statement, transaction, options)
   if (verb === 'pragma') return runPragma(text, options)
   if (READING_VERBS.has(verb)) return read(text, options)
   return write(text, options, MAINTENANCE_VERBS.has(verb) ? [] : options.session.settings.pragmas)
-}
-
-/** For statements without strings. */
-function withoutComments(text: string): string {
-  return text.replaceAll(/--.*|\/\*[^]*?\*\//g, ' ').trim()
 }
 
 async function runSetting(setting: SettingPragma, options: RunOptions): Promise<Summary> {

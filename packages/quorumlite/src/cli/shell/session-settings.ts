@@ -1,18 +1,19 @@
 import { SETTINGS } from '@quorumlite/sqlite'
-
-const SETTING = new RegExp(`^pragma\\s+(?:main\\s*\\.\\s*)?\\W?(${SETTINGS.join('|')})\\b`, 'i')
+import { firstWords, parsePragma } from '@quorumlite/wire'
 
 export interface SettingPragma {
   readonly name: string
   /** Otherwise it reads the setting. */
   readonly isChange: boolean
+  /** Without comments, so that another statement can follow it. */
   readonly text: string
 }
 
-/** Undefined for any other statement. `text` has no comments. */
-export function parseSetting(text: string): SettingPragma | undefined {
-  const name = SETTING.exec(text)?.[1]?.toLowerCase()
-  return name === undefined ? undefined : { name, isChange: /[=(]/.test(text), text }
+/** Undefined for any other statement. */
+export function parseSetting(sql: string): SettingPragma | undefined {
+  const { schema, name = '', value } = parsePragma(sql) ?? {}
+  if (schema !== 'main' || !SETTINGS.some((setting) => setting === name)) return undefined
+  return { name, isChange: value !== undefined, text: firstWords(sql, Infinity) }
 }
 
 /**

@@ -1,0 +1,28 @@
+import { firstTokens } from './tokenizer.ts'
+
+/** The parts are in lower case, without the quotes around them. */
+export interface Pragma {
+  /** `main` if the statement names none. */
+  readonly schema: string
+  readonly name: string
+  readonly value: string | undefined
+}
+
+/** https://sqlite.org/syntax/pragma-stmt.html, with `x` for each name and literal. */
+const SYNTAX = /^x(x\.)?x(==?[+-]?x|\([+-]?x\))?$/
+const TOKENS_MAX = 8
+const QUOTED = /^['"`[]/
+
+/** Undefined unless the text is one complete PRAGMA statement, with nothing after it. */
+export function parsePragma(sql: string): Pragma | undefined {
+  const tokens = firstTokens(sql, TOKENS_MAX + 1)
+  if (tokens[0]?.text.toLowerCase() !== 'pragma' || tokens.at(-1)?.unclosed) return undefined
+  const operands = tokens.filter(({ kind, text }) => kind !== 'other' || QUOTED.test(text))
+  const shape = tokens.map((token) => (operands.includes(token) ? 'x' : token.text)).join('')
+  if (!SYNTAX.test(shape)) return undefined
+  const [, ...parts] = operands.map(({ text }) =>
+    (QUOTED.test(text) ? text.slice(1, -1) : text).toLowerCase(),
+  )
+  const [schema = '', name = '', value] = shape.includes('.') ? parts : ['main', ...parts]
+  return { schema, name, value: shape.includes('-') ? `-${value}` : value }
+}

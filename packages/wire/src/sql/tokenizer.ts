@@ -1,0 +1,73 @@
+// The tokens of SQL text, as in https://sqlite.org/src/file/src/tokenize.c. Two things are simpler:
+// operators other than == are single characters, and a parameter has no suffix in Tcl's syntax.
+
+export interface SqlToken {
+  /** `blank`: white space or a comment. `literal`: a text, blob or number. `word`: not quoted. */
+  readonly kind: 'blank' | 'literal' | 'word' | 'other'
+  readonly text: string
+  readonly start: number
+  /** The quote or comment mark that has begun the token, if the text ends within it. */
+  readonly unclosed?: string
+}
+
+const TOKEN = new RegExp(
+  [
+    /([ \t\n\f\r][ \t-\r]*|\ufeff|--[^\n]*)/,
+    /(\/\*|x?'|["`[])/,
+    /(0x\w+|\.?\d[\w.]*(?:(?<=e)[+-]\d\w*)?)/,
+    /([a-z_\u0080-\uffff][\w$\u0080-\uffff]*)/,
+    /\?\d*|[:@$][\w$\u0080-\uffff]+|==|[^]/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'iy',
+)
+
+/** Undefined at the end of the text. */
+function tokenAt(sql: string, start: number): SqlToken | undefined {
+  TOKEN.lastIndex = start
+  const [text, blank, opening, number, word] = TOKEN.exec(sql) ?? []
+  if (text === undefined) return undefined
+  if (opening) return enclosedToken(sql, start, opening)
+  return { kind: blank ? 'blank' : number ? 'literal' : word ? 'word' : 'other', text, start }
+}
+
+/** Uses no regular expression, whose stack would grow with the token. */
+function enclosedToken(sql: string, start: number, opening: string): SqlToken {
+  const closing = opening === '/*' ? '*/' : opening === '[' ? ']' : opening.at(-1)!
+  const kind = opening === '/*' ? 'blank' : closing === "'" ? 'literal' : 'other'
+  let at = sql.indexOf(closing, start + opening.length)
+  // A doubled quote stands for itself.
+  while (at >= 0 && closing === opening && sql[at + 1] === closing)
+    at = sql.indexOf(closing, at + 2)
+  if (at < 0) return { kind, text: sql.slice(start), start, unclosed: opening }
+  return { kind, text: sql.slice(start, at + closing.length), start }
+}
+
+/** All tokens, each read when it is asked for. Together they are the whole text. */
+export function* tokenize(sql: string): Generator<SqlToken> {
+  for (let at = 0, token; (token = tokenAt(sql, at)); at += token.text.length) yield token
+}
+
+/** Up to `count` tokens, without blanks and semicolons. The rest of the text is not read. */
+export function firstTokens(sql: string, count: number): SqlToken[] {
+  const tokens: SqlToken[] = []
+  for (let at = 0, token; tokens.length < count && (token = tokenAt(sql, at));) {
+    if (token.kind !== 'blank' && token.text !== ';') tokens.push(token)
+    at += token.text.length
+  }
+  return tokens
+}
+
+/** `firstTokens` in lower case, separated by spaces: `create unique index`. */
+export function firstWords(sql: string, count: number): string {
+  return firstTokens(sql, count)
+    .map(({ text }) => text.toLowerCase())
+    .join(' ')
+}
+
+/** The keyword that begins a statement, in lower case; empty if there is none. */
+export function firstWord(sql: string): string {
+  const [token] = firstTokens(sql, 1)
+  return token?.kind === 'word' ? token.text.toLowerCase() : ''
+}
