@@ -2,7 +2,6 @@
 
 import './dispose-symbols.ts'
 
-export { assert } from './assert.ts'
 export { startBufferCollector } from './buffer-collector.ts'
 export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
 export { createInlinePorts, type PortDelay } from './inline-port.ts'
@@ -17,5 +16,6 @@ export {
   type SeededRandom,
 } from './random.ts'
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
+export { syncDirectory } from './sync-directory.ts'
 export { createThreadPort, type PortCodecs } from './thread-port.ts'
 export { chooseWorkerEntry, type WorkerEntry } from './worker-entry.ts'

@@ -1,7 +1,7 @@
 // Binary encoding of small, frequent messages between threads: all messages of a tick share one buffer. For a one-row
 // insert, the structured clone of its message costs ten times as much, on both ends together.
 
-import { assert } from './assert.ts'
+import assert from 'node:assert'
 
 /** Encodes the messages of one port. Both ends need the same codec. */
 export interface MessageCodec<Message> {

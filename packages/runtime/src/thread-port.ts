@@ -1,7 +1,7 @@
+import assert from 'node:assert'
 import { isUint8Array } from 'node:util/types'
 import type { MessagePort, Worker } from 'node:worker_threads'
 import type { Clock } from './clock.ts'
-import { assert } from './assert.ts'
 import { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
 import type { Port } from './port.ts'
 

@@ -1,7 +1,7 @@
 // The part of an Emscripten module that npm wa-sqlite uses, over the exports of quorumlite.wasm. It also corrects three faults
 // of wa-sqlite 1.0.0: texts ended at their first NUL, empty blobs became NULL, and a stray semicolon ended a script.
+import assert from 'node:assert'
 import { type Pointer, SQLITE_DONE, SQLITE_NULL, SQLITE_OK } from './module/abi.ts'
-import { assert } from './assert.ts'
 import { type Connection, WasmConnection } from './connection/connection.ts'
 import { ClosedError } from './errors.ts'
 import type { Runtime } from './module/runtime.ts'

@@ -4,10 +4,11 @@ import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
+import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
 import { locked, openFailed } from './errors.ts'
-import { journalDirectory, syncDirectory } from './journal/directory-files.ts'
+import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { holdsLock } from './leveldb/own-lock.ts'

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import {
   CLUSTER_VERSION,
   ENTRY_PAGES_BYTES_MAX,
@@ -5,7 +6,6 @@ import {
   TRANSACTION_BYTES_MAX,
   UPLOADS_PER_STREAM_MAX,
 } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import { invalidOption } from './address-options.ts'
 
 /** All limits of a node. docs/limits.md says what happens to a client beyond them. */

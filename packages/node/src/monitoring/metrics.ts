@@ -1,4 +1,4 @@
-import { assert } from '@quorumlite/runtime'
+import assert from 'node:assert'
 import type { Metric, MetricLabels, Metrics, MetricSample } from '@quorumlite/wire'
 
 /** A value, or one for each set of labels. Undefined: not known, or not applicable now. */

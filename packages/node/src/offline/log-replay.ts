@@ -1,5 +1,5 @@
+import assert from 'node:assert'
 import { ConfChangeType, type ConfChange, type ConfState, type Entry } from '@quorumlite/raft'
-import { assert } from '@quorumlite/runtime'
 import { PageStoreError, type PageStore } from '@quorumlite/sqlite'
 import type { GroupStorage } from '@quorumlite/storage'
 import { QuorumliteError } from '@quorumlite/wire'

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { Channel } from '@quorumlite/transport'
 import {
   SequentialIdMap,
@@ -7,7 +8,7 @@ import {
   limitExceeded,
   type ClientResponse,
 } from '@quorumlite/wire'
-import { assert, type Clock } from '@quorumlite/runtime'
+import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Login } from './access/login.ts'

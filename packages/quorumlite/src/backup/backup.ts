@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { streamBackup, type Client, type ExportStream, type ReadFrom } from '@quorumlite/client'
-import { systemClock, type Clock } from '@quorumlite/runtime'
+import { systemClock, type Clock, syncDirectory } from '@quorumlite/runtime'
 import { checkDatabaseName, decodeReplicatedState, QuorumliteError } from '@quorumlite/wire'
 import { writeBackupFile } from './backup-file.ts'
 import { ByteReader } from './byte-reader.ts'
-import { makeDirectory, syncDirectory, toWriteError } from './durable-files.ts'
+import { makeDirectory, toWriteError } from './durable-files.ts'
 import {
   BACKUP_FORMAT,
   writeManifest,

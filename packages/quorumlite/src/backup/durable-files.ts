@@ -1,7 +1,8 @@
-import { constants, fsync } from 'node:fs'
+import { fsync } from 'node:fs'
 import { mkdir, open, writeFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
 /** Creates a file that only its owner may read. Its name is durable after `syncDirectory`. */
@@ -24,16 +25,6 @@ export async function makeDirectory(path: string): Promise<void> {
   if (first === undefined) return
   for (let made = resolve(path); made.length >= first.length; made = dirname(made))
     await syncDirectory(dirname(made))
-}
-
-/** Without this a new name may be lost when the machine crashes. */
-export async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, constants.O_RDONLY)
-  try {
-    await promisify(fsync)(handle.fd)
-  } finally {
-    await handle.close()
-  }
 }
 
 const SPACE_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])

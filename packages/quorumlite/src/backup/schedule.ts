@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto'
 import { readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
-import { systemClock, type Clock } from '@quorumlite/runtime'
+import { systemClock, type Clock, syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { backup, PARTIAL_PREFIX, type BackupOptions } from './backup.ts'
-import { makeDirectory, syncDirectory, toWriteError } from './durable-files.ts'
+import { makeDirectory, toWriteError } from './durable-files.ts'
 import { readManifest, type BackupManifest } from './manifest.ts'
 
 export interface BackupScheduleOptions extends BackupOptions {

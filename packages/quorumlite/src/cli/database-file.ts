@@ -3,8 +3,9 @@ import { link, lstat, open, rename, rm, writeFile, type FileHandle } from 'node:
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import type { Database, ExportOptions } from '@quorumlite/client'
+import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
-import { syncDirectory, toWriteError } from '../backup/durable-files.ts'
+import { toWriteError } from '../backup/durable-files.ts'
 
 export interface ExportFileOptions extends ExportOptions {
   /** Replaces an existing file. */

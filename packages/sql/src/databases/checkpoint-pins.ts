@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import {
   PageStoreError,
   type ChangedPage,
@@ -5,7 +6,6 @@ import {
   type PinnedVersion,
 } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import type { PinnedPage, PinnedDatabase } from '../protocol/page-messages.ts'
 
 /** A store, and what is added to its versions in checkpoints. */

@@ -1,5 +1,5 @@
+import assert from 'node:assert'
 import type { PageStore, RestoreWriter } from '@quorumlite/sqlite'
-import { assert } from '@quorumlite/runtime'
 import { diverged } from '../execution/errors.ts'
 import type {
   CopyDatabaseCommand,

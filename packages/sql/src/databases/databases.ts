@@ -1,6 +1,6 @@
+import assert from 'node:assert'
 import type { PageStore } from '@quorumlite/sqlite'
 import type { Failure } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import { diverged, failure } from '../execution/errors.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'

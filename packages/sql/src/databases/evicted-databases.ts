@@ -1,5 +1,5 @@
+import assert from 'node:assert'
 import type { Failure } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import { diverged, failure, isOutOfMemory } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { SqlLimits } from '../execution/sql-limits.ts'

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import {
   ENTRY_PAGES_BYTES_MAX,
   FRAME_BYTES_MAX,
@@ -7,7 +8,6 @@ import {
   ROWS_CHUNK_BYTES,
   TRANSACTION_BYTES_MAX,
 } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 
 /** All limits of the SQL worker. */
 export interface SqlLimits {

@@ -1,7 +1,8 @@
 // How the frequent messages of reads and writes are packed. All others are cloned.
 
+import assert from 'node:assert'
 import { COALESCED_WRITES_BYTES_MAX } from '@quorumlite/wire'
-import { assert, type MessageCodec, type MessageReader } from '@quorumlite/runtime'
+import type { MessageCodec, MessageReader } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from './messages.ts'
 import type { Executed, ExecutedAnswer } from './request-messages.ts'
 

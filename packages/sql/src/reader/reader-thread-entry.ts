@@ -1,7 +1,8 @@
 // A reader thread: runs SQLite on the pages of the SQL worker. Started by start-reader-thread.ts.
 
+import assert from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'
-import { systemClock, assert, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
+import { systemClock, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
 import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'

@@ -1,5 +1,6 @@
+import assert from 'node:assert'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
-import { assert, type Port } from '@quorumlite/runtime'
+import type { Port } from '@quorumlite/runtime'
 import { failureToError, type Failure } from '@quorumlite/wire'
 import { CheckpointReads } from '../databases/checkpoint-reads.ts'
 import { DatabaseFactory } from '../databases/database-factory.ts'

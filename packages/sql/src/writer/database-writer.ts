@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { PageStore, Connection } from '@quorumlite/sqlite'
 import {
   decodeWrites,
@@ -5,7 +6,6 @@ import {
   type Failure,
   type StatementBatch,
 } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import { connectOrRefuse, failure, isTrap, toStatementFailure } from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'

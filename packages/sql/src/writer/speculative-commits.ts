@@ -1,6 +1,6 @@
+import assert from 'node:assert'
 import type { CommitFragments, EncodedCommit, PageStore } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 
 interface SpeculativeCommit {
   readonly speculation: number

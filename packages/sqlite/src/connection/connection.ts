@@ -1,4 +1,5 @@
 // One SQLite connection on a page store.
+import assert from 'node:assert'
 import {
   type Pointer,
   OUTPUT_AUTOCOMMIT,
@@ -9,7 +10,6 @@ import {
   SQLITE_OK,
   SQLITE_PREPARE_PERSISTENT,
 } from '../module/abi.ts'
-import { assert } from '../assert.ts'
 import { limitConnection } from './connection-limits.ts'
 import { type ClosedReason, ClosedError, SqliteError } from '../errors.ts'
 import type { Runtime } from '../module/runtime.ts'

@@ -1,4 +1,5 @@
 // Decodes rows: cells, column after column, row after row. See "Statements" in wasm/include/quorumlite.h.
+import assert from 'node:assert'
 import {
   type Pointer,
   CELL_BLOB,
@@ -8,7 +9,6 @@ import {
   CELL_NULL,
   CELL_TEXT,
 } from '../module/abi.ts'
-import { AssertionError } from '../assert.ts'
 import { ParameterError } from '../errors.ts'
 import type { Heap } from '../module/heap.ts'
 import type { IntegerMode, SqlValue } from './values.ts'
@@ -59,7 +59,7 @@ export function decodeRows(heap: Heap, from: RowsToDecode, rows: SqlValue[][]): 
           word += wordsOf(tag >>> 3)
           break
         default:
-          throw new AssertionError(`a row has a cell of type ${tag & 7}`)
+          assert.fail(`a row has a cell of type ${tag & 7}`)
       }
     }
     rows.push(row)

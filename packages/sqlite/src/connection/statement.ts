@@ -1,5 +1,5 @@
 // A prepared statement. Parameters and rows cross the WebAssembly boundary as encoded cells, one call for each batch of rows.
-import { assert } from '../assert.ts'
+import assert from 'node:assert'
 import { type ClosedReason, ClosedError, ParameterError, SqliteError } from '../errors.ts'
 import {
   type Pointer,

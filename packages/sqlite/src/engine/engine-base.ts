@@ -1,8 +1,8 @@
 // The common base of engines and reader engines.
+import assert from 'node:assert'
 import { ROW_BYTES_MAX } from '../connection/connection.ts'
 import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
-import { assert } from '../assert.ts'
 import type { TimedStatement } from '../module/interrupts.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
 import type { Runtime } from '../module/runtime.ts'

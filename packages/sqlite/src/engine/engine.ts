@@ -1,6 +1,6 @@
 // An instance of SQLite in WebAssembly, with all databases of one thread.
+import assert from 'node:assert'
 import { PAGE_BYTES, SQLITE_OK } from '../module/abi.ts'
-import { assert } from '../assert.ts'
 import { type EngineBase, WasmEngineBase } from './engine-base.ts'
 import { PageStoreError } from '../errors.ts'
 import { isShared, loadModule } from '../module/instantiate.ts'

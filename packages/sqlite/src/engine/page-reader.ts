@@ -1,5 +1,6 @@
 // Reads pages of an engine in another thread. page-reader.wasm finds a page in the writer's shared memory, and this class
 // copies it to the reader's memory. See wasm/src/sharing.h.
+import assert from 'node:assert'
 import { readFile } from 'node:fs/promises'
 import {
   type PageReaderExports,
@@ -10,7 +11,6 @@ import {
   READER_MARK_BYTES,
   READER_RECORD_BYTES,
 } from '../module/abi.ts'
-import { assert } from '../assert.ts'
 import {
   type WebAssemblyMemory,
   type WebAssemblyModule,

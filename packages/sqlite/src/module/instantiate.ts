@@ -1,8 +1,8 @@
 // Compiles quorumlite.wasm, and instantiates it with memory, clock, randomness and a function that polls for interrupts.
+import assert from 'node:assert'
 import { randomFillSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { type Exports, type Pointer, ABI_VERSION, SQLITE_OK } from './abi.ts'
-import { assert, AssertionError } from '../assert.ts'
 import type { RemotePages } from '../engine/page-reader.ts'
 import { type WebAssemblyMemory, type WebAssemblyModule, webAssembly } from './web-assembly.ts'
 
@@ -119,7 +119,7 @@ const NO_REMOTE_PAGES: Readonly<Record<string, () => never>> = {
 }
 
 function unreachable(): never {
-  throw new AssertionError('only reader engines read remote pages')
+  assert.fail('only reader engines read remote pages')
 }
 
 export interface MemoryOptions {

@@ -1,4 +1,5 @@
 // Converts result codes of the module to PageStoreErrors.
+import { AssertionError } from 'node:assert'
 import {
   type Pointer,
   QL_CHECKSUM_AFTER,
@@ -16,14 +17,14 @@ import {
   SQLITE_NOMEM,
   SQLITE_TOOBIG,
 } from '../module/abi.ts'
-import { AssertionError } from '../assert.ts'
 import { type PageStoreErrorCode, PageStoreError, SqliteError } from '../errors.ts'
 import type { Heap } from '../module/heap.ts'
 
 /** `operation` completes the sentence "cannot ...". */
 export function pageStoreError(code: number, operation: string): Error {
   const known = CODES[code]
-  if (known === undefined) return new AssertionError(`${operation}: unexpected code ${code}`)
+  if (known === undefined)
+    return new AssertionError({ message: `${operation}: unexpected code ${code}` })
   return new PageStoreError(known.code, `cannot ${operation}: ${known.why}`)
 }
 

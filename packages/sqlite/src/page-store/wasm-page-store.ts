@@ -1,5 +1,5 @@
 // The page store of the WebAssembly module (wasm/README.md).
-import { assert } from '../assert.ts'
+import assert from 'node:assert'
 import { type Connection, type ConnectOptions, WasmConnection } from '../connection/connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'

@@ -5,6 +5,7 @@ import { open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 
+import { syncDirectory } from '@quorumlite/runtime'
 import type { JournalFile, JournalFiles } from './journal-files.ts'
 
 /**
@@ -170,17 +171,5 @@ class SegmentFile implements JournalFile {
     this.#isClosed = true
     // All writes were synced, so an error of close() does not matter.
     close(this.#file, () => undefined)
-  }
-}
-
-/** Makes the names of new files in a directory durable. */
-export async function syncDirectory(location: string): Promise<void> {
-  // Windows cannot open a directory as a file.
-  if (process.platform === 'win32') return
-  const directory = await open(location, 'r')
-  try {
-    await promisify(fsync)(directory.fd)
-  } finally {
-    await directory.close()
   }
 }

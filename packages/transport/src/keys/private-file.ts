@@ -5,6 +5,7 @@ import { fsync } from 'node:fs'
 import { chmod, chown, link, open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
@@ -95,10 +96,5 @@ async function writeAtomically(
     await handle.close()
     await rm(temporary, { force: true })
   }
-  const parent = await open(directory, 'r')
-  try {
-    await promisify(fsync)(parent.fd)
-  } finally {
-    await parent.close()
-  }
+  await syncDirectory(directory)
 }

@@ -1,9 +1,10 @@
 // Passes an incoming socket to libp2p only when its first bytes are those of libp2p. Setting up a connection there costs several
 // times as much as accepting the socket, and port scanners and clients of other protocols would cause that in the replica's thread.
 
+import assert from 'node:assert'
 import type { Server, Socket } from 'node:net'
 import type { Listener, Transport } from '@libp2p/interface'
-import { assert, type Clock } from '@quorumlite/runtime'
+import type { Clock } from '@quorumlite/runtime'
 import type { StrangerLimits } from '../limits.ts'
 
 /** The first message of every dialer: multistream-select, with its length prefix. */

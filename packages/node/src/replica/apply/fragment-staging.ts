@@ -1,6 +1,6 @@
+import assert from 'node:assert'
 import type { GroupStorage } from '@quorumlite/storage'
 import { decodeEntryPayload } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { FragmentedCommit } from '../state-machine/fragmented-commits.ts'
 

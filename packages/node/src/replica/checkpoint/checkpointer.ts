@@ -1,5 +1,6 @@
+import assert from 'node:assert'
 import type { Checkpoint, GroupStorage, PagePosition, PageWrite } from '@quorumlite/storage'
-import { type Clock, assert } from '@quorumlite/runtime'
+import type { Clock } from '@quorumlite/runtime'
 import type { PinnedDatabase, SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'

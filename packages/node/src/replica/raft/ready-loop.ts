@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import {
   MessageType,
   type Entry,
@@ -11,7 +12,7 @@ import {
   type SoftState,
 } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
-import { type Clock, type Timer, assert } from '@quorumlite/runtime'
+import type { Clock, Timer } from '@quorumlite/runtime'
 import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import { PeakDuration } from './peak-duration.ts'
 

@@ -1,6 +1,6 @@
+import assert from 'node:assert'
 import type { HardState, Snapshot } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
-import { assert } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'

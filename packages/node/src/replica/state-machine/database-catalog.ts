@@ -1,5 +1,5 @@
+import assert from 'node:assert'
 import { DATABASE_PAGES_DEFAULT, type DatabaseState } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 
 /** One database without its pages, which the SQL worker has. */
 export interface Database {

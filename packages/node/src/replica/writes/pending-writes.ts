@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import {
   SequentialIdMap,
   QuorumliteError,
@@ -7,7 +8,6 @@ import {
   type RequestOutcome,
   type RequestKey,
 } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteOperation } from './write-operation.ts'
 

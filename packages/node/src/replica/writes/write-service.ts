@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { RawNode } from '@quorumlite/raft'
 import {
   PAGE_BYTES,
@@ -8,7 +9,6 @@ import {
   type EntryPayload,
   type RequestKey,
 } from '@quorumlite/wire'
-import { assert } from '@quorumlite/runtime'
 import type { PublishedIndex, SqlClient, Started, WriteCommand, WriteReport } from '@quorumlite/sql'
 import { notLeader } from '../raft/not-leader.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'

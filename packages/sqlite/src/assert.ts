@@ -1,8 +1,0 @@
-/** Checks an internal invariant. A failure is a bug, never bad input. */
-export function assert(condition: unknown, message: string): asserts condition {
-  if (!condition) throw new AssertionError(message)
-}
-
-export class AssertionError extends Error {
-  override readonly name = 'AssertionError'
-}
