@@ -40,7 +40,7 @@ export interface KnownMember {
   readonly storageId: string
   readonly addresses: readonly string[]
   readonly name: string
-  readonly spare?: boolean
+  readonly spare?: boolean | undefined
 }
 
 /** Written when the node founds or joins a cluster, and when the list of members changes. */

@@ -1,23 +1,8 @@
+import type { Failure } from '../generated/messages.js'
 import { type ErrorCode, type ErrorDetails, isErrorCode, QuorumliteError } from './errors.ts'
 import { FAILURE_MESSAGE_CHARS_MAX } from './limits.ts'
 
-/** An error as it is sent between processes and threads. */
-export interface Failure {
-  /** One of `ERROR_CODES`, or a code of a newer version. */
-  readonly code: string
-  readonly message: string
-  /** Empty: none. */
-  readonly hint: string
-  readonly retryable: boolean
-  /** SQLite's extended result code; 0: no SQL error. */
-  readonly sqliteCode: number
-  readonly sqlOffset?: number | undefined
-  /** 0 if it is not known. */
-  readonly leaderId: number
-  readonly leaderAddresses: readonly string[]
-  readonly statementIndex?: number | undefined
-  readonly rowIndex?: number | undefined
-}
+export type { Failure }
 
 /** Converts any error to a failure. Errors of other classes get the code INTERNAL and keep only their message. */
 export function errorToFailure(error: unknown): Failure {

@@ -14,8 +14,8 @@ import {
 } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { quorumlite as generated } from '../../../packages/wire/generated/messages.js'
 import { executeBatch } from './arbitraries.ts'
+import { referenceEncode } from './reference.ts'
 
 const text = fc.constantFrom('insert', 'update', 'delete ☂', 'replacement \ufffd')
 const statement: fc.Arbitrary<Statement> = fc.record({
@@ -38,9 +38,7 @@ describe('a write', () => {
         const write = encodeWrite(batch)
         expect(decodeWrites(write)).toEqual([transaction])
         const uploaded = encodeBatch(write)
-        expect(Buffer.from(uploaded)).toEqual(
-          Buffer.from(generated.ExecuteBatch.encode(batch).finish()),
-        )
+        expect(Buffer.from(uploaded)).toEqual(Buffer.from(referenceEncode('ExecuteBatch', batch)))
         expect(decodeBatch(uploaded)).toEqual({ ...write, database })
       }),
     )
@@ -103,9 +101,7 @@ describe('coalesced writes', () => {
     fc.assert(
       fc.property(fc.array(result), (results) => {
         const list = encodeResultList(results)
-        expect(Buffer.from(list)).toEqual(
-          Buffer.from(generated.ResultList.encode({ results }).finish()),
-        )
+        expect(Buffer.from(list)).toEqual(Buffer.from(referenceEncode('ResultList', { results })))
         expect(decodeResultList(list, results.length)).toEqual(results)
         expect(decodeResultList(Buffer.concat([list, unknown]), results.length)).toEqual(results)
         expect(() => decodeResultList(list, results.length + 1)).toThrow(/coalesced writes/)

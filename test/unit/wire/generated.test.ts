@@ -10,7 +10,7 @@ const WIRE = fileURLToPath(new URL('../../../packages/wire/', import.meta.url))
 test('the committed module is up to date with the .proto files (npm run build:proto)', () => {
   const fresh = mkdtempSync(join(tmpdir(), 'quorumlite-proto-'))
   onTestFinished(() => rmSync(fresh, { recursive: true }))
-  execFileSync('bash', [join(WIRE, 'scripts/build-proto.sh'), fresh], { stdio: 'pipe' })
+  execFileSync(process.execPath, [join(WIRE, 'scripts/build-proto.mjs'), fresh], { stdio: 'pipe' })
   for (const file of ['messages.js', 'messages.d.ts']) {
     const committed = readFileSync(join(WIRE, 'generated', file), 'utf8')
     // Compared as a boolean, because a failure would otherwise print 500 kB.

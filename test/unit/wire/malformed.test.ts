@@ -11,8 +11,8 @@ import {
 } from '@quorumlite/wire'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { quorumlite as generated } from '../../../packages/wire/generated/messages.js'
 import { CODECS } from './codecs.ts'
+import { referenceEncode } from './reference.ts'
 
 /** Returns whether the bytes were accepted. Errors other than MALFORMED fail the test. */
 function decodesOrRefuses(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): boolean {
@@ -79,10 +79,10 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
 
 describe('a truncated message', () => {
   test('is refused when the cut is inside of a field', () => {
-    const request = generated.EntryPayload.encode({
+    const request = referenceEncode('EntryPayload', {
       logClockMs: 5,
       commit: { database: 1, pages: new Uint8Array(100) },
-    }).finish()
+    })
     // The first two bytes are the log clock, and what follows is one nested message.
     for (let end = 3; end < request.length; end++) {
       expect(refusal(() => decodeEntryPayload(request.subarray(0, end))).code).toBe('MALFORMED')
@@ -91,8 +91,12 @@ describe('a truncated message', () => {
 })
 
 test('an export without a credit window is refused', () => {
-  const request = generated.ClientRequest.encode({ id: 1, group: 1, export: { database: 'main' } })
-  expect(refusal(() => decodeClientRequest(request.finish())).message).toMatch(/window/)
+  const request = referenceEncode('ClientRequest', {
+    id: 1,
+    group: 1,
+    export: { database: 'main' },
+  })
+  expect(refusal(() => decodeClientRequest(request)).message).toMatch(/window/)
 })
 
 describe('lengths beyond the end of the message', () => {
@@ -124,18 +128,18 @@ describe('very many small fields', () => {
   })
 
   test('with packed integers are refused', () => {
-    const sessions = generated.EntryPayload.encode({
+    const sessions = referenceEncode('EntryPayload', {
       keepSessions: { sessions: Array.from({ length: MANY }, () => 1) },
-    }).finish()
+    })
     expect(refusal(() => decodeEntryPayload(sessions)).message).toMatch(/too many fields/)
   })
 
   test('are accepted in a replicated state, which has all sessions of the cluster', () => {
-    const state = generated.ReplicatedState.encode({
+    const state = referenceEncode('ReplicatedState', {
       format: 3,
       confState: {},
       removedNodes: Array.from({ length: MANY }, () => 1),
-    }).finish()
+    })
     expect(decodeReplicatedState(state).removedNodes).toHaveLength(MANY)
   })
 
@@ -187,48 +191,48 @@ describe('invalid messages', () => {
     ],
     [
       'a state without a format',
-      () => decodeReplicatedState(generated.ReplicatedState.encode({ confState: {} }).finish()),
+      () => decodeReplicatedState(referenceEncode('ReplicatedState', { confState: {} })),
     ],
     ['an empty recorded result', () => decodeRecordedResult(new Uint8Array(0))],
     [
       'a nonce that is too short',
       () =>
         decodeHandshakeFrame(
-          generated.HandshakeFrame.encode({
+          referenceEncode('HandshakeFrame', {
             hello: { version: 1, nonce: new Uint8Array(31) },
-          }).finish(),
+          }),
         ),
     ],
     [
       'a proof that is too long',
       () =>
         decodeHandshakeFrame(
-          generated.HandshakeFrame.encode({ proof: { mac: new Uint8Array(33) } }).finish(),
+          referenceEncode('HandshakeFrame', { proof: { mac: new Uint8Array(33) } }),
         ),
     ],
     [
       'a checksum of seven bytes',
       () =>
         decodeReplicatedState(
-          generated.ReplicatedState.encode({
+          referenceEncode('ReplicatedState', {
             format: 3,
             confState: {},
             databases: [{ checksum: new Uint8Array(7) }],
-          }).finish(),
+          }),
         ),
     ],
     [
       'an unknown role',
       () =>
         decodeClientRequest(
-          generated.ClientRequest.encode({ changeRole: { nodeId: 1, role: 4 as never } }).finish(),
+          referenceEncode('ClientRequest', { changeRole: { nodeId: 1, role: 4 } }),
         ),
     ],
     [
       'a request with no writes',
       () =>
         decodeClientRequest(
-          generated.ClientRequest.encode({ write: { request: {}, coalescedWrites: {} } }).finish(),
+          referenceEncode('ClientRequest', { write: { request: {}, coalescedWrites: {} } }),
         ),
     ],
     ['text that is not UTF-8', () => decodeStatement(Uint8Array.of(0x0a, 1, 0xff))],
@@ -236,19 +240,48 @@ describe('invalid messages', () => {
     expect(refusal(decode).code).toBe('MALFORMED')
   })
 
+  const roleChanges = [{ from: 'voter', to: 'king' }]
+  const principals = [{ grants: [{ role: 'king' }] }]
+  test.each([
+    ['ClientRequest', {}, 'body of a request'],
+    ['ClientRequest', { write: {} }, 'operation'],
+    ['ClientRequest', { waitFor: {} }, 'position is missing'],
+    ['ClientRequest', { backup: {} }, 'window'],
+    ['ClientRequest', { query: { consistency: 3 } }, 'consistency'],
+    ['ClientRequest', { write: { changeAccess: { grant: { role: 'king' } } } }, 'role'],
+    ['ClientResponse', { writeResult: {} }, 'position is missing'],
+    ['ClientResponse', { sessionOpened: {} }, 'position is missing'],
+    ['ClientResponse', { status: { roleChanges } }, 'role'],
+    ['ClientResponse', { access: { principals } }, 'role'],
+    ['EntryPayload', { changeAccess: { change: {} } }, 'change of access'],
+    ['EntryPayload', { changeAccess: { change: { createToken: {} } } }, 'verifier'],
+    ['HandshakeFrame', { identity: { timeline: 'x' } }, 'timeline'],
+    ['MemberChange', {}, 'member is missing'],
+    ['MemberChange', { member: {}, roleChanges }, 'role'],
+    ['NodeDescription', { phase: 'member' }, 'self is missing'],
+    ['NodeDescription', { phase: 'x', self: {} }, 'phase'],
+    ['ReplicatedState', { format: 3 }, 'configuration'],
+    ['ReplicatedState', { format: 4, confState: {}, roleChanges }, 'role'],
+    ['SnapshotFrame', { begin: {} }, 'metadata is missing'],
+  ])('%s %j is refused', (type, message, reason) => {
+    const { decode } = CODECS.find(({ name }) => name === type)!
+    const error = refusal(() => decode(referenceEncode(type, message)))
+    expect(error.code).toBe('MALFORMED')
+    expect(error.message).toContain(reason)
+  })
+
   test.each([
     ['an entry without a body', () => decodeEntryPayload(Uint8Array.from([0x08, 0x01]))],
     ['an entry with a body of unknown kind', () => decodeEntryPayload(Uint8Array.from([0x7a, 0]))],
     ...[2, 5].map((format): [string, () => unknown] => [
       `a state of format ${format}`,
-      () =>
-        decodeReplicatedState(generated.ReplicatedState.encode({ format, confState: {} }).finish()),
+      () => decodeReplicatedState(referenceEncode('ReplicatedState', { format, confState: {} })),
     ]),
   ])('%s is refused as data of another version', (_, decode) => {
     expect(refusal(decode).code).toBe('FORMAT_VERSION')
   })
 
-  function raftFrame(message: generated.RaftMessage.$Properties): Uint8Array {
-    return generated.RaftFrame.encode({ group: 1, messages: [message] }).finish()
+  function raftFrame(message: object): Uint8Array {
+    return referenceEncode('RaftFrame', { group: 1, messages: [message] })
   }
 })

@@ -12,13 +12,11 @@ import {
   encodeRaftFrame,
   encodeRecordedResult,
   NO_PARAMETERS,
-  type QuorumliteError,
 } from '@quorumlite/wire'
 import { createMessage, MessageType } from '@quorumlite/raft'
 import fc from 'fast-check'
 import Long from 'long'
 import { describe, expect, test } from 'vitest'
-import { quorumlite as generated } from '../../../packages/wire/generated/messages.js'
 import {
   entryPayload,
   executeBatch,
@@ -31,8 +29,20 @@ import {
   statementResult,
 } from './arbitraries.ts'
 import { CODECS } from './codecs.ts'
+import { referenceDecode, referenceEncode } from './reference.ts'
 
-describe.each(CODECS)('$name', ({ message, encode, decode }) => {
+describe.each(CODECS)('$name', ({ name, message, encode, decode }) => {
+  test('has the bytes that plain protobufjs writes for it', () => {
+    fc.assert(
+      fc.property(message, (value) => {
+        const encoded = encode(value)
+        expect(Buffer.compare(encoded, referenceEncode(name, referenceDecode(name, encoded)))).toBe(
+          0,
+        )
+      }),
+    )
+  })
+
   test('decodes to what was encoded', () => {
     fc.assert(
       fc.property(message, (value) => {
@@ -62,162 +72,119 @@ describe.each(CODECS)('$name', ({ message, encode, decode }) => {
   })
 })
 
-describe('handwritten encoders', () => {
-  test('encode entry payloads like the generated encoder', () => {
+describe('the codecs', () => {
+  test('encode entry payloads like plain protobufjs', () => {
     fc.assert(
       fc.property(entryPayload, (payload) => {
         const { logClockMs, body } = payload
-        // It has a nested oneof, and no handwritten encoder.
+        // Its nested oneof has another shape.
         fc.pre(body.kind !== 'changeAccess')
-        const expected = generated.EntryPayload.encode({ logClockMs, [body.kind]: body.value })
-        expect(Buffer.from(encodeEntryPayload(payload))).toEqual(Buffer.from(expected.finish()))
+        const expected = referenceEncode('EntryPayload', { logClockMs, [body.kind]: body.value })
+        expect(Buffer.from(encodeEntryPayload(payload))).toEqual(Buffer.from(expected))
       }),
     )
   })
 
-  test('encode Raft frames like the generated encoder', () => {
+  test('encode Raft frames like plain protobufjs', () => {
     fc.assert(
       fc.property(raftFrame, (frame) => {
         const messages = frame.messages.map((message) => ({
           ...message,
           snapshot: message.snapshot?.metadata,
         }))
-        const expected = generated.RaftFrame.encode({ group: frame.group, messages })
-        expect(Buffer.from(encodeRaftFrame(frame))).toEqual(Buffer.from(expected.finish()))
+        const expected = referenceEncode('RaftFrame', { group: frame.group, messages })
+        expect(Buffer.from(encodeRaftFrame(frame))).toEqual(Buffer.from(expected))
       }),
     )
   })
 
-  test('encode write requests like the generated encoder', () => {
+  test('encode write requests like plain protobufjs', () => {
     fc.assert(
       fc.property(request, executeBatch, natural, (key, batch, id) => {
-        const execute = generated.ExecuteBatch.encode(batch).finish()
+        const execute = referenceEncode('ExecuteBatch', batch)
         const write = { request: key, execute }
-        const expected = generated.ClientRequest.encode({ id, group: 1, timeoutMs: 2, write })
+        const expected = referenceEncode('ClientRequest', { id, group: 1, timeoutMs: 2, write })
         const operation = { kind: 'execute', value: encodeWrite(batch) } as const
         const body = { kind: 'write', value: { request: key, operation } } as const
         const encoded = encodeClientRequest({ id, group: 1, timeoutMs: 2, body })
-        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
+        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
   })
 
-  test('encode write responses like the generated encoder', () => {
+  test('encode write responses like plain protobufjs', () => {
     fc.assert(
       fc.property(writeResult, natural, (value, id) => {
-        const expected = generated.ClientResponse.encode({ id, writeResult: value })
+        const expected = referenceEncode('ClientResponse', { id, writeResult: value })
         const encoded = encodeClientResponse({ id, body: { kind: 'writeResult', value } })
-        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
+        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
   })
 
-  test('encode queries like the generated encoder', () => {
+  test('encode queries like plain protobufjs', () => {
     const levels = ['linearizable', 'session', 'stale']
     fc.assert(
       fc.property(queryRequest, natural, (value, id) => {
         const query = { ...value, consistency: levels.indexOf(value.consistency) }
-        const expected = generated.ClientRequest.encode({ id, group: 1, timeoutMs: 2, query })
+        const expected = referenceEncode('ClientRequest', { id, group: 1, timeoutMs: 2, query })
         const body = { kind: 'query', value } as const
         const encoded = encodeClientRequest({ id, group: 1, timeoutMs: 2, body })
-        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
+        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
   })
 
-  test('encode rows like the generated encoder', () => {
+  test('encode rows like plain protobufjs', () => {
     fc.assert(
       fc.property(rows, natural, (value, id) => {
-        const expected = generated.ClientResponse.encode({ id, rows: value })
+        const expected = referenceEncode('ClientResponse', { id, rows: value })
         const encoded = encodeClientResponse({ id, body: { kind: 'rows', value } })
-        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
+        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
   })
 
-  test('encode results like the generated encoder', () => {
+  test('encode results like plain protobufjs', () => {
     fc.assert(
       fc.property(fc.array(statementResult, { maxLength: 3 }), (results) => {
-        const expected = generated.RecordedResult.encode({ ok: { results } })
+        const expected = referenceEncode('RecordedResult', { ok: { results } })
         const encoded = encodeRecordedResult({ kind: 'ok', value: { results } })
-        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected.finish()))
+        expect(Buffer.from(encoded)).toEqual(Buffer.from(expected))
       }),
     )
   })
 })
 
-test('texts that differ in one byte are distinguished, also after repeated decoding', () => {
-  const texts = Array.from({ length: 26 }, (_, i) => `${'a'.repeat(i)}-${'a'.repeat(25 - i)}`)
-  const decoded = [...texts, ...texts].map((sql) => {
-    const statement = encodeStatement({ sql, parameters: NO_PARAMETERS })
-    const value = { database: '', statement, consistency: 'stale' as const, stalenessMaxMs: 0 }
-    const body = { kind: 'query' as const, value: { ...value, window: 0 } }
-    const request = decodeClientRequest(
-      encodeClientRequest({ id: 1, group: 1, timeoutMs: 0, body }),
-    )
-    return request.body.kind === 'query'
-      ? decodeStatement(request.body.value.statement).sql
-      : undefined
+describe('a field that occurs twice', () => {
+  const decode = (...entries: object[]) =>
+    decodeEntryPayload(Buffer.concat(entries.map((each) => referenceEncode('EntryPayload', each))))
+
+  test('is merged if it is a message', () => {
+    const { body } = decode({ commit: { database: 1, term: 2 } }, { commit: { term: 3 } })
+    expect(body.value).toMatchObject({ database: 1, term: 3 })
   })
-  expect(decoded).toEqual([...texts, ...texts])
+
+  test('is replaced if it is another alternative', () => {
+    const { body } = decode({ commit: { database: 1 } }, { closeSession: { session: 2 } })
+    expect(body).toStrictEqual({ kind: 'closeSession', value: { session: 2 } })
+  })
+
+  test('is replaced by a zero', () => {
+    expect(decodeRaftFrame(Uint8Array.of(8, 5, 8, 0))).toStrictEqual({ group: 0, messages: [] })
+  })
 })
 
-describe('handwritten decoders', () => {
-  const inOrder = CODECS.filter(({ name }) =>
-    ['RaftFrame', 'EntryPayload', 'ClientRequest', 'ClientResponse', 'RecordedResult'].includes(
-      name,
-    ),
-  )
-  /** A field with a high number: the fields after it are not in order and are left to the generated decoder. */
-  const UNKNOWN = Uint8Array.of(0x82, 0x7d, 0x03, 0x01, 0x02, 0x03)
-
-  function outcome(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unknown {
-    try {
-      return decode(bytes)
-    } catch (error) {
-      return (error as QuorumliteError).code
-    }
-  }
-
-  const nested = (field: number, bytes: readonly number[]): number[] => [
-    (field << 3) | 2,
-    bytes.length,
-    ...bytes,
-  ]
-  test.each([
-    ['a field of a commit inside of its request', nested(2, nested(3, [8, 1, ...nested(4, [7])]))],
-    ['a number of fragments with 33 bits', nested(2, [0x38, 0x81, 0x80, 0x80, 0x80, 0x10])],
-  ])('decode %s like the generated decoder', (_, bytes) => {
-    const entry = Uint8Array.from(bytes)
-    const expected = decodeEntryPayload(Buffer.concat([UNKNOWN, entry]))
-    expect(decodeEntryPayload(entry)).toEqual(expected)
+test('absent fields are own properties with default values, except those with omit_default', () => {
+  expect(decodeStatement(new Uint8Array(0))).toStrictEqual({
+    sql: '',
+    parameters: { cells: new Uint8Array(0), names: [] },
   })
+})
 
-  describe.each(inOrder)('$name', ({ message, encode, decode }) => {
-    const asGenerated = (bytes: Uint8Array): void => {
-      const expected = outcome(decode, Buffer.concat([UNKNOWN, bytes]))
-      expect(outcome(decode, bytes)).toEqual(expected)
-    }
-
-    test('decode or refuse corrupt bytes like the generated decoder', () => {
-      fc.assert(
-        fc.property(message, fc.nat(), fc.nat(255), (value, place, byte) => {
-          const broken = encode(value).slice()
-          broken[place % broken.length] = byte
-          asGenerated(broken)
-        }),
-        { numRuns: 2000 },
-      )
-    })
-
-    test('decode repeated fields like the generated decoder', () => {
-      fc.assert(
-        fc.property(message, message, (one, two) => {
-          asGenerated(Buffer.concat([encode(one), encode(two)]))
-        }),
-      )
-    })
-  })
+test('a client cannot choose the owner of a session', () => {
+  const bytes = referenceEncode('ClientRequest', { openSession: { ttlMs: 1, owner: 2, peer: 'a' } })
+  expect(decodeClientRequest(bytes).body.value).toStrictEqual({ ttlMs: 1 })
 })
 
 describe('byte fields', () => {
@@ -232,7 +199,7 @@ describe('byte fields', () => {
   test('are views of the frame and plain arrays, whose slice() copies', () => {
     const frame = Buffer.from(payload)
     const { body } = decodeEntryPayload(frame)
-    if (body.kind !== 'fragment') throw new Error(`a ${body.kind} came out of a part`)
+    if (body.kind !== 'fragment') throw new Error(`a ${body.kind} came out of a fragment`)
     const { pages } = body.value
     expect(pages.buffer).toBe(frame.buffer)
     expect(Buffer.isBuffer(pages)).toBe(false)
@@ -271,7 +238,7 @@ test.each([-1, 0.5, NaN, 2 ** 32])('%d is refused where 32 bits are sent', (ordi
   const pages = new Uint8Array(1)
   const value = { database: 1, term: 1, commitId: 1, ordinal, pages }
   const payload = { logClockMs: 1, body: { kind: 'fragment', value } } as const
-  expect(() => encodeEntryPayload(payload)).toThrow(/has no 32 bits/)
+  expect(() => encodeEntryPayload(payload)).toThrow(/does not fit into 32 bits/)
 })
 
 test('an unpaired surrogate in SQL is replaced by U+FFFD', () => {
@@ -280,8 +247,8 @@ test('an unpaired surrogate in SQL is replaced by U+FFFD', () => {
 })
 
 test('the configuration of protobufjs is not changed for other modules', () => {
-  const encoded = generated.RequestKey.encode({ session: 2 ** 40 }).finish()
-  const { session, sequenceNumber } = generated.RequestKey.decode(encoded)
-  expect(session).toEqual(Long.fromNumber(2 ** 40, true))
-  expect(sequenceNumber).toEqual(Long.fromNumber(0, true))
+  const encoded = referenceEncode('RequestKey', { session: 2 ** 40 })
+  expect(referenceDecode('RequestKey', encoded)).toMatchObject({
+    session: Long.fromNumber(2 ** 40, true),
+  })
 })

@@ -1,39 +1,22 @@
 // Encoding of the replicated state, for checkpoints and snapshots, and of its parts.
 
+import * as pb from '../../generated/messages.js'
 import { checksumFromHex, checksumToHex } from '../checksum.ts'
-import { readPrincipalState, readTokenState } from '../access/access-codec.ts'
-import { readPlacement, readRoleRecords } from '../roles/roles-codec.ts'
-import { readConfState } from './raft-codec.ts'
 import { malformed } from '../errors.ts'
-import type {
-  DatabaseState,
-  Member,
-  MemberChange,
-  ReplicatedState,
-  SessionState,
-} from '../messages/replicated-state.ts'
-import {
-  readBytes,
-  readFlag,
-  readList,
-  readNumber,
-  readPlainList,
-  readRequired,
-  readText,
-} from '../protobuf/fields.ts'
-import { decodeMessage, encodeMessage, pb } from '../protobuf/protobufjs-codec.ts'
+import type { DatabaseState, MemberChange, ReplicatedState } from '../messages/replicated-state.ts'
+import type { RoleChange, RoleRecords } from '../messages/roles.ts'
 import { clusterVersionOfState, formatsOf } from '../version.ts'
+import { readPrincipalState, readTokenState } from './access-codec.ts'
+import { decodeMessage, encodeMessage, readEnum } from './protobuf.ts'
+
+const ROLES: readonly RoleChange['to'][] = ['voter', 'standby', 'spare', 'none']
 
 export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
-  return encodeMessage(
-    pb.ReplicatedState,
-    {
-      ...state,
-      format: formatsOf(state.clusterVersion).stateFormat,
-      databases: state.databases.map(writeDatabaseState),
-    },
-    stateCapacity(state),
-  )
+  return encodeMessage(pb.ReplicatedState, {
+    ...state,
+    format: formatsOf(state.clusterVersion).stateFormat,
+    databases: state.databases.map(writeDatabaseState),
+  })
 }
 
 /**
@@ -41,101 +24,45 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
  * format.
  */
 export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
-  const state = decodeMessage(pb.ReplicatedState, bytes, Infinity)
-  const format = readNumber(state.format)
+  const { format, confState, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)
   if (format === 0) throw malformed('a replicated state without a format')
+  // The format is checked first, because a state of another one may break the other rules.
+  const clusterVersion = clusterVersionOfState(format)
+  if (!confState) throw malformed('the configuration of a state is missing')
+  checkRoleRecords(state)
   return {
-    clusterVersion: clusterVersionOfState(format),
-    appliedIndex: readNumber(state.appliedIndex),
-    appliedTerm: readNumber(state.appliedTerm),
-    confState: readRequired(state.confState, readConfState, 'the configuration of a state'),
-    logClockMs: readNumber(state.logClockMs),
-    databases: readList(state.databases, readDatabaseState),
-    sessions: readList(state.sessions, readSessionState),
-    principals: readList(state.principals, readPrincipalState),
-    tokens: readList(state.tokens, readTokenState),
-    members: readList(state.members, readMember),
-    nextDatabaseId: readNumber(state.nextDatabaseId),
-    nextNodeId: readNumber(state.nextNodeId),
-    removedNodes: readPlainList(state.removedNodes),
-    clusterId: readBytes(state.clusterId),
-    timelineId: readBytes(state.timelineId),
-    databasePagesMax: readNumber(state.databasePagesMax),
-    voterTarget: readNumber(state.voterTarget),
-    ...readRoleRecords(state),
+    ...state,
+    clusterVersion,
+    confState,
+    databases: state.databases.map(readDatabaseState),
+    principals: state.principals.map(readPrincipalState),
+    tokens: state.tokens.map(readTokenState),
   }
 }
 
 export function encodeMemberChange(change: MemberChange): Uint8Array {
-  return encodeMessage(pb.MemberChange, change, MEMBER_BYTES)
+  return encodeMessage(pb.MemberChange, change)
 }
 
 export function decodeMemberChange(bytes: Uint8Array): MemberChange {
   const change = decodeMessage(pb.MemberChange, bytes)
-  return {
-    member: readRequired(change.member, readMember, 'the member of a change'),
-    voterTarget: readNumber(change.voterTarget),
-    ...readRoleRecords(change),
+  checkRoleRecords(change)
+  return change
+}
+
+export function checkRoleRecords(
+  records: Pick<pb.MemberChange, keyof RoleRecords>,
+): asserts records is RoleRecords {
+  for (const { from, to } of records.roleChanges ?? []) {
+    readEnum(ROLES, from, 'the former role of a member')
+    readEnum(ROLES, to, 'the new role of a member')
   }
 }
 
-export function readMember(member: pb.Member.$Properties): Member {
-  return {
-    nodeId: readNumber(member.nodeId),
-    peerId: readText(member.peerId),
-    storageId: readText(member.storageId),
-    addresses: readPlainList(member.addresses),
-    name: readText(member.name),
-    ...readPlacement(member),
-    entry: readText(member.entry),
-    provisional: readFlag(member.provisional),
-    ...(member.spare && { spare: true }),
-  }
-}
-
-export function writeDatabaseState(state: DatabaseState): pb.DatabaseState.$Properties {
+export function writeDatabaseState(state: DatabaseState): pb.DatabaseState {
   return { ...state, checksum: checksumFromHex(state.checksum) }
 }
 
-export function readDatabaseState(state: pb.DatabaseState.$Properties): DatabaseState {
-  return {
-    id: readNumber(state.id),
-    name: readText(state.name),
-    sequence: readNumber(state.sequence),
-    checksum: checksumToHex(readBytes(state.checksum)),
-    pageCount: readNumber(state.pageCount),
-    createdIndex: readNumber(state.createdIndex),
-    family: readNumber(state.family),
-    pagesMax: readNumber(state.pagesMax),
-  }
-}
-
-function readSessionState(state: pb.SessionState.$Properties): SessionState {
-  return {
-    id: readNumber(state.id),
-    peer: readText(state.peer),
-    ...(state.owner && { owner: state.owner }),
-    ttlMs: readNumber(state.ttlMs),
-    lastActiveMs: readNumber(state.lastActiveMs),
-    lowWatermark: readNumber(state.lowWatermark),
-    records: readList(state.records, (record) => ({
-      sequenceNumber: readNumber(record.sequenceNumber),
-      index: readNumber(record.index),
-      result: readBytes(record.result),
-    })),
-  }
-}
-
-const MEMBER_BYTES = 512
-const DATABASE_BYTES = 160
-const SESSION_BYTES = 48
-const RECORD_BYTES = 24
-
-function stateCapacity(state: ReplicatedState): number {
-  let bytes = MEMBER_BYTES * (1 + state.members.length) + DATABASE_BYTES * state.databases.length
-  for (const session of state.sessions) {
-    bytes += SESSION_BYTES + session.peer.length
-    for (const record of session.records) bytes += RECORD_BYTES + record.result.length
-  }
-  return bytes
+export function readDatabaseState(state: pb.DatabaseState): DatabaseState {
+  return { ...state, checksum: checksumToHex(state.checksum) }
 }

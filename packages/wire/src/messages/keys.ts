@@ -2,19 +2,7 @@
 
 import type { Failure } from '../failure.ts'
 
+export type { KeyHistory, KeySuccession } from '../../generated/messages.js'
+
 /** The answer to a node that has proven a join token. */
 export type JoinGrant = { readonly secrets: readonly Uint8Array[] } | { readonly failure: Failure }
-
-export interface KeyHistory {
-  readonly nodeId: number
-  /** The oldest first; at most `KEY_SUCCESSIONS_MAX`. */
-  readonly successions: readonly KeySuccession[]
-}
-
-/** One rotation of the key of a node, from one peer id to another. */
-export interface KeySuccession {
-  readonly from: string
-  readonly to: string
-  /** By the key `from`, in base64url. */
-  readonly signature: string
-}

@@ -1,5 +1,4 @@
-import type { Member } from './replicated-state.ts'
-import type { Timeline } from './timeline.ts'
+import type * as pb from '../../generated/messages.js'
 
 /**
  * - `waiting`: the data directory is empty.
@@ -10,15 +9,6 @@ import type { Timeline } from './timeline.ts'
 export type FormationPhase = 'waiting' | 'ready' | 'claiming' | 'member'
 
 /** The answer of a node on a discovery stream. */
-export interface NodeDescription {
+export interface NodeDescription extends pb.NodeDescription {
   readonly phase: FormationPhase
-  /** Its node id is 0 before it is a member. */
-  readonly self: Member
-  /** Hexadecimal; empty before it is a member. */
-  readonly clusterId: string
-  readonly timeline?: Timeline
-  /** The first members of the cluster, if this node is one of them. */
-  readonly founders: readonly Member[]
-  /** Of a founder: the cluster version of the first checkpoint. Before it is a member: the highest one that it accepts. */
-  readonly foundingVersion: number
 }

@@ -1,25 +1,16 @@
 // Statements and their results.
 
-import type { Failure } from '../failure.ts'
-import type { EncodedParameters } from '../value.ts'
+import type * as pb from '../../generated/messages.js'
 
-export interface Statement {
-  readonly sql: string
-  readonly parameters: EncodedParameters
-}
+export type {
+  BatchResult,
+  ExecuteBatch,
+  Statement,
+  StatementResult,
+} from '../../generated/messages.js'
 
 /** One transaction: all statements or none. */
-export interface StatementBatch {
-  readonly statements: readonly Statement[]
-  /** Disables foreign keys, for schema changes that need it. */
-  readonly foreignKeysOff: boolean
-  /** Has the time limit of maintenance statements. With `foreignKeysOff`, foreign keys are checked before the commit. */
-  readonly migration?: boolean
-}
-
-export interface ExecuteBatch extends StatementBatch {
-  readonly database: string
-}
+export type StatementBatch = Omit<pb.ExecuteBatch, 'database'>
 
 /** One write or several coalesced ones, encoded for the SQL worker. */
 export interface EncodedWrites {
@@ -29,24 +20,10 @@ export interface EncodedWrites {
   readonly statements: Uint8Array
 }
 
-export interface StatementResult {
-  readonly changes: number
-  /** One cell; empty if the statement inserted nothing. */
-  readonly lastInsertRowid: Uint8Array
-  readonly columns: readonly string[]
-  readonly rowCount: number
-  /** Cells, row after row. */
-  readonly cells: Uint8Array
-}
-
-export interface BatchResult {
-  readonly results: readonly StatementResult[]
-}
-
 /** The stored result of a write. */
 export type RecordedResult =
-  | { readonly kind: 'ok'; readonly value: BatchResult }
-  | { readonly kind: 'failure'; readonly value: Failure }
+  | { readonly kind: 'ok'; readonly value: pb.BatchResult }
+  | { readonly kind: 'failure'; readonly value: pb.Failure }
   | { readonly kind: 'notExecuted' }
   /** The write was committed. `limit` names the limit because of which its result is not stored. */
   | { readonly kind: 'resultNotKept'; readonly limit: string }

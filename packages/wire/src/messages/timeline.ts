@@ -23,9 +23,7 @@ export function timelineOf(ids: { clusterId: Uint8Array; timelineId: Uint8Array 
   return id.equals(ids.clusterId) ? undefined : id.toString('hex')
 }
 
-/** Decodes the optional field `timeline` of a message. */
-export function readTimeline(timeline: string | null | undefined): { timeline?: string } {
-  if (!timeline) return {}
-  if (!/^[0-9a-f]{32}$/.test(timeline)) throw malformed('an invalid id of a timeline')
-  return { timeline }
+/** Checks the field `timeline` of a message. Throws MALFORMED. */
+export function checkTimelineId(timeline: Timeline): void {
+  if (timeline && !/^[0-9a-f]{32}$/.test(timeline)) throw malformed('an invalid id of a timeline')
 }

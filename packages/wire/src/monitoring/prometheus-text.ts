@@ -1,4 +1,4 @@
-import type { Metric, MetricLabels, Metrics } from './node-metrics.ts'
+import type { Metric, MetricLabels, Metrics } from '../messages/node-metrics.ts'
 
 /** One line of the text format. */
 export interface FlatSample {

@@ -3,9 +3,11 @@
 // not decoded between the page and the client. It leaves the length of numbers 0, because the type determines it.
 
 import { isUint8Array } from 'node:util/types'
-import { assert } from './assert.ts'
-import { malformed, QuorumliteError } from './errors.ts'
-import { PARAMETERS_MAX, VALUE_BYTES_MAX } from './limits.ts'
+import type { Parameters } from '../../generated/messages.js'
+import { assert } from '../assert.ts'
+import { malformed, QuorumliteError } from '../errors.ts'
+import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import { EMPTY_BYTES, plainView } from './protobuf.ts'
 
 /** SQLite's five storage classes. */
 export type SqlValue = null | number | bigint | string | Uint8Array
@@ -25,14 +27,7 @@ export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, Sq
 export type IntegerMode = 'number' | 'bigint' | 'mixed'
 
 /** The parameters of one statement. */
-export interface EncodedParameters {
-  /** u32 count, then the cells; empty: no parameters. */
-  readonly cells: Uint8Array
-  /** One name for each cell, or none when the cells are positional. */
-  readonly names: readonly string[]
-  /** `cells` has several rows of parameters, each with its count. The statement runs once for each. */
-  readonly many?: boolean
-}
+export type EncodedParameters = Parameters
 
 export const CellType = {
   null: 0,
@@ -50,9 +45,8 @@ const TAG_BYTES = 4
 const COUNT_BYTES = 4
 const INT64_MIN = -(2n ** 63n)
 const INT64_MAX = 2n ** 63n - 1n
-const EMPTY = new Uint8Array(0)
 export const NO_PARAMETERS: EncodedParameters = Object.freeze({
-  cells: EMPTY,
+  cells: EMPTY_BYTES,
   names: Object.freeze([]),
 })
 
@@ -213,11 +207,6 @@ function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Ar
 /** Small buffers share pooled memory. */
 function zeroes(bytes: number): Buffer {
   return Buffer.allocUnsafe(bytes).fill(0)
-}
-
-/** Not a Buffer, whose slice() would not copy. */
-function plainView({ buffer, byteOffset, length }: Buffer): Uint8Array {
-  return new Uint8Array(buffer, byteOffset, length)
 }
 
 function cellsBytes(values: readonly SqlParameter[], naming: Naming): number {

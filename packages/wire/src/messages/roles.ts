@@ -1,6 +1,9 @@
 // The roles of members, and the policy that assigns them.
 
+import type * as pb from '../../generated/messages.js'
 import { QuorumliteError } from '../errors.ts'
+
+export type { RoleSettings } from '../../generated/messages.js'
 
 /** A voter replicates and votes. A standby only replicates. A spare does neither. To Raft, the last two are learners. */
 export type Role = 'voter' | 'standby' | 'spare'
@@ -9,38 +12,18 @@ export type Role = 'voter' | 'standby' | 'spare'
 export type FixedRole = Exclude<Role, 'voter'>
 
 /** What a node asks for when it joins. The optional fields exist from cluster version 2 on. */
-export interface Placement {
-  /** The policy never makes the node a voter. Read it with `fixedRoleOf`. */
-  readonly staysLearner: boolean
-  /** With `staysLearner`: its fixed role is spare, not standby. */
-  readonly staysSpare?: boolean
-  /** Nodes with the same one may fail together. */
-  readonly failureDomain?: string
-}
+export type Placement = Pick<pb.Member, 'staysLearner' | 'staysSpare' | 'failureDomain'>
 
-/** The policy, apart from the number of voters. */
-export interface RoleSettings {
-  /** `MEMBERS_MAX`: all nodes that do not vote. */
-  readonly standbys: number
-  readonly replaceAfterMs: number
-}
-
-export interface RoleChange {
-  readonly nodeId: number
+export interface RoleChange extends pb.RoleChange {
   /** `none`: the node has joined. */
   readonly from: Role | 'none'
   /** `none`: the node was removed. */
   readonly to: Role | 'none'
-  readonly reason: string
-  /** Milliseconds since 1970, by the leader's clock. */
-  readonly atMs: number
-  /** Of its log entry. */
-  readonly index: number
 }
 
 /** Part of the replicated state, and of changes of members, from cluster version 2 on. */
 export interface RoleRecords {
-  readonly roleSettings?: RoleSettings | undefined
+  readonly roleSettings?: pb.RoleSettings | undefined
   /** The oldest first. */
   readonly roleChanges?: readonly RoleChange[] | undefined
 }
@@ -49,7 +32,7 @@ export interface RoleRecords {
 export const ROLES_VERSION = 2
 
 export function roleOf(
-  { nodeId, spare }: { readonly nodeId: number; readonly spare?: boolean },
+  { nodeId, spare }: Pick<pb.Member, 'nodeId' | 'spare'>,
   voters: readonly number[],
 ): Role {
   if (voters.includes(nodeId)) return 'voter'

@@ -1,0 +1,37 @@
+// Principals and tokens, as parts of requests, log entries and the replicated state.
+
+import type * as pb from '../../generated/messages.js'
+import { malformed } from '../errors.ts'
+import {
+  ACCESS_ROLES,
+  type AccessChange,
+  type Grant,
+  type PrincipalState,
+} from '../messages/access.ts'
+import { MAC_BYTES } from './handshake-codec.ts'
+import { readEnum, readOneOf } from './protobuf.ts'
+
+export function readAccessChange(message: pb.AccessChange): AccessChange {
+  const change = readOneOf(message.change, 'a change of access')
+  if (change.kind === 'grant') return { ...change, value: readGrant(change.value) }
+  if (change.kind === 'createToken') return { ...change, value: readTokenState(change.value) }
+  return change
+}
+
+export function readPrincipalState(principal: pb.PrincipalState): PrincipalState {
+  return { ...principal, grants: principal.grants.map(readGrant) }
+}
+
+export function readTokenState(token: pb.TokenState): pb.TokenState {
+  return { ...token, storedKey: readKey(token.storedKey), serverKey: readKey(token.serverKey) }
+}
+
+function readGrant<Message extends pb.Grant>(grant: Message): Message & Grant {
+  return { ...grant, role: readEnum(ACCESS_ROLES, grant.role, 'the role of a grant') }
+}
+
+/** Returns a copy: a view would keep the whole entry or state in memory. */
+function readKey(key: Uint8Array): Uint8Array {
+  if (key.length !== MAC_BYTES) throw malformed(`a verifier has a key of ${key.length} bytes`)
+  return new Uint8Array(key)
+}

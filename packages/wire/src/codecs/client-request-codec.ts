@@ -1,0 +1,122 @@
+// What a driver asks of a node.
+
+import * as pb from '../../generated/messages.js'
+import { malformed } from '../errors.ts'
+import type {
+  ChangeRoleRequest,
+  ClientRequest,
+  ClientRequestBody,
+  Consistency,
+  WriteOperation,
+} from '../messages/client-request.ts'
+import { readAccessChange } from './access-codec.ts'
+import { decodeMessage, EMPTY_BYTES, encodeMessage, readEnum, readOneOf } from './protobuf.ts'
+import { decodeBatch, encodeBatch } from './statement-codec.ts'
+
+// In the order of their numbers in client.proto.
+const CONSISTENCIES: readonly Consistency[] = ['linearizable', 'session', 'stale']
+const ROLES: readonly ChangeRoleRequest['role'][] = ['voter', 'standby', 'spare', 'auto']
+
+export function encodeClientRequest({ id, group, timeoutMs, body }: ClientRequest): Uint8Array {
+  return encodeMessage(pb.ClientRequest, { id, group, timeoutMs, body: writeBody(body) })
+}
+
+/** Byte fields are views of `bytes`. */
+export function decodeClientRequest(bytes: Uint8Array): ClientRequest {
+  const { id, group, timeoutMs, body } = decodeMessage(pb.ClientRequest, bytes)
+  return { id, group, timeoutMs, body: readBody(readOneOf(body, 'the body of a request')) }
+}
+
+type Body = pb.OneOf<pb.ClientRequestAlternatives>
+
+function writeBody(body: ClientRequestBody): Body {
+  switch (body.kind) {
+    case 'openSession':
+      return { ...body, value: { ...pb.OpenSession.create(), ...body.value } }
+    case 'status':
+      return { ...body, value: { ...pb.StatusRequest.create(), ...body.value } }
+    case 'write': {
+      const { request, operation } = body.value
+      return { kind: 'write', value: { request, operation: writeOperation(operation) } }
+    }
+    case 'query':
+    case 'begin':
+    case 'export': {
+      const consistency = CONSISTENCIES.indexOf(body.value.consistency)
+      return { kind: body.kind, value: { ...body.value, consistency } } as Body
+    }
+    case 'step': {
+      const { transaction, statement } = body.value
+      const value =
+        'upload' in statement
+          ? { transaction, statement: EMPTY_BYTES, upload: statement.upload }
+          : { transaction, statement, upload: 0 }
+      return { kind: 'step', value }
+    }
+    case 'changeRole':
+      return { ...body, value: { ...body.value, role: ROLES.indexOf(body.value.role) } }
+    default:
+      return body
+  }
+}
+
+function readBody(body: Body): ClientRequestBody {
+  if ((body.kind === 'export' || body.kind === 'backup') && body.value.window === 0) {
+    throw malformed('an export has no window')
+  }
+  switch (body.kind) {
+    case 'openSession':
+      // A client must not choose the other fields, such as the owner.
+      return { ...body, value: { ttlMs: body.value.ttlMs } }
+    case 'write':
+      return {
+        kind: 'write',
+        value: { request: body.value.request, operation: readOperation(body.value) },
+      }
+    case 'query':
+    case 'begin':
+    case 'export': {
+      const consistency = readEnum(CONSISTENCIES, body.value.consistency, 'a consistency')
+      return { kind: body.kind, value: { ...body.value, consistency } } as ClientRequestBody
+    }
+    case 'step': {
+      const { transaction, statement, upload } = body.value
+      return {
+        kind: 'step',
+        value: { transaction, statement: upload > 0 ? { upload } : statement },
+      }
+    }
+    case 'changeRole':
+      return { ...body, value: { ...body.value, role: readEnum(ROLES, body.value.role, 'a role') } }
+    default:
+      return body
+  }
+}
+
+function writeOperation(operation: WriteOperation): pb.WriteRequest['operation'] {
+  switch (operation.kind) {
+    case 'execute':
+      return operation.value.count > 1
+        ? { kind: 'coalescedWrites', value: operation.value }
+        : { kind: 'execute', value: encodeBatch(operation.value) }
+    case 'changeAccess':
+      return { ...operation, value: { change: operation.value } }
+    default:
+      return operation
+  }
+}
+
+function readOperation(write: pb.WriteRequest): WriteOperation {
+  const operation = readOneOf(write.operation, 'the operation of a write request')
+  switch (operation.kind) {
+    case 'execute':
+      return { kind: 'execute', value: decodeBatch(operation.value) }
+    case 'coalescedWrites':
+      if (operation.value.count === 0) throw malformed('a request has no writes')
+      return { kind: 'execute', value: operation.value }
+    case 'changeAccess':
+      return { ...operation, value: readAccessChange(operation.value) }
+    default:
+      return operation
+  }
+}

@@ -1,0 +1,69 @@
+// What a node answers a driver.
+
+import * as pb from '../../generated/messages.js'
+import type { ClientResponse, ClientResponseBody } from '../messages/client-response.ts'
+import type { NodeStatus } from '../messages/node-status.ts'
+import { FIRST_CLUSTER_VERSION } from '../version.ts'
+import { readPrincipalState } from './access-codec.ts'
+import { readNodeMetrics, writeNodeMetrics } from './metrics-codec.ts'
+import { decodeMessage, encodeMessage, readOneOf } from './protobuf.ts'
+import { checkRoleRecords, readDatabaseState, writeDatabaseState } from './state-codec.ts'
+
+export function encodeClientResponse({ id, body }: ClientResponse): Uint8Array {
+  return encodeMessage(pb.ClientResponse, { id, body: writeBody(body) })
+}
+
+/** Byte fields are views of `bytes`. */
+export function decodeClientResponse(bytes: Uint8Array): ClientResponse {
+  const { id, body } = decodeMessage(pb.ClientResponse, bytes)
+  return { id, body: readBody(readOneOf(body, 'the body of a response')) }
+}
+
+type Body = pb.OneOf<pb.ClientResponseAlternatives>
+
+function writeBody(body: ClientResponseBody): Body {
+  switch (body.kind) {
+    case 'metrics':
+      return { ...body, value: writeNodeMetrics(body.value) }
+    case 'databases':
+    case 'status': {
+      const databases = body.value.databases.map(writeDatabaseState)
+      return { ...body, value: { ...body.value, databases } } as Body
+    }
+    default:
+      return body
+  }
+}
+
+function readBody(body: Body): ClientResponseBody {
+  switch (body.kind) {
+    case 'metrics':
+      return { ...body, value: readNodeMetrics(body.value) }
+    case 'status':
+      return { ...body, value: readNodeStatus(body.value) }
+    case 'databases': {
+      const databases = body.value.databases.map(readDatabaseState)
+      return { ...body, value: { ...body.value, databases } }
+    }
+    case 'access': {
+      const principals = body.value.principals.map(readPrincipalState)
+      return { ...body, value: { ...body.value, principals } }
+    }
+    default:
+      return body
+  }
+}
+
+function readNodeStatus(status: pb.NodeStatus): NodeStatus {
+  checkRoleRecords(status)
+  const { current, supported, accepted } = status.clusterVersion
+  return {
+    ...status,
+    databases: status.databases.map(readDatabaseState),
+    clusterVersion: {
+      current: current || FIRST_CLUSTER_VERSION,
+      supported: supported || FIRST_CLUSTER_VERSION,
+      accepted: accepted || FIRST_CLUSTER_VERSION,
+    },
+  }
+}
