@@ -59,7 +59,7 @@ export class ParameterError extends Error {
 }
 
 /** Why an engine, store, pin, connection or statement can no longer be used. */
-export type ClosedReason = 'disposed' | 'aborted' | 'imported' | 'evicted' | 'abandoned' | 'failed'
+export type ClosedReason = 'disposed' | 'aborted' | 'imported' | 'abandoned' | 'failed'
 
 /** The object was closed, and the call had no effect. */
 export class ClosedError extends Error {
@@ -77,7 +77,6 @@ const CLOSED_REASONS: Readonly<Record<ClosedReason, string>> = {
   disposed: 'it, or its owner, was disposed',
   aborted: 'it used a version that was aborted',
   imported: 'the database was replaced by an import',
-  evicted: 'its snapshot was evicted to free memory',
   abandoned: 'SQLite was stopped in the middle of a statement',
   failed: 'the WebAssembly module failed',
 }

@@ -116,7 +116,7 @@ describe('snapshots', () => {
     expect(store.info().heldPages).toBe(0)
   })
 
-  test('evicting the oldest readers frees their pages, and they get a specific error', () => {
+  test('closing the oldest reader frees the pages that only it used', () => {
     using old = openReader(store)
     using young = openReader(store)
     old.begin('deferred')
@@ -127,11 +127,7 @@ describe('snapshots', () => {
     young.begin('deferred')
     value(young, COUNT)
     expect(store.info()).toMatchObject({ oldestPinnedVersion: oldVersion, pinnedVersions: 2 })
-    expect(store.evictReaders(oldVersion)).toBe(1)
-    expect(thrownBy(() => old.exec('SELECT 1'))).toMatchObject({
-      code: 'CLOSED',
-      reason: 'evicted',
-    })
+    old[Symbol.dispose]()
     expect(value(young, COUNT)).toBe(1)
     expect(store.info().heldPages).toBe(0)
   })

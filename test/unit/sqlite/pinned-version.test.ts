@@ -125,15 +125,13 @@ describe('a pin', () => {
   })
 })
 
-describe('verify and repair', () => {
-  /** Returns a page that the test can corrupt, because a pin returns views of the memory. */
-  function damage(pgno: number): Uint8Array {
+describe('verify', () => {
+  /** Flips a bit in place: a pin returns views of the memory. */
+  function damage(pgno: number): void {
     using pin = store.pin()
     const page = pin.page(pgno)
     if (page === undefined) throw new Error(`page ${pgno} is a hole`)
-    const good = page.slice()
     page[100] = (page[100] as number) ^ 4
-    return good
   }
 
   beforeEach(() => run('CREATE TABLE a (v); INSERT INTO a VALUES (zeroblob(40000))'))
@@ -142,14 +140,10 @@ describe('verify and repair', () => {
     expect(store.verify()).toEqual([])
   })
 
-  test('corrupt pages are listed and can be repaired', () => {
-    const three = damage(3)
-    const nine = damage(9)
+  test('corrupt pages are listed', () => {
+    damage(3)
+    damage(9)
     expect(store.verify()).toEqual([3, 9])
-    expect(thrownBy(() => store.repairPage(3, nine))).toMatchObject({ code: 'PAGE_DAMAGED' })
-    store.repairPage(3, three)
-    store.repairPage(9, nine)
-    expect(store.verify()).toEqual([])
   })
 
   test('the last page is verified, too', () => {

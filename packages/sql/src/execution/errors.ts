@@ -151,7 +151,7 @@ function toQuorumliteError(error: unknown, source: FailureSource): QuorumliteErr
   }
   if (!(error instanceof ClosedError)) throw error
   if (source.readOnly && error.reason !== 'disposed') {
-    // The snapshot of the read was closed: its database was replaced, or memory was low.
+    // The snapshot of the read was closed: for example, its database was replaced.
     return new QuorumliteError('SNAPSHOT_TOO_OLD', error.message, { cause: error })
   }
   if (error.reason !== 'abandoned') throw error

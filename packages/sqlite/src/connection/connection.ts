@@ -1,5 +1,6 @@
 // One SQLite connection on a page store.
 import assert from 'node:assert'
+import { type ClosedReason, ClosedError, SqliteError } from '../errors.ts'
 import {
   type Pointer,
   OUTPUT_AUTOCOMMIT,
@@ -10,9 +11,8 @@ import {
   SQLITE_OK,
   SQLITE_PREPARE_PERSISTENT,
 } from '../module/abi.ts'
-import { limitConnection } from './connection-limits.ts'
-import { type ClosedReason, ClosedError, SqliteError } from '../errors.ts'
 import type { Runtime } from '../module/runtime.ts'
+import { limitConnection } from './connection-limits.ts'
 import { SqlText } from './sql-text.ts'
 import { notOneStatement, sqliteError } from './sqlite-error.ts'
 import { StatementCache } from './statement-cache.ts'
@@ -198,12 +198,6 @@ export class WasmConnection implements Connection, StatementConnection {
     const rowid = this.#rowidHigh * 2 ** 32 + (this.#rowidLow >>> 0)
     if (Number.isSafeInteger(rowid)) return rowid
     return (BigInt(this.#rowidHigh) << 32n) | BigInt(this.#rowidLow >>> 0)
-  }
-
-  /** The version that the open read transaction sees; undefined outside one. */
-  get pinnedVersion(): number | undefined {
-    const version = this.runtime.heap.f64(this.#queryState() + 32)
-    return version < 0 ? undefined : version
   }
 
   /** True if this connection has read a speculative version that was aborted. */

@@ -109,7 +109,6 @@ export interface Exports {
   ): number
   ql_forget_gone(store: Pointer, version: number): void
   ql_pin_verify(pin: Pointer, from: number, maxPages: number, out: Pointer): number
-  ql_repair_page(store: Pointer, pgno: number, page: Pointer): number
   ql_page_hash(pgno: number, page: Pointer, out: Pointer): void
 
   ql_share(): Pointer

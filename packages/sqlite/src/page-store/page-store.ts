@@ -73,11 +73,6 @@ export interface PageStore extends Disposable {
   /** Stops listing pages that were deleted at or before this version in `changedPages`. */
   forgetDeletedPages(throughVersion: number): void
   /**
-   * Closes all readers with a snapshot of this version or an older one, and frees the pages that only they used. Their
-   * methods throw ClosedError with reason `evicted`. Returns their number.
-   */
-  evictReaders(throughVersion: number): number
-  /**
    * Releases snapshots of readers in other threads, up to this version but not the committed one. Their reads fail with
    * SQLITE_ERROR_SNAPSHOT; the next read begins with a new snapshot.
    */
@@ -87,8 +82,6 @@ export interface PageStore extends Disposable {
    * the hashes do not match the checksum of the database.
    */
   verify(): number[]
-  /** Replaces a corrupt page. Throws PageStoreError PAGE_DAMAGED if the new bytes do not match the stored hash. */
-  repairPage(pgno: number, page: Uint8Array): void
 }
 
 export interface StoreInfo {

@@ -238,19 +238,6 @@ export class WasmPageStore implements StoreHandle {
     this.runtime.exports.ql_forget_gone(this.usePointer(), throughVersion)
   }
 
-  evictReaders(throughVersion: number): number {
-    this.usePointer()
-    let evicted = 0
-    for (const connection of this.#connections) {
-      if (connection.writable) continue
-      const { pinnedVersion } = connection
-      if (pinnedVersion === undefined || pinnedVersion > throughVersion) continue
-      connection.close('evicted')
-      evicted++
-    }
-    return evicted
-  }
-
   evictRemoteReaders(throughVersion: number): void {
     this.runtime.exports.ql_evict_readers(this.usePointer(), throughVersion)
   }
@@ -269,15 +256,6 @@ export class WasmPageStore implements StoreHandle {
       throw new PageStoreError('DIVERGED', `the pages of ${this.name} do not match its checksum`)
     }
     return corrupt
-  }
-
-  repairPage(pgno: number, page: Uint8Array): void {
-    assert(page.length === PAGE_BYTES, 'a page has 4096 bytes')
-    const store = this.usePointer()
-    const { exports, heap } = this.runtime
-    const operation = `repair page ${pgno} of ${this.name}`
-    const code = exports.ql_repair_page(store, pgno, copyIn(heap, page, operation))
-    if (code !== SQLITE_OK) throw pageStoreError(code, operation)
   }
 
   [Symbol.dispose](): void {
