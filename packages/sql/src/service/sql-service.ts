@@ -66,6 +66,7 @@ export class SqlService {
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
   /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
   #corruption: Failure | undefined
+  #verifiedTraps = 0
 
   constructor(options: SqlServiceOptions) {
     const { port, engine, clock, pipeline = true, readerThreads, storeListener } = options
@@ -74,7 +75,7 @@ export class SqlService {
       clock,
       limits.sliceMs,
       (error) => this.#onError(error),
-      verifyAfterTraps(engine, () => this.#databases),
+      () => this.#verifyAfterTrap(),
     )
     const report: SendReport = (message, transfer) => {
       if (!scheduler.isStopped) port.post(message, transfer)
@@ -445,17 +446,15 @@ export class SqlService {
     this.#threads?.closeStore(store, why)
     this.#snapshots.evictAllOf(store, failureToError(why))
   }
-}
 
-/**
- * Returns a check to run after each task. SQLite shares its memory with the pages, and the bug behind a trap may have changed them.
- * The check throws if a page does not match its hash, or if the trap has closed the engine.
- */
-function verifyAfterTraps(engine: Engine, databases: () => Databases): () => void {
-  let traps = 0
-  return () => {
-    if (engine.traps === traps) return
-    traps = engine.traps
-    for (const [id, { store }] of databases().entries()) databases().verify(id, store.checksum)
+  /**
+   * Runs after each task. SQLite shares its memory with the pages, and the bug behind a trap may
+   * have changed them. Throws if a page does not match its hash, or the trap has closed the engine.
+   */
+  #verifyAfterTrap(): void {
+    if (this.#engine.traps === this.#verifiedTraps) return
+    this.#verifiedTraps = this.#engine.traps
+    const databases = this.#databases
+    for (const [id, { store }] of databases.entries()) databases.verify(id, store.checksum)
   }
 }
