@@ -79,14 +79,14 @@ export interface Cluster {
    * leaves the role to the policy again. `voter` also adds the node to the voters, after it has caught up; from the fifth voter
    * on, the policy maintains five.
    *
-   * @throws QuorumliteError as `removeNode`; INVALID_ARGUMENT, UPGRADE_REQUIRED
+   * @throws QuorumliteError as {@link Cluster.removeNode}; INVALID_ARGUMENT, UPGRADE_REQUIRED
    */
   setRole(node: NodeReference, role: Role | 'auto', options?: RemovalOptions): Promise<void>
-  /** The same as `setRole` with `voter`. */
+  /** The same as {@link Cluster.setRole} with `voter`. */
   promote(node: NodeReference, options?: OperationOptions): Promise<void>
   /** The same as `promote`. */
   addNode(node: NodeReference, options?: OperationOptions): Promise<void>
-  /** The same as `setRole` with `standby`. */
+  /** The same as {@link Cluster.setRole} with `standby`. */
   demote(node: NodeReference, options?: RemovalOptions): Promise<void>
   /**
    * Removes a node permanently: its id is never used again. A voter first hands its vote over, if another member can take it. After

@@ -41,8 +41,8 @@ export class InProcessReads {
     return queryInProcess(this.#client, statement, params, options, (encoded) => {
       const rows = this.#databases.pointRead(database, encoded)
       if (!rows) return undefined
-      const { columns, rowCount, cells, place } = rows
-      return { columns, rowCount, cells, position: place, nodeId: this.#node.info.nodeId }
+      const { columns, rowCount, cells, position } = rows
+      return { columns, rowCount, cells, position, nodeId: this.#node.info.nodeId }
     })
   }
 

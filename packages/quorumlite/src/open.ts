@@ -50,7 +50,7 @@ export interface Quorumlite extends AsyncDisposable {
    * synchronously.
    */
   readonly db: EmbeddedDatabase
-  /** The client behind `db`: it creates, copies and imports databases. */
+  /** The client behind {@link db}: it creates, copies and imports databases. */
   readonly client: Client
   /** Members, roles, leadership and status. */
   readonly cluster: Cluster
@@ -65,7 +65,7 @@ export interface Quorumlite extends AsyncDisposable {
   database(name: string): EmbeddedDatabase
   /**
    * Stops without failing a call. Waits for the pending calls of this process, transfers the leadership, and waits for those of other
-   * clients; each for at most `drainMs`. Later calls of `close` share the first one.
+   * clients; each for at most `drainMs`. Later calls of {@link close} share the first one.
    *
    * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may still be a member
    * @example

@@ -19,7 +19,7 @@ export type ImportSource =
 
 /**
  * A connection to a cluster. It finds the leader, follows it, and retries what can safely be retried. Its own `execute`, `query`
- * and other methods of `Database` use the default database. All rejections are instances of QuorumliteError.
+ * and other methods of {@link Database} use the default database. All rejections are instances of QuorumliteError.
  *
  * @example
  * await using client = await connect({ addresses: ['db-1:4100'], secret: { file: 'cluster.secret' } })
@@ -85,7 +85,7 @@ export interface Client extends Database, AsyncDisposable {
 
   /** The status of one node, as it reports it. @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE, TIMEOUT */
   status(nodeId: number, options?: OperationOptions): Promise<NodeStatus>
-  /** The metrics and slow statements of one node. @throws as `status`; UPGRADE_REQUIRED for a node of an older release */
+  /** The metrics and slow statements of one node. @throws as {@link Client.status}; UPGRADE_REQUIRED for a node of an older release */
   metrics(nodeId: number, options?: OperationOptions): Promise<NodeMetrics>
   /** Resolves with the node id of the leader when a node reports that it leads. */
   waitForLeader(options?: OperationOptions): Promise<number>

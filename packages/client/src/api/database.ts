@@ -29,23 +29,29 @@ import type { OpenTransaction, Transaction } from './transaction.ts'
 export interface Database {
   readonly name: string
 
+  /** With `values: true`, each row is an array in the order of the columns. */
+  execute(
+    statement: StatementInput,
+    params: SqlParameters | undefined,
+    options: ExecuteOptions & { readonly values: true },
+  ): Promise<ExecuteResult<SqlValue[]>>
   /**
    * Executes one statement, or a script without parameters, as a transaction.
    *
    * @example
    * const { changes } = await db.execute('update account set balance = balance - ? where id = ?', [100, 1])
    */
-  execute(
-    statement: StatementInput,
-    params: SqlParameters | undefined,
-    options: ExecuteOptions & { readonly values: true },
-  ): Promise<ExecuteResult<SqlValue[]>>
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
     options?: ExecuteOptions,
   ): Promise<ExecuteResult<T>>
 
+  /** With `values: true`, each row is an array in the order of the columns. */
+  batch(
+    statements: readonly StatementInput[],
+    options: ExecuteOptions & { readonly values: true },
+  ): Promise<ExecuteResult<SqlValue[]>[]>
   /**
    * Executes statements as one transaction, in one round trip. `details.statementIndex` of an error is the index of the statement
    * that failed.
@@ -56,10 +62,6 @@ export interface Database {
    *   sql`update account set balance = balance + ${100} where id = ${2}`,
    * ])
    */
-  batch(
-    statements: readonly StatementInput[],
-    options: ExecuteOptions & { readonly values: true },
-  ): Promise<ExecuteResult<SqlValue[]>[]>
   batch(statements: readonly StatementInput[], options?: ExecuteOptions): Promise<ExecuteResult[]>
 
   /**
@@ -77,36 +79,38 @@ export interface Database {
     options?: ExecuteManyOptions,
   ): Promise<ExecuteManyResult>
 
-  /**
-   * Reads from a snapshot. Does not wait for writers.
-   *
-   * @throws QuorumliteError RESULT_TOO_LARGE if the rows take more than `rowsBytesMax`, TIMEOUT, ABORTED, SQL_ERROR and others
-   * @example
-   * const rows = await db.query('select * from account where balance > ?', [0], { consistency: 'session' })
-   */
+  /** With `values: true`, each row is an array in the order of the columns. */
   query(
     statement: StatementInput,
     params: SqlParameters | undefined,
     options: QueryOptions & { readonly values: true },
   ): Promise<Rows<SqlValue[]>>
+  /**
+   * Reads from a snapshot. Does not wait for writers. For many rows, use {@link Database.stream}.
+   *
+   * @throws QuorumliteError RESULT_TOO_LARGE if the rows take more than `rowsBytesMax`, TIMEOUT, ABORTED, SQL_ERROR and others
+   * @example
+   * const rows = await db.query('select * from account where balance > ?', [0], { consistency: 'session' })
+   */
   query<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
     options?: QueryOptions,
   ): Promise<Rows<T>>
 
-  /**
-   * As `query`, for any number of rows: they are returned while they are received, and take bounded memory.
-   *
-   * @throws QuorumliteError for invalid parameters; StreamError while the rows are read
-   * @example
-   * for await (const { id, name } of db.stream('select id, name from account order by id')) print(id, name)
-   */
+  /** With `values: true`, each row is an array in the order of the columns. */
   stream(
     statement: StatementInput,
     params: SqlParameters | undefined,
     options: StreamOptions & { readonly values: true },
   ): RowStream<SqlValue[]>
+  /**
+   * As {@link Database.query}, for any number of rows: they are returned while they are received, and take bounded memory.
+   *
+   * @throws QuorumliteError for invalid parameters; StreamError while the rows are read
+   * @example
+   * for await (const { id, name } of db.stream('select id, name from account order by id')) print(id, name)
+   */
   stream<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
@@ -140,6 +144,7 @@ export interface Database {
 
   /**
    * Opens a transaction that the caller commits or rolls back, for work that is not one function.
+   * Otherwise prefer {@link Database.transaction}.
    *
    * @throws QuorumliteError TIMEOUT, NO_LEADER, DATABASE_NOT_FOUND and others
    */

@@ -134,7 +134,7 @@ export interface ExecuteManyOptions extends OperationOptions {
   readonly onCommit?: (rowCount: number) => void
 }
 
-/** The options of `ReadOptions` apply to read-only transactions. Others run on the leader. */
+/** The options of {@link ReadOptions} apply to read-only transactions. Others run on the leader. */
 export interface BeginOptions extends ReadOptions {
   /** Reads from one snapshot, on any node, and does not block writers. */
   readonly readOnly?: boolean

@@ -15,11 +15,19 @@ export interface Transaction {
   /** The log position that this transaction reads from. */
   readonly position: LogPosition
 
+  /** With `values: true`, each row is an array in the order of the columns. */
   execute(
     statement: StatementInput,
     params: SqlParameters | undefined,
     options: RowOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>>
+  /**
+   * Executes a statement, in one round trip. Others see its changes only after the commit.
+   *
+   * @throws QuorumliteError the error of the statement, such as SQL_ERROR or CONSTRAINT_UNIQUE
+   * @example
+   * const { changes } = await tx.execute('update account set balance = 0 where id = ?', [1])
+   */
   execute<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
@@ -33,11 +41,19 @@ export interface Transaction {
     options?: Pick<ExecuteManyOptions, 'chunkRows'>,
   ): Promise<Omit<ExecuteManyResult, 'position'>>
 
+  /** With `values: true`, each row is an array in the order of the columns. */
   query(
     statement: StatementInput,
     params: SqlParameters | undefined,
     options: RowOptions & { readonly values: true },
   ): Promise<Rows<SqlValue[]>>
+  /**
+   * As {@link Transaction.execute}, but returns only the rows. They include the changes that this
+   * transaction has made so far.
+   *
+   * @example
+   * const [account] = await tx.query('select balance from account where id = ?', [1])
+   */
   query<T = Row>(
     statement: StatementInput,
     params?: SqlParameters,
@@ -47,7 +63,7 @@ export interface Transaction {
   /**
    * Runs `work` in a nested transaction (a savepoint). If `work` throws, only its changes are undone, and the error is passed on.
    * Otherwise they are committed with this transaction. Other calls of this transaction wait meanwhile; from within `work` they fail
-   * with INVALID_ARGUMENT. SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with `execute`.
+   * with INVALID_ARGUMENT. SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with {@link Transaction.execute}.
    *
    * @example
    * await tx.transaction((tx) => redeem(tx, coupon)).catch(() => tx.execute('insert into note values (?)', ['no coupon']))

@@ -261,10 +261,10 @@ export class NodeConnection {
     try {
       await deadline.race(woken)
     } catch (error) {
-      const place = this.#capacityWaiters.indexOf(wake)
+      const index = this.#capacityWaiters.indexOf(wake)
       // Each answer wakes one waiter. If this one was woken when its deadline had ended, the next one takes its place.
-      if (place < 0) this.#capacityWaiters.shift()?.()
-      else this.#capacityWaiters.splice(place, 1)
+      if (index < 0) this.#capacityWaiters.shift()?.()
+      else this.#capacityWaiters.splice(index, 1)
       throw error
     }
   }

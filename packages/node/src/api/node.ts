@@ -103,7 +103,7 @@ export interface LocalDatabases {
 
 export interface LocalPointRows extends PointRows {
   /** A log position that is not older than the rows. */
-  readonly place: LocalLogPosition
+  readonly position: LocalLogPosition
 }
 
 /** A position in the log of the node's group. */

@@ -235,8 +235,10 @@ class SharedMemoryDatabases implements LocalDatabases {
     try {
       const rows = this.#points.query(database, address, statement)
       // Read after the rows, which may be newer than the position before them.
-      const place = rows && this.#applied.position
-      return place && { columns: rows.columns, rowCount: rows.rowCount, cells: rows.cells, place }
+      const position = rows && this.#applied.position
+      return (
+        position && { columns: rows.columns, rowCount: rows.rowCount, cells: rows.cells, position }
+      )
     } finally {
       if (!this.#engine.closed) this.#engine.setStepLimit(undefined)
     }

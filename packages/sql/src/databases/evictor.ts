@@ -14,9 +14,9 @@ import type { Databases } from './databases.ts'
 const MIB = 1024 * 1024
 const SWEEPS_PER_IDLE_TIME = 4
 const SWEEP_MS_MAX = 15_000
-/** Memory is low when less than this part is left for growth: databases are evicted that were used recently. */
+/** Memory is low when less than this fraction is left for growth: databases are evicted that were used recently. */
 const LOW_RATIO = 1 / 8
-/** Below this part a checkpoint is requested, if it would allow to free as much. */
+/** Below this fraction a checkpoint is requested, if it would allow to free as much. */
 const CRITICAL_RATIO = 1 / 32
 /** After so many checkpoints in a row that allowed no eviction, none is requested until the next sweep. */
 const USELESS_CHECKPOINTS_MAX = 3

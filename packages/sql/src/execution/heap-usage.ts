@@ -3,11 +3,11 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 import type { MemoryFigures } from '../protocol/replication-messages.ts'
 
 /**
- * Databases may not grow into this part of the memory. Running transactions, versions that readers
+ * Databases may not grow into this fraction of the memory. Running transactions, versions that readers
  * keep, and commits of a leader whose memory is less fragmented need it: followers cannot reject them.
  */
 const RESERVE_RATIO = 1 / 8
-/** Memory is low when less than this part is left for growth. */
+/** Memory is low when less than this fraction is left for growth. */
 const LOW_RATIO = 1 / 32
 /** A transaction may always write this much, since deleting rows writes pages as well. */
 const TRANSACTION_PAGES_MIN = 64

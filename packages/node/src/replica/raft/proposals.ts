@@ -43,7 +43,7 @@ export class Proposals {
   readonly #raft: RawNode
   readonly #wake: () => void
   #queue: Proposal[] = []
-  /** The fragmented commit of which a part is in the log. */
+  /** The fragmented commit of which some fragments are in the log. */
   #fragmented: Proposal | undefined
   readonly #appended = new SequentialIdMap<AppendedProposal>()
 
