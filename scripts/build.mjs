@@ -1,4 +1,5 @@
-// `npm run build`: compiles the packages, then bundles. Prints nothing but errors.
+// `npm run build`: runs the tasks of turbo.json, and prints nothing but errors. turbo has no option
+// for that, and its summary would precede the output of the demo and the JSON of the benchmarks.
 
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -6,13 +7,11 @@ import { fileURLToPath } from 'node:url'
 const turbo = fileURLToPath(import.meta.resolve('turbo/bin/turbo'))
 const { status, stdout, stderr } = spawnSync(
   process.execPath,
-  [turbo, 'run', 'build', '--output-logs=errors-only', ...process.argv.slice(2)],
+  [turbo, 'run', 'build', 'bundle', '--output-logs=errors-only', ...process.argv.slice(2)],
   { encoding: 'utf8', env: { ...process.env, TURBO_TELEMETRY_DISABLED: '1' } },
 )
 
-if (status === 0) {
-  await import('./bundle.mjs')
-} else {
+if (status !== 0) {
   console.error(`${stdout}${stderr}`)
   process.exitCode = 1
 }

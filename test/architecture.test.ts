@@ -84,7 +84,7 @@ describe.each([...table])('%s', (name, allowed) => {
   })
 
   test('imports only its dependencies and modules of Node', () => {
-    const declared = declaredBy(name)
+    const declared = [name, ...declaredBy(name)]
     // Users do not install these: only what src/vendor imports is copied into the package.
     const vendored = Object.keys(manifestOf(name).devDependencies ?? {})
     const isVendored = (path: string, { from, typeOnly }: Import): boolean =>

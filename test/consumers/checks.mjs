@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freeAddresses } from 'quorumlite'
 import { blocksOf } from './project.mjs'
@@ -35,22 +36,19 @@ export const CHECKS = {
   },
 
   npm(project, [{ manifest }]) {
+    project.configure(settingOf('npm'))
     assert.doesNotMatch(project.install(), /warn/i)
-    assert.doesNotMatch(project.read('package-lock.json'), /hasInstallScript/)
+    const { packages } = JSON.parse(project.read('package-lock.json'))
+    const scripted = Object.keys(packages).filter((path) => packages[path].hasInstallScript)
+    assert.deepEqual(scripted, ['node_modules/classic-level'])
     const { code } = blocksOf('README.md', 'Use it').find(({ language }) => language === 'js')
     project.write('readme.js', code)
     assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
     assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
     // Workers inherit the options of the process.
     works(project, `node --input-type=module --eval "import './server.js'"`)
-    // The workers run from their bundles.
-    project.run(
-      'rm node_modules/@quorumlite/node/dist/*/*-entry.js node_modules/@quorumlite/sql/dist/*/*-entry.js',
-    )
-    works(project, 'node server.js')
-    project.run('mv node_modules/@quorumlite/storage/bundle/prebuilds .')
-    project.fails('node server.js', /set CLASSIC_LEVEL_PREBUILD/)
-    works(project, 'CLASSIC_LEVEL_PREBUILD=$PWD node server.js')
+    project.run('rm -r node_modules/classic-level/prebuilds')
+    project.fails('node server.js', /allow the install script of classic-level/)
     project.run('rm -r node_modules/@quorumlite/node/bundle')
     project.fails('node server.js', NOT_BUNDLED)
   },
@@ -67,6 +65,7 @@ export const CHECKS = {
   },
 
   pnpm(project) {
+    project.configure(settingOf('pnpm 10'))
     assert.doesNotMatch(
       project.run(`npx --yes ${TOOLS.pnpm} install --no-hoist`),
       /warning|deprecated|unsupported|ignored/i,
@@ -89,6 +88,7 @@ export const CHECKS = {
       pnpFallbackMode: 'none',
     }
     project.write('.yarnrc.yml', JSON.stringify(settings))
+    project.configure(settingOf('Yarn 4'))
     // Missing peer dependencies, and packages that have to be built.
     assert.doesNotMatch(project.run(`${yarn} install`), /YN0002|YN0004|YN0007|YN0086/)
     works(project, `${yarn} node server.js`)
@@ -184,6 +184,13 @@ export const CHECKS = {
     project.copy('runners')
     project.run('node --test node.test.js')
   },
+}
+
+/** The field of package.json that the recipes give for a package manager. */
+function settingOf(manager) {
+  const rows = readFileSync(join(ROOT, RECIPES), 'utf8').split('\n')
+  const [, field] = rows.find((row) => row.startsWith(`| ${manager} |`)).split('`')
+  return JSON.parse(`{ ${field} }`)
 }
 
 /** The command runs shared/scenario.js to its end, and prints no warning. */

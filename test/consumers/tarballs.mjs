@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
 export const ROOT = join(import.meta.dirname, '../..')
 
@@ -26,16 +26,22 @@ function manifestOf(name) {
 export function checkContents({ name, manifest, paths }) {
   const bins = Object.values(manifest.bin ?? {})
   const targets = Object.values(manifest.exports).flatMap((conditions) => Object.values(conditions))
-  for (const target of [...targets.filter((each) => !each.includes('*')), ...bins]) {
+  for (const target of [...targets, ...bins]) {
     assert.ok(paths.has(target.replace(/^\.\//, '')), `${name} does not contain ${target}`)
   }
   for (const file of ['LICENSE', 'README.md']) assert.ok(paths.has(file), `${name} has no ${file}`)
   for (const path of paths) {
     assert.doesNotMatch(
       path,
-      /\.test\.|tsbuildinfo|inputs\.json|\.turbo|node_modules/,
+      /\.test\.|tsbuildinfo|\.partial|\.turbo|node_modules/,
       `${name} ships ${path}`,
     )
+    if (/^bundle\/.*\.js$/.test(path)) {
+      assert.ok(
+        paths.has(`${dirname(path)}/sbom.cdx.json`),
+        `${name} ships ${path} without an SBOM`,
+      )
+    }
     const source = /^dist\/(.*)\.js$/.exec(path)?.[1]
     if (!source) continue
     assert.ok(paths.has(`src/${source}.ts`), `${name} ships ${path}, which has no source any more`)

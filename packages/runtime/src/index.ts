@@ -18,4 +18,4 @@ export {
 export { createScopedClock, type ScopedClock } from './scoped-clock.ts'
 export { syncDirectory } from './sync-directory.ts'
 export { createThreadPort, type PortCodecs } from './thread-port.ts'
-export { chooseWorkerEntry, type WorkerEntry } from './worker-entry.ts'
+export { workerEntry } from './worker-entry.ts'

@@ -6,6 +6,7 @@ import { dirname, join, resolve } from 'node:path'
 
 import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
+import { ClassicLevel } from 'classic-level'
 
 import { locked, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
@@ -15,7 +16,6 @@ import { holdsLock } from './leveldb/own-lock.ts'
 import { LevelNodeStorage } from './node-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
-import { ClassicLevel } from './vendor/classic-level.ts'
 
 const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }

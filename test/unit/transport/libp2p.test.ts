@@ -8,6 +8,7 @@ import {
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import * as streams from '../../../packages/transport/src/libp2p/libp2p-stream.ts'
 import { untilTrue, unusedPort } from './harnesses.ts'
 
 const PROTOCOL = '/quorumlite/test/1'
@@ -47,13 +48,12 @@ describe('a libp2p channel', () => {
     await target.handle(PROTOCOL, (channel) => {
       channel.onFrame((frame) => received.push(Buffer.from(frame).toString()))
     })
+    const wrap = vi.spyOn(streams, 'createLibp2pByteStream')
     const channel = await dialer.open(target.addresses[0]!, PROTOCOL)
-    // All libp2p streams share this method.
-    const { AbstractMessageStream } = await import('@libp2p/utils')
-    const send = vi.spyOn(AbstractMessageStream.prototype, 'send')
-    const writes = (): number =>
-      send.mock.contexts.filter((stream) => (stream as { protocol?: string }).protocol === PROTOCOL)
-        .length
+    const [stream] = wrap.mock.calls.find(([{ direction }]) => direction === 'outbound')!
+    wrap.mockRestore()
+    const send = vi.spyOn(stream, 'send')
+    const writes = (): number => send.mock.calls.length
     try {
       for (let i = 0; i < 1000; i++) channel.send(Buffer.from(`${i}`))
       await untilTrue(() => received.length === 1000)

@@ -14,7 +14,7 @@ import {
 import { systemRandom } from '@quorumlite/runtime'
 import { describe, expect, test, vi } from 'vitest'
 import { StrangerConnections } from '../../../packages/transport/src/libp2p/stranger-connections.ts'
-import { multiaddr } from '../../../packages/transport/src/vendor/libp2p.ts'
+import { multiaddr } from '@quorumlite/transport/vendor/libp2p'
 
 const { timeoutMs, perAddressMax, totalMax } = STRANGER_LIMITS
 

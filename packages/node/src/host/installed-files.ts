@@ -25,7 +25,7 @@ export function installationFault(
   }
   if (cause.code === 'ERR_DLOPEN_FAILED' || cause.message.includes('No native build')) {
     const hint =
-      'LevelDB has no binary for this system. Install classic-level, and set CLASSIC_LEVEL_PREBUILD to its folder.'
+      'LevelDB has no binary for this system. Install a C++ compiler, allow the install script of classic-level, and install again.'
     return { hint, retryable: false }
   }
   return undefined

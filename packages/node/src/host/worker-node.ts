@@ -1,5 +1,5 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
-import { chooseWorkerEntry, createThreadPort, systemClock } from '@quorumlite/runtime'
+import { createThreadPort, systemClock, workerEntry } from '@quorumlite/runtime'
 import { startSqlWorker } from '@quorumlite/sql'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
@@ -192,10 +192,9 @@ const RESOURCE_LIMITS = {
 
 /** Workers run built files, also if a test runs this file from its source. */
 function startReplicaWorker(data: ReplicaWorkerData): Worker {
-  const entry = chooseWorkerEntry({
-    compiled: new URL('../../dist/host/replica-worker-entry.js', import.meta.url),
-    bundled: new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url),
-  })
+  const entry = workerEntry(
+    new URL('../../bundle/replica-worker/replica-worker-entry.js', import.meta.url),
+  )
   return new Worker(entry, {
     workerData: data,
     transferList: [data.sqlPort, data.hostPort],

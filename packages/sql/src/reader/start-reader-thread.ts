@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads'
-import { chooseWorkerEntry, systemClock, createThreadPort } from '@quorumlite/runtime'
+import { systemClock, createThreadPort, workerEntry } from '@quorumlite/runtime'
 import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import type { ReaderSetup, StartedReader } from './reader-threads.ts'
 
@@ -7,10 +7,9 @@ import type { ReaderSetup, StartedReader } from './reader-threads.ts'
 const RESOURCE_LIMITS = { stackSizeMb: 32 }
 
 export function startReaderThread(setup: ReaderSetup): StartedReader {
-  const entry = chooseWorkerEntry({
-    compiled: new URL('../../dist/reader/reader-thread-entry.js', import.meta.url),
-    bundled: new URL('../../bundle/reader-thread/reader-thread-entry.js', import.meta.url),
-  })
+  const entry = workerEntry(
+    new URL('../../bundle/reader-thread/reader-thread-entry.js', import.meta.url),
+  )
   const worker = new Worker(entry, {
     workerData: setup,
     resourceLimits: RESOURCE_LIMITS,

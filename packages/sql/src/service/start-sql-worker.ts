@@ -1,5 +1,5 @@
 import { Worker, type MessagePort } from 'node:worker_threads'
-import { chooseWorkerEntry } from '@quorumlite/runtime'
+import { workerEntry } from '@quorumlite/runtime'
 import type { SqlOptions } from './sql-options.ts'
 
 /** The data that the SQL worker is started with. */
@@ -14,10 +14,7 @@ export interface SqlWorkerData {
 /** Starts the SQL worker of a node; both ports of `data` are transferred to it. */
 export function startSqlWorker(data: SqlWorkerData, resourceLimits: object): Worker {
   // Workers run built files, also when a test runs this file from its source.
-  const entry = chooseWorkerEntry({
-    compiled: new URL('../../dist/service/sql-worker-entry.js', import.meta.url),
-    bundled: new URL('../../bundle/sql-worker/sql-worker-entry.js', import.meta.url),
-  })
+  const entry = workerEntry(new URL('../../bundle/sql-worker/sql-worker-entry.js', import.meta.url))
   return new Worker(entry, {
     workerData: data,
     transferList: [data.port, data.localPort],

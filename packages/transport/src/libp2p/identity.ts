@@ -1,6 +1,5 @@
 // The identity of a node: an Ed25519 key, and the libp2p peer id derived from its public key.
 
-import './polyfill.ts'
 import type { PrivateKey } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { createPrivateFile, readPrivateFile } from '../keys/private-file.ts'
@@ -9,7 +8,7 @@ import {
   peerIdFromPrivateKey,
   privateKeyFromProtobuf,
   privateKeyToProtobuf,
-} from '../vendor/libp2p-keys.ts'
+} from '@quorumlite/transport/vendor/libp2p-keys'
 
 export interface Identity {
   /** The public key as libp2p writes it: `12D3KooW...`. */

@@ -2,7 +2,6 @@
 // has not; a stream without a listener buffers up to its limit and is then aborted; the stream of a killed peer closes
 // without an error.
 
-import './polyfill.ts'
 import type { Stream } from '@libp2p/interface'
 import { queueMicrotask } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'

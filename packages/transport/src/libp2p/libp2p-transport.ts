@@ -1,7 +1,6 @@
 // The transport over libp2p: TCP, Noise, yamux. Identify, ping, peer discovery and automatic reconnects are not used:
 // peers/ manages connections between nodes, and Raft detects peers that hang.
 
-import './polyfill.ts'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { systemClock, type Timer } from '@quorumlite/runtime'
@@ -25,8 +24,15 @@ import {
   STREAMS_PER_CONNECTION_MAX,
 } from '../limits.ts'
 import type { Channel, OpenOptions, Transport } from '../transport.ts'
-import { privateKeyFromProtobuf } from '../vendor/libp2p-keys.ts'
-import { createLibp2p, type Multiaddr, multiaddr, noise, tcp, yamux } from '../vendor/libp2p.ts'
+import { privateKeyFromProtobuf } from '@quorumlite/transport/vendor/libp2p-keys'
+import {
+  createLibp2p,
+  type Multiaddr,
+  multiaddr,
+  noise,
+  tcp,
+  yamux,
+} from '@quorumlite/transport/vendor/libp2p'
 
 export interface Libp2pTransportOptions {
   /** The key of this peer. The default is a new one, for clients. */

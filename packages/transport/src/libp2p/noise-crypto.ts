@@ -7,7 +7,7 @@ import {
   type KeyObject,
 } from 'node:crypto'
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
-import { defaultCrypto } from '../vendor/libp2p.ts'
+import { defaultCrypto } from '@quorumlite/transport/vendor/libp2p'
 
 /** OpenSSL key objects by the raw private keys that Noise uses. */
 const privateKeys = new WeakMap<object, KeyObject>()

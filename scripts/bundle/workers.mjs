@@ -1,17 +1,17 @@
-// Bundles the entry points of worker threads. packages/runtime/src/worker-entry.ts chooses between them and the compiled files.
+// The task `bundle` of the packages with worker threads. Its arguments are their compiled entry
+// points. A bundle loads in a fifth of the time of its some hundred modules.
 
-import { statSync } from 'node:fs'
-import { basename, isAbsolute, join, relative, sep } from 'node:path'
+import { basename, relative, resolve, sep } from 'node:path'
 import { PACKAGES, writeBundle } from './write-bundle.mjs'
 
 const COMPILED = /packages[\\/]\w+[\\/]dist[\\/]/
 
-/** Writes a folder below `bundle` of a package. `entry` is relative to its `dist`. */
-export async function bundleWorker(name, entry) {
-  const folder = join(PACKAGES, name, 'bundle', basename(entry, '-entry.js'))
-  await writeBundle(folder, {
-    input: join(PACKAGES, name, 'dist', entry),
-    plugins: [importStatically(), keepLocations(), listInputs(folder)],
+for (const entry of process.argv.slice(2)) {
+  await writeBundle(resolve('bundle', basename(entry, '-entry.js')), {
+    input: resolve(entry),
+    // A native addon cannot be bundled, so the package of the worker depends on it, too.
+    external: ['classic-level', /^@quorumlite\/transport\/vendor\//],
+    plugins: [importStatically(), keepLocations()],
   })
 }
 
@@ -38,17 +38,10 @@ function importStatically() {
   }
 }
 
-/** A plugin that leaves vendored libraries, WebAssembly files and other workers in the packages that they belong to. */
+/** A plugin that leaves WebAssembly files and other workers in the packages that they belong to. */
 function keepLocations() {
   return {
     name: 'keep-locations',
-    resolveId: {
-      filter: { id: /\/vendor\/[\w-]+\.js$/ },
-      handler(id, importer) {
-        const { name, file } = locate(join(importer, '..', id))
-        return { id: `${name}/${file.replace(/\.js$/, '')}`, external: true }
-      },
-    },
     transform: {
       filter: { id: COMPILED, code: 'import.meta.url' },
       handler(code, id) {
@@ -64,18 +57,4 @@ function keepLocations() {
 function locate(path) {
   const [folder, , ...rest] = relative(PACKAGES, path).split(sep)
   return { name: `@quorumlite/${folder}`, file: rest.join('/') }
-}
-
-/** A plugin that records when each input was modified, so that an outdated bundle can be recognised. */
-function listInputs(folder) {
-  const inputs = {}
-  return {
-    name: 'list-inputs',
-    load(id) {
-      if (isAbsolute(id)) inputs[relative(folder, id)] = statSync(id).mtimeMs
-    },
-    generateBundle() {
-      this.emitFile({ type: 'asset', fileName: 'inputs.json', source: JSON.stringify(inputs) })
-    },
-  }
 }

@@ -1,0 +1,49 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+/**
+ * A plugin that lists the libraries in a bundle, which no lockfile of a user shows: their licences
+ * in LICENSES.txt, and a software bill of materials in sbom.cdx.json.
+ */
+export function listLibraries() {
+  return {
+    name: 'list-libraries',
+    generateBundle() {
+      const folders = [...this.getModuleIds()].flatMap(
+        (id) => /^.*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/.exec(id)?.[0] ?? [],
+      )
+      // npm may install the same version in several folders.
+      const byUrl = new Map([...new Set(folders)].map(readPackage).map((each) => [each.purl, each]))
+      const libraries = [...byUrl.values()].toSorted((a, b) => a.purl.localeCompare(b.purl, 'en'))
+      const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
+      emit('LICENSES.txt', libraries.map(licenseNotice).join('\n\n'))
+      emit('sbom.cdx.json', JSON.stringify(billOfMaterials(libraries), undefined, 2))
+    },
+  }
+}
+
+function readPackage(folder) {
+  const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  return { folder, name, version, license, purl: `pkg:npm/${name.replace('@', '%40')}@${version}` }
+}
+
+function licenseNotice({ folder, name, version, license }) {
+  const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file))
+  const texts = files.map((file) => readFileSync(join(folder, file), 'utf8').trim())
+  return [`== ${name} ${version} (${license})`, ...texts].join('\n\n')
+}
+
+/** https://cyclonedx.org/docs/1.6/json/. It has no date, so that the build is reproducible. */
+function billOfMaterials(libraries) {
+  return {
+    bomFormat: 'CycloneDX',
+    specVersion: '1.6',
+    version: 1,
+    metadata: { component: toComponent(readPackage('.')) },
+    components: libraries.map(toComponent),
+  }
+}
+
+function toComponent({ name, version, license, purl }) {
+  return { type: 'library', name, version, purl, licenses: license && [{ expression: license }] }
+}
