@@ -26,12 +26,12 @@ mapfile -t defines < defines.txt
 # Relative paths and no debug information, so that the files contain no local paths or dates.
 target=(--target=wasm32-wasi -mbulk-memory -mnontrapping-fptoint -msign-ext)
 # Without this feature, clang compiles atomic accesses as plain ones, which are not safe with readers in other threads.
-own=(-matomics -std=c11 -O3 -msimd128 -Wall -Wextra -Werror -Iinclude -I.cache/sqlite)
+own=(-matomics -std=c11 -O3 -msimd128 -Wall -Wextra -Werror -Iinclude -Isrc -I.cache/sqlite)
 
 # Optimizes for size, except for hot calls in the profile, which are inlined (profile/make.sh). Inlining more makes SQLite slower: V8
 # uses a simpler register allocator for huge functions (--turbo-use-mid-tier-regalloc-for-huge-functions), and SQLite's interpreter is
 # near that limit. With -O2 and the same profile, a scan takes a sixth longer than without both. Without bulk memory, clang calls memcpy
-# of src/memlib.c instead of using memory.copy, which is slower for the short lengths that SQLite copies.
+# of src/memory/memlib.c instead of using memory.copy, which is slower for the short lengths that SQLite copies.
 profile=profile/sqlite.profdata
 sqlite=(-Os -mno-bulk-memory "-fprofile-instr-use=$profile")
 
@@ -47,9 +47,11 @@ fi
 sqlite_object=build/sqlite3.o
 awk -f meter-loops.awk "$assembly" | clang-19 "${target[@]}" -Wa,--no-type-check -x assembler -c - -o "$sqlite_object"
 
-for source in src/*.c; do
+# Objects are named and linked by file name, so names are unique across the folders.
+for source in src/*/*.c; do
+  if [[ "$source" = src/page-reader/* ]]; then continue; fi
   extra=()
-  if [ "$source" = src/memlib.c ]; then extra=(-fno-builtin); fi
+  if [ "$source" = src/memory/memlib.c ]; then extra=(-fno-builtin); fi
   clang-19 "${target[@]}" "${own[@]}" "${extra[@]}" -c "$source" -o "$objects/$(basename "$source" .c).o"
 done
 

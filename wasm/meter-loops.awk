@@ -1,4 +1,4 @@
-# Adds this to the head of each loop in the assembly of SQLite (see src/watchdog.h):
+# Adds this to the head of each loop in the assembly of SQLite (see src/sql/watchdog.h):
 #
 #   if (--ql_fuel < 0) ql_out_of_fuel();
 #

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../src/bytes.h"
-#include "../src/connection.h"
-#include "../src/entry.h"
-#include "../src/store.h"
-#include "../src/wasm-imports.h"
+#include "base/bytes.h"
+#include "sql/connection.h"
+#include "entry/entry.h"
+#include "store/store.h"
+#include "base/wasm-imports.h"
 
 #define LINE_MAX_BYTES 4096
 #define CELL_INT32 1u

@@ -1,5 +1,5 @@
 /* Entries are encoded and applied, and invalid ones are refused. */
-#include "../src/page-hash.h"
+#include "store/page-hash.h"
 #include "harness.h"
 
 /* Expected values from the reference implementation, libxxhash 0.8.1: XXH3_64bits_withSeed(page, 4096, seed). */

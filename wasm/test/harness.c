@@ -2,9 +2,9 @@
 
 #include <stdarg.h>
 
-#include "../src/alloc.h"
-#include "../src/page-hash.h"
-#include "../src/wasm-imports.h"
+#include "memory/alloc.h"
+#include "store/page-hash.h"
+#include "base/wasm-imports.h"
 
 /* ---- Checks and randomness */
 

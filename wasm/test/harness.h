@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../src/bytes.h"
-#include "../src/connection.h"
-#include "../src/entry.h"
-#include "../src/heap.h"
-#include "../src/page-slab.h"
-#include "../src/sharing.h"
-#include "../src/store.h"
-#include "../src/vfs.h"
+#include "base/bytes.h"
+#include "sql/connection.h"
+#include "entry/entry.h"
+#include "memory/heap.h"
+#include "memory/page-slab.h"
+#include "sharing/sharing.h"
+#include "store/store.h"
+#include "vfs/vfs.h"
 
 /* Prints the location, the seed and the command that replays the test, and exits. */
 void fail(const char *file, int line, const char *format, ...) __attribute__((noreturn, format(printf, 3, 4)));

@@ -37,10 +37,10 @@ fi
 
 mkdir -p build
 sources=()
-for source in src/*.c; do
-  case "$source" in src/alloc.c | src/memlib.c) ;; *) sources+=("$source") ;; esac
+for source in src/*/*.c; do
+  case "$source" in src/memory/alloc.c | src/memory/memlib.c) ;; *) sources+=("$source") ;; esac
 done
-"$compiler" -std=c11 -D_GNU_SOURCE -O1 "${sanitize[@]}" -Wall -Wextra -Werror -DQL_TEST -Iinclude -I.cache/sqlite \
-  "${sources[@]}" src/page-reader/*.c test/*.c "$sqlite_object" -lm -ldl -lpthread -o "$binary"
+"$compiler" -std=c11 -D_GNU_SOURCE -O1 "${sanitize[@]}" -Wall -Wextra -Werror -DQL_TEST -Iinclude -Isrc -I.cache/sqlite \
+  "${sources[@]}" test/*.c "$sqlite_object" -lm -ldl -lpthread -o "$binary"
 
 UBSAN_OPTIONS=print_stacktrace=1 ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=0 TSAN_OPTIONS=halt_on_error=1 "$binary" "$@"

@@ -2,7 +2,7 @@
 ** the checksum of its mark. Also runs with the thread sanitizer (native.sh --races). */
 #include <pthread.h>
 
-#include "../src/page-hash.h"
+#include "store/page-hash.h"
 #include "harness.h"
 
 #define THREADS 3

@@ -1,7 +1,7 @@
 /* The reader's part of sharing (../sharing.h). It is a separate module, page-reader.wasm, which runs on the
 ** writer's memory. It must not use the C stack or static variables, because those in this memory belong to the
 ** writer; build.sh checks it. */
-#include "../sharing.h"
+#include "sharing/sharing.h"
 
 /* Claims the lowest free pin, so that the writer has to check only a few. Returns QL_SHOWN_PINS if there is
 ** none. */

@@ -7,7 +7,7 @@ export const READ_ONLY_HINT = 'Queries only read: use execute() for statements t
 export const SETTING_HINT =
   'Send the PRAGMA together with the statements that need it: in one execute(), batch() or transaction().'
 
-/** `reason`: from the authorizer (wasm/src/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
+/** `reason`: from the authorizer (wasm/src/sql/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
 export function refusalHint(reason: string): string | undefined {
   const [verb = '', name = ''] = reason.toLowerCase().split(' ')
   if (['begin', 'commit', 'rollback', 'savepoint'].includes(verb)) return TRANSACTION_HINT

@@ -198,7 +198,7 @@ export interface Exports {
   sqlite3_free(address: Pointer): void
 }
 
-/** Functions of page-reader.wasm, which reads the memory of the writer (wasm/src/sharing.h). */
+/** Functions of page-reader.wasm, which reads the memory of the writer (wasm/src/sharing/sharing.h). */
 export interface PageReaderExports {
   ql_reader_pin(sharing: Pointer, reader: number, store: Pointer, id: number): number
   ql_reader_unpin(store: Pointer, pin: number): void

@@ -12,7 +12,7 @@ export interface InstantiateOptions {
   readonly now?: (() => number) | undefined
   readonly random?: ((into: Uint8Array) => void) | undefined
   readonly poll: () => number
-  /** May throw, which ends the run: see wasm/src/watchdog.h. */
+  /** May throw, which ends the run: see wasm/src/sql/watchdog.h. */
   readonly watchdog: () => void
   readonly mayGrow?: ((bytes: number) => boolean) | undefined
   readonly callFunction: HostFunctionCall

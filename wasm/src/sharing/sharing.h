@@ -1,0 +1,88 @@
+/* Readers in other threads. The module's memory may be shared (WebAssembly.Memory, shared: true). Then its instance, the *writer*,
+** is the only one that allocates and changes pages in it. Reader threads read the committed pages meanwhile. Each reader runs SQLite
+** in a separate memory, and copies pages there (remote.c). So it cannot corrupt the store or use up its memory.
+**
+** A reader writes only its own record in ql_sharing and a pin in ql_shown. It reads marks, chunks, slots and page versions. It
+** needs no lock, stack or heap (page-reader/page-reader.c). Both sides use the sequentially consistent QL_LOAD and QL_STORE, so all
+** accesses have one total order.
+**
+** 1. Reading the committed mark. The writer fills the unused mark, then increments `sequence`. A reader copies the current mark. If
+**    `sequence` has not changed meanwhile, the copy is consistent.
+**
+** 2. Pinning a version. A reader stores its pin, then reads `sequence` again. The writer increments `sequence`, then reads the pins
+**    (ql_store_hold), and only then frees superseded pages. So either the reader sees the new `sequence` and tries again, or the
+**    writer sees the pin and pins the version with its own ql_pin.
+**
+** 3. Finding a page. A pin protects the page version that it sees. But a reader starts at the committed page version of the slot,
+**    and passes newer ones, which may be freed at any time. So unlinked memory is put in a limbo list first (epoch-based
+**    reclamation). A reader writes the epoch to its record (`walking`) before it reads a slot, and 0 when it has copied the page. The
+**    writer begins a new epoch when no reader is in an earlier one, and frees what was unlinked before the current epoch: readers
+**    of this epoch cannot reach it.
+**
+** 4. Evicting snapshots and dropping stores. The writer first sets `evicted_through` or `id`, and unlinks pages afterwards. A reader
+**    checks both fields after it has found a page, so it detects that the page may be wrong. */
+#ifndef QL_SHARING_H
+#define QL_SHARING_H
+
+#include "store/store.h"
+
+#define QL_LOAD(place) __atomic_load_n(&(place), __ATOMIC_SEQ_CST)
+#define QL_STORE(place, value) __atomic_store_n(&(place), (value), __ATOMIC_SEQ_CST)
+
+#define QL_READERS_MAX 32u
+
+/* The record of a reader, in a separate cache line. */
+typedef struct {
+  uint32_t walking; /* the epoch in which it began to read a page; 0: it is not reading */
+  uint32_t unused[7];
+  ql_mark mark; /* the version that it pinned last */
+} ql_reader;
+
+typedef struct ql_sharing {
+  uint32_t epoch; /* never 0 */
+  uint32_t unused[15];
+  ql_reader readers[QL_READERS_MAX];
+} ql_sharing;
+
+/* A pin: version and reader; 0: free. Versions are safe integers, so 8 bits are left for the reader. */
+#define QL_PIN_OF(version, reader) ((version) << 8 | ((reader) + 1))
+#define QL_PIN_VERSION(pin) ((pin) >> 8)
+#define QL_PIN_READER(pin) ((uint32_t)((pin) & 0xff) - 1)
+
+/* Results of reading besides success (0, or an address). */
+#define QL_READER_HOLE 1
+#define QL_READER_GONE (-1)    /* the store was dropped */
+#define QL_READER_EVICTED (-2) /* the snapshot was evicted */
+#define QL_READER_NO_PIN (-3)  /* too many versions are pinned */
+
+/* ---- sharing.c: functions of the writer */
+
+/* Publishes the committed mark to readers. */
+void ql_store_show(ql_store *store);
+/* Pins `superseded`, the previously committed version, if a reader uses it, and releases versions that no reader
+** uses. 0: there is no previous version. */
+void ql_store_hold(ql_store *store, const ql_mark *superseded);
+/* Notifies readers that the store was dropped, and releases the pins that were held for them. */
+void ql_store_hide(ql_store *store);
+/* Allocates a zeroed store, or returns 0. If there may be readers, the memory is only ever used for stores:
+** readers that know an old store at this address detect that its id has changed. */
+ql_store *ql_store_memory(void);
+void ql_store_memory_free(ql_store *store);
+
+/* Frees unlinked memory when no reader can be using it. */
+void ql_page_version_forget(ql_page_version *page);
+void ql_chunk_forget(ql_chunk *chunk);
+void ql_limbo_collect(void);
+
+/* ---- page-reader/page-reader.c: functions of readers */
+
+/* Pins C. Returns the number of the pin, and writes the mark to the reader's record; or returns a code. */
+int ql_reader_pin(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_t id);
+void ql_reader_unpin(ql_store *store, uint32_t pin);
+/* Returns the page as seen by the pin, 0 for a hole, or a code as an address. The bytes are valid until
+** ql_reader_leave. */
+const uint8_t *ql_reader_find(ql_sharing *sharing, uint32_t reader, const ql_store *store, uint32_t id, uint32_t pin,
+                              uint32_t pgno);
+void ql_reader_leave(ql_sharing *sharing, uint32_t reader);
+
+#endif

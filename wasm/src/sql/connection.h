@@ -1,0 +1,51 @@
+/* State of a connection in addition to SQLite's. */
+#ifndef QL_CONNECTION_H
+#define QL_CONNECTION_H
+
+#include "vfs/vfs.h"
+
+typedef struct {
+  sqlite3 *db;
+  ql_file *file;
+  ql_allocations allocations;
+  int profile;
+  int allow_transactions;
+  int preparing;        /* in ql_prepare: the statement was written by the user, not by SQLite itself */
+  int host_control;     /* in ql_prepare with QL_PREPARE_HOST_CONTROL */
+  uint32_t statement_kind;      /* of the last ql_prepare */
+  uint32_t settings_changed;    /* one bit for each setting, since the last ql_conn_reset */
+  sqlite3_int64 earlier_rowid;  /* last_insert_rowid() at the last ql_conn_next_statement */
+  sqlite3_int64 changes_before; /* sqlite3_total_changes64 at the last ql_conn_reset */
+  int has_fts_settings; /* FTS5 has changed its settings, which it keeps in the connection also after a rollback */
+  int denied;
+  char denied_reason[200];
+} ql_conn;
+
+/* Returns 0 if ql_conn_setup was not called for the connection. */
+ql_conn *ql_conn_of(sqlite3 *db);
+
+static inline ql_allocations *ql_allocations_of(ql_conn *conn) { return conn ? &conn->allocations : 0; }
+
+/* The value of changes() for this request. */
+sqlite3_int64 ql_conn_changes(const ql_conn *conn, sqlite3 *db);
+
+/* The last rowid that was inserted since ql_conn_next_statement or ql_conn_reset; 0 if there is none. */
+sqlite3_int64 ql_conn_inserted_rowid(sqlite3 *db);
+
+/* settings.c */
+#define QL_SETTING_COUNT 5u
+typedef struct {
+  const char *name;
+  int initial;
+} ql_setting;
+extern const ql_setting ql_settings[QL_SETTING_COUNT];
+int ql_settings_restore(ql_conn *conn);
+
+/* statement.c: ql_prepare, for callers whose addresses do not fit 32 bits (the native tests). */
+int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
+                         uint32_t *tail_offset);
+
+/* authorizer.c: the callback for sqlite3_set_authorizer; `conn` is a ql_conn. */
+int ql_authorize(void *conn, int action, const char *a, const char *b, const char *schema, const char *trigger);
+
+#endif

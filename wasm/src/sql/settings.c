@@ -1,0 +1,40 @@
+/* The settings of a connection that a request may change. */
+#include "sql/connection.h"
+
+#define FOREIGN_KEYS 0
+
+const ql_setting ql_settings[QL_SETTING_COUNT] = {
+    {"foreign_keys", 1},
+    {"defer_foreign_keys", 0},
+    {"recursive_triggers", 0},
+    {"legacy_alter_table", 0},
+    /* Dumps set it. Restricted connections are in defensive mode, in which writes to sqlite_schema still fail. */
+    {"writable_schema", 0},
+};
+
+int ql_conn_set(sqlite3 *db, uint32_t setting, int on) {
+  ql_conn *conn = ql_conn_of(db);
+  if (!conn || setting >= QL_SETTING_COUNT) return SQLITE_MISUSE;
+  QL_CRITICAL_SECTION(); /* callers do not expect to lose the connection */
+  QL_RUN(&conn->allocations);
+  conn->settings_changed |= 1u << setting;
+  /* Unlike the PRAGMA, this also works inside a transaction. */
+  if (setting == FOREIGN_KEYS) return sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, on != 0, (int *)0);
+  char sql[48];
+  sqlite3_snprintf(sizeof sql, sql, "PRAGMA %s=%d", ql_settings[setting].name, on != 0);
+  int profile = conn->profile;
+  conn->profile = QL_PROFILE_INTERNAL;
+  int code = sqlite3_exec(db, sql, 0, 0, 0);
+  conn->profile = profile;
+  return code;
+}
+
+int ql_settings_restore(ql_conn *conn) {
+  for (uint32_t i = 0; i < QL_SETTING_COUNT; i++) {
+    if (!(conn->settings_changed & 1u << i)) continue;
+    int code = ql_conn_set(conn->db, i, ql_settings[i].initial);
+    if (code != SQLITE_OK) return code;
+  }
+  conn->settings_changed = 0;
+  return SQLITE_OK;
+}

@@ -1,0 +1,37 @@
+/* See watchdog.h. */
+#include "sql/watchdog.h"
+
+#include "sql/connection.h"
+#include "memory/heap.h"
+#include "base/wasm-imports.h"
+
+/* Some tens to hundreds of microseconds. */
+#define FUEL 32768
+
+volatile struct ql_run_state ql_current_run;
+int32_t ql_fuel = FUEL;
+
+static int may_unwind(void) {
+  return ql_current_run.owner && !ql_current_run.critical && !ql_current_run.has_committed;
+}
+
+#ifdef __wasm__
+void ql_out_of_fuel(void) {
+  ql_fuel = FUEL;
+  if (may_unwind()) ql_import_watchdog();
+}
+#endif
+
+sqlite3 *ql_unwound(void) {
+  if (!may_unwind()) return 0;
+  ql_conn *conn = (ql_conn *)((char *)ql_current_run.owner - offsetof(ql_conn, allocations));
+  ql_current_run.owner = 0;
+  return conn->db;
+}
+
+void ql_abandon(sqlite3 *db) {
+  ql_conn *conn = ql_conn_of(db);
+  ql_main_methods.xClose(&conn->file->base);
+  ql_allocations_free(&conn->allocations);
+  ql_free(conn);
+}

@@ -1,0 +1,60 @@
+/* The files of a store that SQLite has opened. */
+#ifndef QL_VFS_H
+#define QL_VFS_H
+
+#include "store/store.h"
+#include "sql/watchdog.h"
+
+#define QL_SHM_REGION_BYTES 32768
+
+/* A connection's database file. */
+struct ql_file {
+  sqlite3_file base;
+  ql_store *store;
+  ql_file *prev; /* neighbours among the store's files */
+  ql_file *next;
+  int speculative; /* reads S instead of C */
+  int writable;
+  int doomed;      /* has read a version that was aborted: it can only be closed */
+  uint64_t seen;   /* the highest version that it has read */
+  ql_pin *pin;     /* set while it holds a read lock or the WRITE lock */
+  uint64_t change_id; /* identifies the content that its wal-index header describes */
+  uint16_t shared_locks;
+  uint8_t **regions; /* its private wal-index */
+  uint32_t region_count;
+};
+
+/* Its -wal file. */
+typedef struct {
+  sqlite3_file base;
+  ql_file *main;
+} ql_wal_file;
+
+/* Whether this file holds its store's WRITE lock. */
+static inline int ql_file_writes(const ql_file *file) { return file->store->transaction.owner == file; }
+
+/* Number of open database files of all stores, and the function that is called when one is closed. */
+uint32_t ql_file_count(void);
+void ql_file_closed(void);
+
+/* The file of a connection's main database; 0 if another VFS opened it. */
+ql_file *ql_file_of(sqlite3 *conn);
+
+extern const sqlite3_io_methods ql_main_methods; /* main-file.c */
+extern const sqlite3_io_methods ql_wal_methods;  /* wal-file.c */
+
+/* ---- wal-index.c */
+
+int ql_shm_map(sqlite3_file *file, int region, int bytes, int extend, void volatile **out);
+int ql_shm_lock(sqlite3_file *file, int offset, int n, int flags);
+void ql_shm_barrier(sqlite3_file *file);
+int ql_shm_unmap(sqlite3_file *file, int delete_flag);
+/* Releases pin and write transaction when the file is closed. */
+void ql_shm_release(ql_file *file);
+/* The page of a frame (counted from 1) according to the wal-index; 0 if it is unknown. */
+uint32_t ql_frame_page(const ql_file *file, uint32_t frame);
+
+/* The result of all operations after the store was dropped or a version that the file has read was aborted. */
+#define QL_FILE_DOOMED SQLITE_ABORT_ROLLBACK
+
+#endif
