@@ -2,8 +2,6 @@ import type { QuorumliteError } from '@quorumlite/wire'
 import type { MajorityWatch } from './connections/majority-watch.ts'
 import { Deadline } from './timing/deadline.ts'
 
-const POLL_MS = 5
-
 /** The parents of the deadlines of all calls of a client. A call is open for as long as its deadline is a child of one. */
 export class OpenCalls {
   readonly #operations: Deadline
@@ -34,17 +32,28 @@ export class OpenCalls {
   async close(reason: QuorumliteError, drainMs: number): Promise<void> {
     const { clock } = this.#operations
     const endMs = clock.nowMs() + drainMs
-    const isOpen = (...parents: Deadline[]): boolean =>
-      clock.nowMs() < endMs && parents.some(({ isUnused }) => !isUnused)
     const refusal = new Deadline({ clock })
     refusal.end(reason)
     const scopes = this.#scopes
     this.#scopes = refusal
     // Single calls are still accepted: the code within a transaction or a stream may depend on them.
-    while (isOpen(scopes)) await this.#operations.sleep(POLL_MS)
+    if (drainMs > 0 && !scopes.isUnused) await this.#drain(scopes, endMs)
     this.#refusal = refusal
-    while (isOpen(this.#majority.calls, this.#withoutMajority))
-      await this.#operations.sleep(POLL_MS)
+    for (const calls of [this.#majority.calls, this.#withoutMajority]) {
+      if (drainMs > 0 && !calls.isUnused) await this.#drain(calls, endMs)
+    }
     this.#operations.end(reason)
+  }
+
+  /** Waits until the calls of `parent` have ended and returned to their callers, or until `endMs`. */
+  #drain(parent: Deadline, endMs: number): Promise<void> {
+    const { clock } = parent
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(Math.max(0, endMs - clock.nowMs()), resolve)
+      void parent.whenUnused().then(() => {
+        timer.cancel()
+        clock.setImmediate(resolve)
+      })
+    })
   }
 }

@@ -2,7 +2,7 @@
 
 import './dispose-symbols.ts'
 
-export { startBufferCollector } from './buffer-collector.ts'
+export { collectBuffers, startBufferCollector } from './buffer-collector.ts'
 export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
 export { createInlinePorts, type PortDelay } from './inline-port.ts'
 export { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'

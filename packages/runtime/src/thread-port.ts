@@ -2,6 +2,7 @@ import assert from 'node:assert'
 import { isUint8Array } from 'node:util/types'
 import type { MessagePort, Worker } from 'node:worker_threads'
 import type { Clock } from './clock.ts'
+import { collectBuffers } from './buffer-collector.ts'
 import { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
 import type { Port } from './port.ts'
 
@@ -57,6 +58,7 @@ class ThreadPort<Out, In> implements Port<Out, In> {
   onBatch(listener: (batch: readonly In[]) => void): void {
     this.#end.on('message', (envelope: Envelope<In>) => {
       if (!this.#closed) listener(this.#open(envelope))
+      collectBuffers()
     })
   }
 
@@ -85,6 +87,7 @@ class ThreadPort<Out, In> implements Port<Out, In> {
     this.#transfers = []
     const { envelope, transfer } = this.#pack(batch, transfers)
     this.#end.postMessage(envelope, transfer)
+    collectBuffers()
   }
 
   #pack(

@@ -8,7 +8,7 @@ import {
   FrameReader,
   QuorumliteError,
 } from '@quorumlite/wire'
-import { type Clock, type Timer, queueMicrotask } from '@quorumlite/runtime'
+import { type Clock, type Timer, collectBuffers, queueMicrotask } from '@quorumlite/runtime'
 import type { ByteStream } from './byte-stream.ts'
 import {
   CHANNEL_CLOSE_TIMEOUT_MS,
@@ -206,6 +206,7 @@ class FramedChannel implements Channel {
     this.#outbox = []
     this.#outboxBytes = 0
     this.#stream.write(bytes)
+    collectBuffers()
   }
 
   // Receiving
@@ -219,6 +220,7 @@ class FramedChannel implements Channel {
       return
     }
     if (!this.#deliveryScheduled) this.#deliver()
+    collectBuffers()
   }
 
   /** Pauses the stream while frames cannot be delivered, and delivers waiting frames when they can. */

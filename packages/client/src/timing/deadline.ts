@@ -53,6 +53,10 @@ export class Deadline implements Disposable {
     return this.#listeners.isEmpty
   }
 
+  whenUnused(): Promise<void> {
+    return this.#listeners.whenEmpty()
+  }
+
   /** Not negative; Infinity without a time limit. */
   get remainingMs(): number {
     return Math.max(0, this.#atMs - this.clock.nowMs())

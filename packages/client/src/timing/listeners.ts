@@ -7,9 +7,14 @@
 export class Listeners {
   #first: Listener | undefined
   #last: Listener | undefined
+  #emptyWaiters: (() => void)[] | undefined
 
   get isEmpty(): boolean {
     return this.#first === undefined
+  }
+
+  async whenEmpty(): Promise<void> {
+    if (!this.isEmpty) await new Promise<void>((resolve) => (this.#emptyWaiters ??= []).push(resolve))
   }
 
   /** Returns a function that removes the listener. */
@@ -41,6 +46,7 @@ export class Listeners {
     else this.#last = previous
     listener.previous = undefined
     listener.next = undefined
+    if (this.#emptyWaiters && this.isEmpty) for (const resolve of this.#emptyWaiters.splice(0)) resolve()
   }
 }
 
