@@ -19,8 +19,8 @@ test.each([{ flags: [] }, { flags: ['--expose-gc'] }])(
       { cwd: join(import.meta.dirname, 'host-process') },
     )
     expect(JSON.parse(stdout)).toEqual({
-      changes: { import: [], open: [], connect: [], close: [] },
-      repeating: [`worker: ${TICK_MS} ms`],
+      changes: { import: [], use: [], close: [] },
+      repeating: [],
       hasGc: flags.length > 0,
     })
   },

@@ -1,7 +1,7 @@
 // Reports each timer that fires, in each thread that loads this file (`node --require`).
 
 const { createHook } = require('node:async_hooks')
-const { BroadcastChannel, isMainThread } = require('node:worker_threads')
+const { BroadcastChannel, threadId } = require('node:worker_threads')
 
 const channel = new BroadcastChannel('timers')
 channel.unref()
@@ -12,6 +12,6 @@ createHook({
     if (type === 'Timeout') timers.set(id, timeout._idleTimeout)
   },
   before(id) {
-    if (timers.has(id)) channel.postMessage({ isMainThread, delayMs: timers.get(id) })
+    if (timers.has(id)) channel.postMessage({ threadId, delayMs: timers.get(id) })
   },
 }).enable()

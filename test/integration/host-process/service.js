@@ -11,9 +11,12 @@ const [dataDir, tickMs] = [process.argv[2], Number(process.argv[3])]
 /** Long enough for a reader thread. */
 const LONG_QUERY =
   'with recursive n(i) as (select 1 union all select i + 1 from n limit 200000) select count(*) from n'
-const IDLE_TICKS = 20
+const IDLE_TICKS = 40
+/** Timers of one delay that the last requests may have left. */
+const LEFT_OVER_MAX = 3
 
 // Node defines some globals when they are first read.
+await import('node:process')
 readState()
 const before = readState()
 const changes = {}
@@ -27,13 +30,12 @@ await ql.db.execute('create table t (a)')
 await ql.db.query(LONG_QUERY)
 await ql.db.local.waitFor()
 ;(await ql.db.local.waSqlite()).close()
-changes.open = findChanges()
 
 const client = await connect({ addresses: ql.node.addresses, secret })
 await client.execute('insert into t values (1)')
-changes.connect = findChanges()
 
 const repeating = await findRepeatingTimers()
+changes.use = findChanges()
 await client.close()
 await ql.close()
 changes.close = findChanges()
@@ -75,17 +77,21 @@ function readState() {
   return state
 }
 
-/** The timers below a second that fire at least three times during some ticks of Raft. */
+/** The timers other than Raft's tick that fire more often than once a second, during some ticks. */
 function findRepeatingTimers() {
   const counts = new Map()
+  const beganMs = performance.now()
   const channel = new BroadcastChannel('timers')
+  let ticks = 0
   return new Promise((resolve) => {
-    channel.onmessage = ({ data: { isMainThread, delayMs } }) => {
-      const name = `${isMainThread ? 'host' : 'worker'}: ${delayMs} ms`
-      if (delayMs < 1000) counts.set(name, (counts.get(name) ?? 0) + 1)
-      if (delayMs !== tickMs || counts.get(name) < IDLE_TICKS) return
+    channel.onmessage = ({ data: { threadId, delayMs } }) => {
+      const name = `${delayMs} ms in thread ${threadId}`
+      if (delayMs === tickMs) ticks++
+      else if (delayMs < 1000) counts.set(name, (counts.get(name) ?? 0) + 1)
+      if (ticks < IDLE_TICKS) return
       channel.close()
-      resolve([...counts.keys()].filter((each) => counts.get(each) >= 3))
+      const countMax = Math.ceil((performance.now() - beganMs) / 1000) + LEFT_OVER_MAX
+      resolve([...counts.keys()].filter((each) => counts.get(each) > countMax))
     }
   })
 }

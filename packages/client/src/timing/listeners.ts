@@ -14,7 +14,8 @@ export class Listeners {
   }
 
   async whenEmpty(): Promise<void> {
-    if (!this.isEmpty) await new Promise<void>((resolve) => (this.#emptyWaiters ??= []).push(resolve))
+    if (!this.isEmpty)
+      await new Promise<void>((resolve) => (this.#emptyWaiters ??= []).push(resolve))
   }
 
   /** Returns a function that removes the listener. */
@@ -46,7 +47,8 @@ export class Listeners {
     else this.#last = previous
     listener.previous = undefined
     listener.next = undefined
-    if (this.#emptyWaiters && this.isEmpty) for (const resolve of this.#emptyWaiters.splice(0)) resolve()
+    if (this.#emptyWaiters && this.isEmpty)
+      for (const resolve of this.#emptyWaiters.splice(0)) resolve()
   }
 }
 

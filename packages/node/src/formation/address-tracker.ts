@@ -26,6 +26,7 @@ export interface AddressTrackerOptions {
 const SURVEY_MS = 1_000
 /** Otherwise the interval doubles up to this one. Names may get their new addresses some time after a start. */
 const IDLE_SURVEY_MAX_MS = 30_000
+/** Interval of attempts while the address of this node is not known to be recorded. */
 const ANNOUNCEMENT_MS = 250
 
 /** Finds members that have moved to another address of `peers`, and has the leader record where this node is. */
@@ -34,6 +35,7 @@ export class AddressTracker {
   /** The last message about each subject. */
   readonly #reported = new Map<string, string>()
   #surveys = 0
+  #isRecorded = false
   #nextSurveyMs = -Infinity
 
   constructor(options: AddressTrackerOptions) {
@@ -42,18 +44,24 @@ export class AddressTracker {
 
   /** Runs until the clock of the node is closed. */
   start(): void {
-    void this.#repeat(SURVEY_MS, () => this.#survey())
-    void this.#repeat(ANNOUNCEMENT_MS, () => this.#announce())
+    void this.#repeat(
+      () => SURVEY_MS,
+      () => this.#survey(),
+    )
+    void this.#repeat(
+      () => (this.#isRecorded ? SURVEY_MS : ANNOUNCEMENT_MS),
+      () => this.#announce(),
+    )
   }
 
   /** Backs off for as long as `attempt` returns true, which means that it had work to do. */
-  async #repeat(intervalMs: number, attempt: () => Promise<boolean>): Promise<void> {
+  async #repeat(intervalMs: () => number, attempt: () => Promise<boolean>): Promise<void> {
     const { clock } = this.#options.caller
     let idleAtMs = clock.nowMs()
     for (;;) {
       if (!(await attempt())) idleAtMs = clock.nowMs()
       const backoffMs = (clock.nowMs() - idleAtMs) * REDIAL_BACKOFF_RATIO
-      await pause(clock, Math.min(intervalMs + backoffMs, REDIAL_BACKOFF_MAX_MS))
+      await pause(clock, Math.min(intervalMs() + backoffMs, REDIAL_BACKOFF_MAX_MS))
     }
   }
 
@@ -95,7 +103,8 @@ export class AddressTracker {
     const { members, clusterVersion } = replica.membership.spare.view
     const self = toRecordable(discovery.self, clusterVersion)
     const recorded = members.get(side.nodeId)
-    if (!recorded || isUpToDate(recorded, self)) return false
+    this.#isRecorded = recorded !== undefined && isUpToDate(recorded, self)
+    if (!recorded || this.#isRecorded) return false
     if (leader === side.nodeId) {
       // Fails if the leadership is just beginning or ending.
       await replica.membership.changes.join(self).catch(() => undefined)

@@ -51,7 +51,11 @@ export class SnapshotRegistry {
     this.#scheduler = scheduler
     this.#limits = limits
     this.#remote = remote
-    if (remote) this.#scheduleSweep()
+  }
+
+  /** Readers in other threads do not report their pins, which keep pages once a version follows. */
+  onCommand(): void {
+    if (this.#remote) this.#scheduleSweep()
   }
 
   add(snapshot: OpenSnapshot): void {
@@ -96,7 +100,7 @@ export class SnapshotRegistry {
     while (this.#heldBytes() > this.#limits.snapshotBytesMax) {
       if (!this.evictOldest(tooExpensive())) break
     }
-    if (this.#open.size > 0 || this.#remote) this.#scheduleSweep()
+    if (this.#open.size > 0 || this.#remotePins.size > 0) this.#scheduleSweep()
   }
 
   #evictAged(): void {

@@ -226,6 +226,7 @@ export class SqlService {
   }
 
   #receive(command: SqlCommand): void {
+    this.#snapshots.onCommand()
     this.#pausedPrincipals.onCommand(command)
     if (this.#corruption) this.#refuse(command, this.#corruption)
     else this.#handle(command)
