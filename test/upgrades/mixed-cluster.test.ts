@@ -4,11 +4,11 @@ import { execFile } from 'node:child_process'
 import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { Client, connect } from '@quorumlite/client'
+import { type Client, connect } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
-import { CLUSTER_VERSION, type NodeStatus } from '@quorumlite/wire'
+import { CLUSTER_VERSION, formatsOf, type NodeStatus } from '@quorumlite/wire'
 import { recover } from 'quorumlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
@@ -29,6 +29,20 @@ const ARGS = ['--checkpoint-mib', '1']
 const NEW = { args: [...ARGS, '--failure-domain', 'zone'] }
 const OLD = { args: ARGS, main: join(PREVIOUS, 'quorumlite/dist/cli/main.js') }
 type Build = typeof NEW
+
+const { CLUSTER_VERSION: PREVIOUS_VERSION } = (await import(
+  join(PREVIOUS, 'wire/src/version.ts')
+)) as { CLUSTER_VERSION: number }
+const HAS_NEW_VERSION = CLUSTER_VERSION > PREVIOUS_VERSION
+/** The previous release, one cluster version behind: held there if both have the same. */
+const BEHIND = HAS_NEW_VERSION
+  ? OLD
+  : { ...OLD, args: [...ARGS, '--limit', `clusterVersionMax=${CLUSTER_VERSION - 1}`] }
+
+/** For each cluster version, a call that needs it. */
+const FEATURES: Record<number, () => Promise<unknown>> = {
+  2: () => clusterOf(client).access.grant('shop', 'read', 'main'),
+}
 
 let cluster: ProcessCluster
 let client: Client
@@ -92,15 +106,17 @@ test('each release joins by a snapshot of the other', async () => {
   await expectExactlyOnce(cluster, load, client)
 })
 
-test('a rolling upgrade with a rollback fails no call of an old driver, and cannot be undone when it is complete', async () => {
-  await found(OLD, OLD, OLD)
+test('a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version', async () => {
+  const useFeature = FEATURES[CLUSTER_VERSION]
+  if (!useFeature) throw new Error(`FEATURES lacks cluster version ${CLUSTER_VERSION}`)
+  await found(BEHIND, BEHIND, BEHIND)
   await using oldClient = await previous.connect({
     addresses: cluster.addresses,
     secret: { file: cluster.secretFile },
     timeoutMs: 60_000,
     waitForMajority: true,
   })
-  expect(await oldClient.status(idOf(0))).not.toHaveProperty('clusterVersion')
+  expect(previous.connect).not.toBe(connect)
   const load = await InsertLoad.start(oldClient, 2)
   const replace = async (i: number, build: Build): Promise<void> => {
     await cluster.nodes[i]!.stop()
@@ -108,44 +124,44 @@ test('a rolling upgrade with a rollback fails no call of an old driver, and cann
     await lead(i)
     await acknowledgeMore(cluster, load, 50)
   }
-  const grant = (): Promise<void> => clusterOf(client).access.grant('shop', 'read', 'main')
   await replace(0, NEW)
   await writeCheckpoint(0)
-  await replace(0, OLD)
+  await replace(0, BEHIND)
   await replace(0, NEW)
   await replace(1, NEW)
   for (const leader of [2, 1]) {
     await lead(leader)
-    await expect(grant()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+    await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
   }
   const status = await clusterOf(client).status({ timeoutMs: 60_000 })
   expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
+  const reason = HAS_NEW_VERSION ? 'it runs an older release' : 'its limit clusterVersionMax'
   expect(describeStatus(status)).toContain(
-    `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: it runs an older release`,
+    `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: ${reason}`,
   )
   await replace(2, NEW)
   await untilAll(({ clusterVersion }) => clusterVersion.current === CLUSTER_VERSION)
   await untilAll(({ members }) => members.every(({ failureDomain }) => failureDomain === 'zone'))
-  await grant()
+  await useFeature()
   await replace(2, NEW)
   await expectExactlyOnce(cluster, load, client)
   await oldClient.transaction((tx) => tx.execute('delete from inserted'))
   expect(await oldClient.query('select * from inserted')).toEqual([])
 
   await cluster.nodes[0]!.stop()
-  await expect(start(0, OLD)).rejects.toThrow('FORMAT_VERSION')
+  await expectOldNodeRefusedIfOutdated('FORMAT_VERSION')
   await start(0, NEW)
   await writeCheckpoint(0)
   await cluster.nodes[0]!.stop()
-  await expect(start(0, OLD)).rejects.toThrow('has format 4')
+  await expectOldNodeRefusedIfOutdated(`has format ${formatsOf(CLUSTER_VERSION).stateFormat}`)
   await wipe(0)
-  await expect(start(0, OLD)).rejects.toThrow('too old for cluster version')
+  await expectOldNodeRefusedIfOutdated('too old for cluster version')
 })
 
-test('a cluster that new nodes have founded refuses an old one', async () => {
+test('a cluster that new nodes have founded accepts an old one only if it knows the cluster version', async () => {
   await found(NEW, NEW, NEW)
   await wipe(0)
-  await expect(start(0, OLD)).rejects.toThrow('too old for cluster version')
+  await expectOldNodeRefusedIfOutdated('too old for cluster version')
 })
 
 test('a directory of the previous release is recovered: its driver continues, and its members stop', async () => {
@@ -181,6 +197,15 @@ async function found(...builds: Build[]): Promise<void> {
 async function start(i: number, build: Build): Promise<void> {
   cluster.startOptions[i] = build
   await cluster.startNode(i)
+}
+
+/** Starts node 0 with the previous release. If that knows the cluster version, it has to work. */
+async function expectOldNodeRefusedIfOutdated(message: string): Promise<void> {
+  if (HAS_NEW_VERSION) return expect(start(0, OLD)).rejects.toThrow(message)
+  await start(0, OLD)
+  await lead(0)
+  await client.execute('create table if not exists downgraded (a)')
+  await cluster.nodes[0]!.stop()
 }
 
 async function wipe(i: number): Promise<void> {
