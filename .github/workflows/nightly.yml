@@ -1,0 +1,28 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long-runs:
+    runs-on: ubuntu-latest
+    # Debian 12, whose compiler reproduces the WebAssembly files. The script installs it as root.
+    container:
+      image: node:20-bookworm
+      # Tests kill processes, whose children have to be reaped.
+      options: --init
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The test of upgrades builds the previous release from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
+      - run: .ci/nightly
