@@ -35,16 +35,28 @@ export const CHECKS = {
     }
   },
 
-  npm(project, [{ manifest }]) {
+  /** From a fresh clone and an empty project beside it, by the commands of the README alone. */
+  readme(project, [{ manifest }]) {
+    project.run('rm package.json && mkdir my-service && cd my-service && npm init --yes')
+    project.copyRepository('clone')
+    const commands = blocksOf('README.md', 'Install it').map(({ code }) => code)
+    project.run(`set -e\ncd clone\n${commands.join('')}`)
+    project.run('rm -r clone && mv my-service/* . && npm ci')
+    project.configure({ type: 'module' })
+    const { code } = blocksOf('README.md', 'Use it').find(({ language }) => language === 'js')
+    project.write('readme.js', code)
+    assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
+    assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
+    project.run(`node --eval "import('@quorumlite/kysely')"`)
+    assert.doesNotMatch(project.read('package-lock.json'), /drizzle|prisma/)
+  },
+
+  npm(project) {
     project.configure(settingOf('npm'))
     assert.doesNotMatch(project.install(), /warn/i)
     const { packages } = JSON.parse(project.read('package-lock.json'))
     const scripted = Object.keys(packages).filter((path) => packages[path].hasInstallScript)
     assert.deepEqual(scripted, ['node_modules/classic-level'])
-    const { code } = blocksOf('README.md', 'Use it').find(({ language }) => language === 'js')
-    project.write('readme.js', code)
-    assert.equal(project.run('node readme.js').trim(), /console\.log.* \/\/ (.*)/.exec(code)[1])
-    assert.equal(project.run('npx --no-install quorumlite --version').trim(), manifest.version)
     // Workers inherit the options of the process.
     works(project, `node --input-type=module --eval "import './server.js'"`)
     project.run('rm -r node_modules/classic-level/prebuilds')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { ROOT } from './tarballs.mjs'
@@ -62,6 +62,15 @@ export class Project {
   /** Copies the files of a folder beside this file. */
   copy(fixture) {
     cpSync(join(import.meta.dirname, fixture), this.folder, { recursive: true })
+  }
+
+  /** Copies what a clone would have, with the changes that are not committed. */
+  copyRepository(folder) {
+    const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
+    const files = execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).split('\0')
+    for (const file of files.filter((each) => each && existsSync(join(ROOT, each)))) {
+      cpSync(join(ROOT, file), join(this.folder, folder, file))
+    }
   }
 
   read(file) {

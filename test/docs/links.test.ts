@@ -36,6 +36,12 @@ test.each(pages().filter((page) => /^(docs|[A-Z]+\.md)/.test(page)))(
   },
 )
 
+test('docs/README.md lists every page of its folder', () => {
+  const listed = new Set(linksOf('docs/README.md').map(({ path }) => path))
+  const unlisted = pages().filter((page) => page.startsWith('docs/') && !listed.has(page))
+  expect(unlisted).toEqual(['docs/README.md'])
+})
+
 test('every guarantee of docs/guarantees.md has a test', () => {
   const tables = read('docs/guarantees.md').split('| guarantee | tests |\n|---|---|\n').slice(1)
   const guarantees = tables.flatMap((table) => table.split('\n\n')[0]!.split('\n'))

@@ -4,7 +4,8 @@ import { filesBelow, read } from '../architecture/sources.ts'
 /** All pages for readers: in the root, in docs, and in the packages. */
 export function pages(): string[] {
   const beside = ['docs', 'examples', 'packages', 'wasm', 'bench', 'test']
-  return ['README.md', 'CONTRIBUTING.md', ...beside.flatMap((folder) => filesBelow(folder, '.md'))]
+  const inRoot = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md']
+  return [...inRoot, ...beside.flatMap((folder) => filesBelow(folder, '.md'))]
 }
 
 export interface Fence {

@@ -1,0 +1,37 @@
+// `npm run pack -- FOLDER`: writes the tarballs of `quorumlite` and of our packages that it needs
+// to FOLDER. Those of the adapters go to FOLDER/adapters, since each one installs its ORM.
+
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+
+if (process.argv.length !== 3 || process.argv[2].startsWith('-')) {
+  console.error('Usage: npm run pack -- FOLDER')
+  process.exit(2)
+}
+
+const root = join(import.meta.dirname, '..')
+// npm runs scripts in the root of the repository.
+const destination = resolve(process.env.INIT_CWD ?? '.', process.argv[2])
+
+const needed = new Set(['quorumlite'])
+for (const folder of needed) {
+  const manifest = JSON.parse(readFileSync(join(root, 'packages', folder, 'package.json'), 'utf8'))
+  for (const name of Object.keys(manifest.dependencies ?? {})) {
+    if (name.startsWith('@quorumlite/')) needed.add(name.slice('@quorumlite/'.length))
+  }
+}
+const adapters = readdirSync(join(root, 'packages')).filter((folder) => !needed.has(folder))
+
+pack([...needed], destination)
+pack(adapters, join(destination, 'adapters'))
+
+function pack(folders, to) {
+  mkdirSync(to, { recursive: true })
+  const workspaces = folders.map((folder) => `--workspace=packages/${folder}`)
+  const args = ['pack', '--loglevel=warn', '--pack-destination', to, ...workspaces]
+  execFileSync(process.execPath, [process.env.npm_execpath, ...args], {
+    cwd: root,
+    stdio: 'inherit',
+  })
+}

@@ -1,0 +1,46 @@
+// `npm run release`: turns the files in .changeset into a new version of all packages, a section of
+// CHANGELOG.md, a commit and a tag. It pushes and publishes nothing.
+
+import { execFileSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import getReleasePlan from '@changesets/get-release-plan'
+
+process.chdir(join(import.meta.dirname, '..'))
+
+if (run('git', 'status', '--porcelain')) refuse('Commit or remove your changes first.')
+const { changesets, releases } = await getReleasePlan(process.cwd())
+const release = releases.find(({ name, type }) => name === 'quorumlite' && type !== 'none')
+if (!release) refuse("There is nothing to release. 'npx changeset' describes a change.")
+const version = release.newVersion
+const tag = `v${version}`
+if (run('git', 'tag', '--list', tag)) refuse(`The tag ${tag} exists already.`)
+
+run('npx', '--no-install', 'changeset', 'version')
+run('npm', 'install', '--package-lock-only')
+replaceIn('packages/node/src/api/version.ts', `'${release.oldVersion}'`, `'${version}'`)
+// Changesets would write a changelog for each package, mostly of updated dependencies.
+const notes = changesets.map(({ summary }) => `- ${summary.replaceAll(/\n(?=.)/g, '\n  ')}\n`)
+replaceIn('CHANGELOG.md', '\n## ', `\n## ${version}\n\n${notes.join('')}\n## `)
+
+run('git', 'commit', '--all', '--message', `Release ${version}`)
+run('git', 'tag', '--annotate', tag, '--message', `Release ${version}`)
+console.log(`Tagged ${tag}. Review the commit, then run 'git push --follow-tags'.`)
+
+function run(command, ...args) {
+  return execFileSync(command, args, { encoding: 'utf8' })
+}
+
+function replaceIn(file, text, replacement) {
+  const content = readFileSync(file, 'utf8')
+  if (!content.includes(text)) refuse(`${file} does not contain ${JSON.stringify(text)}.`)
+  writeFileSync(
+    file,
+    content.replace(text, () => replacement),
+  )
+}
+
+function refuse(message) {
+  console.error(message)
+  process.exit(1)
+}

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest'
+import { ERROR_CODES } from '../../packages/wire/src/errors.ts'
+
+const INTRODUCTION = `<!-- Generated from packages/wire/src/errors.ts: npx vitest run test/docs/errors.test.ts -u -->
+
+# Error codes
+
+An operation that is refused or fails throws a \`QuorumliteError\`. Its \`code\` never changes its meaning; its \`message\` may change.
+
+\`retryable\` says that the same call may succeed later, or at another node. \`hint\` says what a person can do. The table has the defaults of both: a single
+error may be more specific. [guarantees.md](guarantees.md#exactly-once) explains how to find out whether a failed write took effect.
+
+| code | retryable | hint |
+|---|---|---|
+`
+
+test('docs/errors.md lists every error code', async () => {
+  const rows = Object.entries(ERROR_CODES)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(
+      ([code, { retryable, hint }]) => `| \`${code}\` | ${retryable ? 'yes' : 'no'} | ${hint} |\n`,
+    )
+  await expect(INTRODUCTION + rows.join('')).toMatchFileSnapshot('../../docs/errors.md')
+})
