@@ -1,4 +1,4 @@
-import { assert } from './assert.ts'
+import assert from 'node:assert'
 import { malformed } from './errors.ts'
 
 export const CHECKSUM_BYTES = 8

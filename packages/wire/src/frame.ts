@@ -1,6 +1,6 @@
 // Frames of a stream: a little-endian u32 length, then the body.
 
-import { assert } from './assert.ts'
+import assert from 'node:assert'
 import { QuorumliteError } from './errors.ts'
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from './limits.ts'
 

@@ -1,6 +1,6 @@
 // All limits of messages and stored data, because they depend on each other. `LIMIT_RELATIONS` is checked at load.
 
-import { assert } from './assert.ts'
+import assert from 'node:assert'
 
 const KIB = 1024
 const MIB = 1024 * KIB

@@ -3,8 +3,8 @@
 
 /// <reference lib="es2024.string" />
 
+import assert from 'node:assert'
 import protobuf from 'protobufjs/minimal.js'
-import { AssertionError, assertUnsigned } from '../assert.ts'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { FRAME_FIELDS_MAX } from '../limits.ts'
 
@@ -177,7 +177,7 @@ class WireWriter extends protobuf.BufferWriter {
   }
 
   override uint32(value: number): protobuf.Writer {
-    if (value !== value >>> 0) throw new AssertionError(`${value} does not fit into 32 bits`)
+    if (value !== value >>> 0) assert.fail(`${value} does not fit into 32 bits`)
     return super.uint32(value)
   }
 
@@ -260,3 +260,8 @@ class WireWriter extends protobuf.BufferWriter {
 }
 
 const writer = new WireWriter()
+
+/** Builds its error text only on failure, because it is called for every field. */
+function assertUnsigned(value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0) assert.fail(`${value} is no unsigned safe integer`)
+}

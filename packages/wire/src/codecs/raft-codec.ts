@@ -1,6 +1,6 @@
+import assert from 'node:assert'
 import type { Entry, EntryType, Message, MessageType } from '@quorumlite/raft'
 import * as pb from '../../generated/messages.js'
-import { assert } from '../assert.ts'
 import { malformed } from '../errors.ts'
 import { RAFT_FRAME_BYTES } from '../limits.ts'
 import { decodeMessage, encodeMessage } from './protobuf.ts'

@@ -2,9 +2,9 @@
 // payload) and the payload, padded to a multiple of four. SQLite in WASM reads and writes the same cells, so rows are
 // not decoded between the page and the client. It leaves the length of numbers 0, because the type determines it.
 
+import assert from 'node:assert'
 import { isUint8Array } from 'node:util/types'
 import type { Parameters } from '../../generated/messages.js'
-import { assert } from '../assert.ts'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { EMPTY_BYTES, plainView } from './protobuf.ts'
