@@ -1,10 +1,10 @@
 import type { SqlValue } from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
+import { printable } from '../../../packages/quorumlite/src/cli/output.ts'
 import {
   displayWidth,
   fit,
   pad,
-  printable,
 } from '../../../packages/quorumlite/src/cli/shell/rendering/display-width.ts'
 import {
   createRowWriter,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { table } from '../../../packages/quorumlite/src/cli/output.ts'
+import { table } from '../../../packages/quorumlite/src/cli/shell/rendering/table-layout.ts'
 
 it('a table can have more rows than a function can have arguments', () => {
   const rows = Array.from({ length: 300_000 }, (_, i) => [i])

@@ -1,6 +1,6 @@
 import { createProgressLine } from './progress-line.ts'
 import { runCommand } from './run-command.ts'
-import { printableLines } from './shell/rendering/display-width.ts'
+import { printableLines } from './output.ts'
 
 const progress = createProgressLine(process.stderr)
 

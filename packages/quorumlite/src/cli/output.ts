@@ -1,7 +1,3 @@
-import type { SqlValue } from '@quorumlite/wire'
-import { printable } from './shell/rendering/display-width.ts'
-import { TableLayout } from './shell/rendering/table-layout.ts'
-
 /** Encodes bigints as numbers if they are exact, otherwise as text, and blobs as {"$blob": hex}. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_key, item: unknown) => {
@@ -12,14 +8,24 @@ export function toJson(value: unknown): string {
   })
 }
 
-function showValue(value: SqlValue): string {
-  if (value === null) return 'NULL'
-  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
-  return printable(String(value))
+/** Escapes control characters, which could change the terminal or the lines of a table. */
+export function printable(text: string): string {
+  return text.replace(CONTROLS, (control) => ESCAPES[control] ?? hexEscape(control))
 }
 
-/** A text table with aligned columns. Control characters are escaped. */
-export function table(names: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
-  const layout = new TableLayout(names, rows, Infinity, showValue)
-  return (layout.head + rows.map((row) => layout.row(row)).join('')).slice(0, -1)
+/** As `printable`, but keeps line feeds and tabs. The escapes are those of JSON, so that JSON keeps its meaning. */
+export function printableLines(text: string): string {
+  return text.replace(CONTROLS, (control) =>
+    '\n\t'.includes(control)
+      ? control
+      : `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
 }
+
+function hexEscape(control: string): string {
+  return `\\u{${control.codePointAt(0)!.toString(16)}}`
+}
+
+/** Includes marks that reverse the direction of text, which could make a value look like another one. */
+const CONTROLS = /\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/gu
+const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }

@@ -1,6 +1,6 @@
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CommandStreams } from '../command.ts'
-import { printableLines } from './rendering/display-width.ts'
+import { printableLines } from '../output.ts'
 
 /** The shell's output, with backpressure. */
 export class ShellOutput {

@@ -1,4 +1,5 @@
-import { displayWidth, fit, pad, printable } from '../shell/rendering/display-width.ts'
+import { printable } from '../output.ts'
+import { displayWidth, fit, pad } from '../shell/rendering/display-width.ts'
 import type { Figures, NodeFigures } from './node-figures.ts'
 
 export interface ViewLine {

@@ -3,7 +3,8 @@ import { ACCESS_ROLES, checkPrincipalName } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { checkedBy, databaseName, oneOf } from '../../parsers.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 
 export const define: DefineCommand = (command, io) => {
   const parent = withConnection(command)

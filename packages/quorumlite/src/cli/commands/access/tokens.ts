@@ -4,7 +4,8 @@ import { checkPrincipalName } from '@quorumlite/wire'
 import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection, type ConnectFlags } from '../../connection.ts'
 import { checkedBy, durationMs } from '../../parsers.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 
 export const define: DefineCommand = (command, io) => {
   const parent = withConnection(command)

@@ -7,7 +7,8 @@ import {
 } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib, toMib } from '../../size.ts'
 import { describePolicy } from './policy.ts'
 

@@ -3,7 +3,8 @@ import type { SqlValue } from '@quorumlite/wire'
 import type { CommandIo, DefineCommand } from '../../command.ts'
 import { connectBy, withConnection, type ConnectFlags } from '../../connection.ts'
 import { checkedBy, databaseName } from '../../parsers.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib, parseSize } from '../../size.ts'
 
 export function setSizeLimit(

@@ -11,7 +11,8 @@ import {
   type ConnectFlags,
 } from '../../connection.ts'
 import { databaseName, oneOf } from '../../parsers.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 import { historyFile } from '../../shell/history.ts'
 import { OUTPUT_MODES, type OutputMode } from '../../shell/rendering/output-modes.ts'
 import { READING_VERBS } from '../../shell/run-statement.ts'

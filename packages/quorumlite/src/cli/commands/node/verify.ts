@@ -1,6 +1,7 @@
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
 import { JSON_HELP, usage, type DefineCommand } from '../../command.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   command

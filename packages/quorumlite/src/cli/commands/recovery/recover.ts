@@ -4,7 +4,8 @@ import { recover, setDataAside, type RecoveryPlan } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../command.ts'
 import { repeatable } from '../../parsers.ts'
-import { table, toJson } from '../../output.ts'
+import { toJson } from '../../output.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
 
 type Flags = { inspect?: true; yes?: true; json?: true }
 

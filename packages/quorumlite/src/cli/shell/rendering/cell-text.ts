@@ -1,38 +1,37 @@
 import type { SqlValue } from '@quorumlite/wire'
-import { toJson } from '../../output.ts'
-import { printable } from './display-width.ts'
+import { printable, toJson } from '../../output.ts'
 
 const BLOB_BYTES_SHOWN = 32
 /** No terminal has more columns. */
 const TEXT_CHARACTERS_SHOWN = 4_096
 
-/** The text 'NULL' is quoted, to distinguish it from NULL. Control characters are escaped. */
+/** The complete value on one line. Control characters are escaped. */
+export function formatValue(value: SqlValue): string {
+  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
+  return value === null ? 'NULL' : printable(String(value))
+}
+
+/** The text 'NULL' is quoted, to distinguish it from NULL. */
+export function formatForLine(value: SqlValue): string {
+  return value === 'NULL' ? "'NULL'" : formatValue(value)
+}
+
+/** Long values are shortened. */
 export function formatForTable(value: SqlValue): string {
-  if (value === null) return 'NULL'
-  if (value instanceof Uint8Array) {
+  if (value instanceof Uint8Array && value.length > BLOB_BYTES_SHOWN) {
     const shown = Buffer.from(value.subarray(0, BLOB_BYTES_SHOWN)).toString('hex')
-    const more = value.length - BLOB_BYTES_SHOWN
-    return more > 0 ? `x'${shown}…' (${value.length} bytes)` : `x'${shown}'`
+    return `x'${shown}…' (${value.length} bytes)`
   }
-  if (typeof value !== 'string') return String(value)
-  if (value === 'NULL') return "'NULL'"
-  return printable(value.slice(0, TEXT_CHARACTERS_SHOWN))
+  return formatForLine(typeof value === 'string' ? value.slice(0, TEXT_CHARACTERS_SHOWN) : value)
 }
 
 /** A field as in RFC 4180. NULL is empty; an empty text is quoted. */
 export function formatForCsv(value: SqlValue): string {
   if (value === null) return ''
-  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
+  if (value instanceof Uint8Array) return formatValue(value)
   const text = String(value)
   const isPlain = text !== '' && !/[",\r\n]/.test(text)
   return isPlain ? text : `"${text.replaceAll('"', '""')}"`
-}
-
-/** The complete value on one line. */
-export function formatForLine(value: SqlValue): string {
-  if (typeof value === 'string') return value === 'NULL' ? "'NULL'" : printable(value)
-  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`
-  return value === null ? 'NULL' : String(value)
 }
 
 export function rowAsJson(names: readonly string[], row: readonly SqlValue[]): string {

@@ -2,6 +2,7 @@ import stringWidth from 'string-width'
 
 /** A longer text fits no terminal, and Node 20 takes quadratic time to find its graphemes. */
 const MEASURED_UNITS_MAX = 4_096
+const GRAPHEMES = new Intl.Segmenter('und', { granularity: 'grapheme' })
 
 /** The number of terminal columns that the text takes. */
 export function displayWidth(text: string): number {
@@ -26,26 +27,3 @@ export function pad(text: string, width: number, side: 'left' | 'right'): string
   const spaces = ' '.repeat(Math.max(0, width - displayWidth(text)))
   return side === 'left' ? text + spaces : spaces + text
 }
-
-/** Escapes control characters, which could change the terminal or the lines of a table. */
-export function printable(text: string): string {
-  return text.replace(CONTROLS, (control) => ESCAPES[control] ?? hexEscape(control))
-}
-
-/** As `printable`, but keeps line feeds and tabs. The escapes are those of JSON, so that JSON keeps its meaning. */
-export function printableLines(text: string): string {
-  return text.replace(CONTROLS, (control) =>
-    '\n\t'.includes(control)
-      ? control
-      : `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
-}
-
-function hexEscape(control: string): string {
-  return `\\u{${control.codePointAt(0)!.toString(16)}}`
-}
-
-const GRAPHEMES = new Intl.Segmenter('und', { granularity: 'grapheme' })
-/** Includes marks that reverse the direction of text, which could make a value look like another one. */
-const CONTROLS = /\p{Cc}|\p{Bidi_Control}|[\u2028\u2029]/gu
-const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }

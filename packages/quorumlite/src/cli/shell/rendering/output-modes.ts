@@ -6,7 +6,8 @@ import {
   formatForLine,
   formatForTable,
 } from './cell-text.ts'
-import { displayWidth, pad, printable } from './display-width.ts'
+import { printable } from '../../output.ts'
+import { displayWidth, pad } from './display-width.ts'
 import { TableLayout } from './table-layout.ts'
 
 export type OutputMode = 'table' | 'json' | 'csv' | 'line'

@@ -1,5 +1,7 @@
 import type { SqlValue } from '@quorumlite/wire'
-import { displayWidth, fit, pad, printable } from './display-width.ts'
+import { formatValue } from './cell-text.ts'
+import { printable } from '../../output.ts'
+import { displayWidth, fit, pad } from './display-width.ts'
 
 const GAP = '  '
 /** Narrower columns would be unreadable. A table with too many columns is wider than the terminal instead. */
@@ -73,4 +75,10 @@ function capped(widths: readonly number[], most: number): number[] {
 
 function isNumber(value: SqlValue | undefined): boolean {
   return typeof value === 'number' || typeof value === 'bigint'
+}
+
+/** A text table with aligned columns. Control characters are escaped. */
+export function table(names: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
+  const layout = new TableLayout(names, rows, Infinity, formatValue)
+  return (layout.head + rows.map((row) => layout.row(row)).join('')).slice(0, -1)
 }
