@@ -56,7 +56,7 @@ export class NodeProcess {
       onOutput,
     }: NodeProcessOptions = {},
   ): Promise<NodeProcess> {
-    const [command = '', ...rest] = [...wrapper, process.execPath, ...execArgv, main]
+    const [command, ...rest] = [...wrapper, process.execPath, ...execArgv, main]
     const child = spawn(command, [...rest, 'start', ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
       detached,
