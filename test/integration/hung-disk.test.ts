@@ -47,7 +47,7 @@ test('a leader whose disk hangs chooses a current voter, also if a configuration
   const leader = await cluster.awaitLeader()
   const [other] = [0, 1, 2, 3].filter((i) => i !== leader)
   hung = leader
-  const demotion = clusterOf(client).demote(cluster.node(other!).info.nodeId)
+  const demotion = clusterOf(client).setRole(cluster.node(other!).info.nodeId, 'standby')
   await cluster.run(client.execute('insert into t values (1)'))
   await cluster.run(demotion)
   await cluster.run(client.close())
@@ -66,7 +66,7 @@ test('a leader whose disk hangs transfers its leadership also if only a configur
   const [other] = [0, 1, 2, 3].filter((i) => i !== leader)
   const { raft } = cluster.node(leader).server.replica
   const { commit } = raft
-  const demotion = clusterOf(client).demote(cluster.node(other!).info.nodeId)
+  const demotion = clusterOf(client).setRole(cluster.node(other!).info.nodeId, 'standby')
   await cluster.until(() => raft.commit > commit, 'a committed change')
   hung = leader
   await cluster.until(() => ![undefined, leader].includes(cluster.leader()), 'another leader')

@@ -135,7 +135,10 @@ test.each([
   const idOf = (i: number): number => cluster.node(i).info.nodeId
   const downId = idOf(down!)
   cluster.crash(down!)
-  for (const change of [admin.removeNode(idOf(healthy!)), admin.demote(idOf(healthy!))]) {
+  for (const change of [
+    admin.removeNode(idOf(healthy!)),
+    admin.setRole(idOf(healthy!), 'standby'),
+  ]) {
     const refusal = { code: 'LOWER_AVAILABILITY', message: expect.stringMatching(risk) }
     await expect(cluster.run(change)).rejects.toMatchObject(refusal)
   }

@@ -82,12 +82,8 @@ export interface Cluster {
    * @throws QuorumliteError as {@link Cluster.removeNode}; INVALID_ARGUMENT, UPGRADE_REQUIRED
    */
   setRole(node: NodeReference, role: Role | 'auto', options?: RemovalOptions): Promise<void>
-  /** The same as {@link Cluster.setRole} with `voter`. */
-  promote(node: NodeReference, options?: OperationOptions): Promise<void>
-  /** The same as `promote`. */
+  /** The same as {@link setRole} with `voter`. */
   addNode(node: NodeReference, options?: OperationOptions): Promise<void>
-  /** The same as {@link Cluster.setRole} with `standby`. */
-  demote(node: NodeReference, options?: RemovalOptions): Promise<void>
   /**
    * Removes a node permanently: its id is never used again. A voter first hands its vote over, if another member can take it. After
    * this its machine can be shut down.
@@ -199,16 +195,8 @@ class ClientCluster implements Cluster {
     await administer(this.#client, { kind: 'changeRole', value }, options)
   }
 
-  promote(node: NodeReference, options?: OperationOptions): Promise<void> {
-    return this.setRole(node, 'voter', options)
-  }
-
   addNode(node: NodeReference, options?: OperationOptions): Promise<void> {
-    return this.promote(node, options)
-  }
-
-  demote(node: NodeReference, options?: RemovalOptions): Promise<void> {
-    return this.setRole(node, 'standby', options)
+    return this.setRole(node, 'voter', options)
   }
 
   async removeNode(node: NodeReference, options: RemovalOptions = {}): Promise<void> {

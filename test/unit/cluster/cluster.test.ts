@@ -156,9 +156,9 @@ describe('a change of the cluster', () => {
   it('is made by the leader', async () => {
     fake.lead(2)
     const cluster = clusterOf(await fake.connect())
-    await fake.settle(cluster.promote(3))
+    await fake.settle(cluster.setRole(3, 'voter'))
     await fake.settle(cluster.addNode(3))
-    await fake.settle(cluster.demote(3))
+    await fake.settle(cluster.setRole(3, 'standby'))
     await fake.settle(cluster.removeNode(1, { force: true }))
     await fake.settle(cluster.transferLeadership(3))
     await fake.settle(cluster.transferLeadership())
@@ -204,7 +204,7 @@ describe('a change of the cluster', () => {
       stream.fail(id, new QuorumliteError('UNAVAILABLE', 'node 3 has not caught up'))
       return true
     }
-    await fake.settle(cluster.promote(3))
+    await fake.settle(cluster.setRole(3, 'voter'))
     expect(asked).toBe(4)
   })
 
@@ -215,7 +215,7 @@ describe('a change of the cluster', () => {
       stream.fail(id, new QuorumliteError('UNAVAILABLE', 'node 3 has not caught up'))
       return true
     }
-    const error = await fake.failure(cluster.promote(3, { timeoutMs: 1000 }))
+    const error = await fake.failure(cluster.setRole(3, 'voter', { timeoutMs: 1000 }))
     expect(error).toMatchObject({ code: 'TIMEOUT', cause: { code: 'UNAVAILABLE' } })
     expect((error as Error).message).toContain('has not caught up')
   })
@@ -234,7 +234,7 @@ describe('a change of the cluster', () => {
   it('is not sent with an invalid node id', async () => {
     const cluster = clusterOf(await fake.connect())
     for (const nodeId of [0, -1, 1.5, Number.NaN]) {
-      const error = await fake.failure(cluster.promote(nodeId))
+      const error = await fake.failure(cluster.setRole(nodeId, 'voter'))
       expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
     }
     expect(received(1, 'changeRole')).toEqual([])

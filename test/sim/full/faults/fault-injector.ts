@@ -343,14 +343,14 @@ export class FaultInjector {
     if (what === 'promote') {
       if (conf.learners.length === 0) return
       const learner = this.#random.pick(conf.learners)
-      this.#run('promote', () => this.#inBackground(management.promote(learner, SOON)))
+      this.#run('promote', () => this.#inBackground(management.setRole(learner, 'voter', SOON)))
       return
     }
     if (conf.voters.length <= VOTERS_MIN) return
     if (what === 'demote') {
       const voter = this.#random.pick(conf.voters)
       this.#run('demote', () =>
-        this.#inBackground(management.demote(voter, { ...SOON, force: true })),
+        this.#inBackground(management.setRole(voter, 'standby', { ...SOON, force: true })),
       )
       return
     }
