@@ -106,7 +106,11 @@ const upTo = (n: number): number[] => Array.from({ length: n }, (_, k) => k)
 test('a node with a reserve refuses writes early, serves reads, and accepts writes again when there is space', async () => {
   resize(256)
   writeFileSync(ballast, new Uint8Array(128 * MIB))
-  const limits = { diskReserveBytes: RESERVE_BYTES, diskCheckMs: 20, checkpointLogBytes: 2 * MIB }
+  const limits = {
+    diskReserveBytes: RESERVE_BYTES,
+    experimental: { diskCheckMs: 20 },
+    checkpointLogBytes: 2 * MIB,
+  }
   const node = await open({ dataDir, bootstrap: true, threads: 'inline', limits })
   await node.db.execute('create table t (k integer primary key, v blob)')
   const { acknowledged, refusal } = await writeUntilRefused(node, 0)

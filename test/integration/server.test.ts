@@ -19,7 +19,12 @@ let client: RawClient
 let leader: number
 let clients = 0
 
-const LIMITS = { importBytesMax: 10_000, uploadBytesMax: 6_000, requestTimeoutMs: 1_000 }
+const LIMITS = {
+  importBytesMax: 10_000,
+  uploadBytesMax: 6_000,
+  uploadBytesPerStreamMax: 3_000,
+  requestTimeoutMs: 1_000,
+}
 
 beforeAll(async () => {
   cluster = await InlineCluster.start({ seed: 11, node: { limits: LIMITS } })

@@ -7,7 +7,7 @@ const EVICT_IDLE_MS = 100
 const ql = await open({
   dataDir,
   bootstrap: true,
-  limits: { evictIdleMs: EVICT_IDLE_MS, checkpointIntervalMs: 50 },
+  limits: { evictIdleMs: EVICT_IDLE_MS, experimental: { checkpointIntervalMs: 50 } },
 })
 await ql.client.createDatabase('rare')
 const rare = ql.database('rare')

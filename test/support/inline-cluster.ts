@@ -9,6 +9,7 @@ import {
   type InlineNode,
   type NodeEvent,
   type NodeHealth,
+  type NodeLimits,
   type NodeOptions,
   type NodeKeyFiles,
 } from '@quorumlite/node'
@@ -25,15 +26,21 @@ import {
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
 import { generateSecret, type Transport, loadSecrets, SecretRing } from '@quorumlite/transport'
+import { STABLE_LIMITS } from '@quorumlite/wire'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
 
 /** Size of journal files: small, so that nodes often begin new ones. */
 const SEGMENT_BYTES = 64 * 1024
 
+export interface InlineNodeOptions extends Partial<Omit<NodeOptions, 'limits'>> {
+  /** Stable limits are set as a user does. All others replace the resolved value, unchecked. */
+  readonly limits?: Partial<NodeLimits>
+}
+
 export interface InlineClusterOptions {
   readonly seed: number
   readonly nodes?: number
-  readonly node?: Partial<NodeOptions>
+  readonly node?: InlineNodeOptions
   /** False: each node waits until a commit is published before it executes the next one. */
   readonly pipeline?: boolean
   /** The clock of the cluster; a new one by default. */
@@ -166,7 +173,7 @@ export class InlineCluster {
     return this.leader()!
   }
 
-  async startNode(i: number, overrides: Partial<NodeOptions> = {}): Promise<void> {
+  async startNode(i: number, overrides: InlineNodeOptions = {}): Promise<void> {
     const open = await this.#prepare(i, overrides)
     await this.run(open())
   }
@@ -177,31 +184,34 @@ export class InlineCluster {
    */
   async launchNode(
     i: number,
-    overrides: Partial<NodeOptions> = {},
+    overrides: InlineNodeOptions = {},
     onFailure: (cause: Error) => void = () => undefined,
   ): Promise<void> {
     const open = await this.#prepare(i, overrides)
     open().catch(onFailure)
   }
 
-  async #prepare(i: number, overrides: Partial<NodeOptions>): Promise<() => Promise<void>> {
+  async #prepare(i: number, overrides: InlineNodeOptions): Promise<() => Promise<void>> {
     const machine = this.machines[i]!
     const clock = this.#options.machineClock?.(this.clock, i) ?? createStoppableClock(this.clock)
     machine.clock = clock
     delete machine.health
+    const given = { ...this.#options.node, ...overrides }
+    const stable = Object.entries(given.limits ?? {}).filter(([name]) => name in STABLE_LIMITS)
     const resolved = resolveNodeOptions(
       {
         dataDir: `/machine-${i}`,
         bootstrap: i === 0 && !this.#isFounded,
         ...(i > 0 && { peers: [address('peer-0')] }),
-        ...this.#options.node,
-        ...overrides,
+        ...given,
+        limits: Object.fromEntries(stable),
       },
       `machine-${i}`,
     )
     // Without a size, a node that has bootstrapped accepts no members. With this one, five vote.
     const size = resolved.peers.length === 0 ? 5 : resolved.size
-    const options = { ...resolved, size, pipeline: this.#options.pipeline ?? true }
+    const limits = { ...resolved.limits, ...given.limits }
+    const options = { ...resolved, size, limits, pipeline: this.#options.pipeline ?? true }
     const life = machine.random.fork(`life ${this.clock.nowMs()}`)
     // Loading modules and compiling WebAssembly take real time, during which the virtual clock
     // does not advance.

@@ -4,7 +4,7 @@ import { freeAddresses, generateSecret, open } from 'quorumlite'
 
 const directory = process.argv[2]
 const EVICT_IDLE_MS = 100
-const limits = { evictIdleMs: EVICT_IDLE_MS, checkpointIntervalMs: 50 }
+const limits = { evictIdleMs: EVICT_IDLE_MS, experimental: { checkpointIntervalMs: 50 } }
 const shared = { peers: await freeAddresses(3), secret: generateSecret() }
 const [a, b, c] = await Promise.all(
   shared.peers.map((address, i) =>

@@ -16,7 +16,7 @@ const entry = resolve(process.argv[2], 'packages/quorumlite/dist/index.js')
 const { open, connect } = await import(pathToFileURL(entry).href)
 
 const dataDir = mkdtempSync(join(tmpdir(), 'quorumlite-directory-'))
-const limits = { checkpointLogBytes: 256 << 10, fragmentBytesMax: 16 << 10 }
+const limits = { checkpointLogBytes: 256 << 10, experimental: { fragmentBytesMax: 16 << 10 } }
 const quorumlite = await open({ dataDir, bootstrap: true, name: 'recorded', limits })
 const { client, node } = quorumlite
 const status = () => client.status(node.nodeId)

@@ -1,7 +1,7 @@
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
-import { checkDatabaseName, QuorumliteError } from '@quorumlite/wire'
-import { checkOptions } from './api/check-options.ts'
+import { checkDatabaseName, QuorumliteError, checkOptions, OptionError } from '@quorumlite/wire'
+import { CONNECT_RULE } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
 import type { ConnectOptions } from './api/options.ts'
 import { ClusterTopology } from './connections/cluster-topology.ts'
@@ -31,6 +31,7 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
  *
  * @throws QuorumliteError UNAVAILABLE, with the error of each address, if no node answers in time; AUTHENTICATION_FAILED,
  *   WRONG_CLUSTER or PROTOCOL_VERSION at once; INVALID_ARGUMENT, ABORTED
+ * @throws OptionError for an unknown option or a wrong value
  * @example
  * const client = await connect({
  *   addresses: ['db-1:4100', 'db-2:4100'],
@@ -40,12 +41,10 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
  * await client.close()
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
+  checkOptions(options, CONNECT_RULE)
   const { addresses, database = DEFAULT_DATABASE, timeoutMs = OPERATION_TIMEOUT_MS } = options
   checkDatabaseName(database)
-  checkOptions(options)
-  if (addresses.length === 0) {
-    throw new QuorumliteError('INVALID_ARGUMENT', 'no addresses were given to connect to')
-  }
+  if (addresses.length === 0) throw new OptionError('addresses', 'needs at least one address')
   const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options
   const { outcomeGraceMs: graceMs = OUTCOME_GRACE_MS } = options

@@ -6,6 +6,7 @@ export type { Database } from './api/database.ts'
 export type {
   BeginOptions,
   ChunkedReadOptions,
+  ClientOptions,
   CloseOptions,
   ConnectOptions,
   ConsistencyLevel,
@@ -52,6 +53,7 @@ export {
 export { connect } from './connect.ts'
 
 // For the other packages of quorumlite, which do not export these again.
+export { CLIENT_RULES } from './api/check-options.ts'
 export { toRow } from './encoding/decode-result.ts'
 export { MIGRATION_TIMEOUT_MS } from './limits.ts'
 export { accessRequestsOf, administer, queryInProcess, streamBackup } from './remote-client.ts'

@@ -17,7 +17,7 @@ import {
   type WriteOperation,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
-import { checkHandle, checkOptions } from './api/check-options.ts'
+import { checkHandle, checkCallOptions } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
 import type { Database } from './api/database.ts'
 import type {
@@ -218,7 +218,7 @@ export class RemoteClient extends RemoteDatabase implements Client {
     options: QueryOptions,
     read: InProcessReader,
   ): Rows | undefined {
-    checkOptions(options)
+    checkCallOptions(options)
     const rows = read(encodeQuery(statement, params))
     if (!rows) return undefined
     const assembler = new RowAssembler(this.toQueryFormat(options))

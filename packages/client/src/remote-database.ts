@@ -13,7 +13,7 @@ import {
   UPLOADED_BATCH_BYTES_MAX,
 } from '@quorumlite/wire'
 import { callError } from './api/call-error.ts'
-import { checkOptions, checkPosition } from './api/check-options.ts'
+import { checkCallOptions } from './api/check-options.ts'
 import type { Database } from './api/database.ts'
 import type {
   BeginOptions,
@@ -189,7 +189,7 @@ export class RemoteDatabase implements Database {
   }
 
   async waitFor(position: LogPosition, options: OperationOptions = {}): Promise<void> {
-    checkPosition(position)
+    checkCallOptions({ position: position ?? null })
     using deadline = this.createDeadline(options)
     await this.context.reads.waitFor(position, deadline)
   }
@@ -199,7 +199,7 @@ export class RemoteDatabase implements Database {
     options: OperationOptions & QueryOptions,
     needsMajority?: boolean,
   ): Deadline {
-    checkOptions(options)
+    checkCallOptions(options)
     const { clock, calls } = this.context
     const { timeoutMs = this.context.timeoutMs, signal } = options
     const parent = calls.callParent(needsMajority ?? options.consistency !== 'stale')
@@ -270,14 +270,14 @@ export class RemoteDatabase implements Database {
   }
 
   protected streamTimeouts(options: ChunkedReadOptions): StreamTimeouts {
-    checkOptions(options)
+    checkCallOptions(options)
     const { timeoutMs = this.context.timeoutMs } = options
     return { timeoutMs, openScope: () => this.#createScope(options) }
   }
 
   /** The deadline of a stream or a transaction, which has no time limit of its own. */
   #createScope(options: ChunkedReadOptions | BeginOptions): Deadline {
-    checkOptions(options)
+    checkCallOptions(options)
     const { clock, calls } = this.context
     return new Deadline({ clock, signal: options.signal, parent: calls.scopeParent })
   }

@@ -1,8 +1,9 @@
 import {
   MEMBERS_MAX,
-  QuorumliteError,
   type NodeStatus,
   type SetPolicyRequest,
+  checkOptions,
+  rule,
 } from '@quorumlite/wire'
 
 /** The roles that the leader maintains. The cluster stores it. */
@@ -17,7 +18,8 @@ export interface RolePolicy {
 
 /** Nodes of the previous release report none. */
 const DEFAULT_SETTINGS = { standbys: MEMBERS_MAX, replaceAfterMs: 10_000 }
-const SETTING_MAX = 2 ** 32 - 1
+const UINT32 = rule.integer(0, 2 ** 32 - 1)
+const POLICY_RULE = rule.object({ voters: UINT32, standbys: UINT32, replaceAfterMs: UINT32 })
 
 export function policyOf({ voterTarget, roleSettings = DEFAULT_SETTINGS }: NodeStatus): RolePolicy {
   const { standbys, replaceAfterMs } = roleSettings
@@ -30,14 +32,8 @@ export function policyOf({ voterTarget, roleSettings = DEFAULT_SETTINGS }: NodeS
 
 /** @throws QuorumliteError INVALID_ARGUMENT */
 export function toPolicyRequest(changes: Partial<RolePolicy>): SetPolicyRequest {
-  const { voters, standbys, replaceAfterMs, ...others } = changes
-  const [unknown] = Object.keys(others)
-  if (unknown) throw new QuorumliteError('INVALID_ARGUMENT', `a policy has no setting '${unknown}'`)
+  const { voters, standbys, replaceAfterMs } = changes
   const request = { voters, standbys: standbys === 'all' ? MEMBERS_MAX : standbys, replaceAfterMs }
-  for (const [name, value = 0] of Object.entries(request)) {
-    if (Number.isInteger(value) && value >= 0 && value <= SETTING_MAX) continue
-    const message = `${name} must be an integer from 0 to ${SETTING_MAX}, not ${value}`
-    throw new QuorumliteError('INVALID_ARGUMENT', message)
-  }
+  checkOptions({ ...changes, ...request }, POLICY_RULE)
   return request
 }

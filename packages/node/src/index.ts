@@ -5,7 +5,12 @@
 import '@quorumlite/runtime'
 
 export type * from './api/events.ts'
-export { DEFAULT_NODE_LIMITS, type NodeLimits } from './api/limits.ts'
+export {
+  DEFAULT_NODE_LIMITS,
+  type LimitOptions,
+  type NodeLimits,
+  parseLimit,
+} from './api/limits.ts'
 export { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from './api/logger.ts'
 export type {
   LocalDatabases,
@@ -18,7 +23,9 @@ export type {
 } from './api/node.ts'
 export {
   DEFAULT_TIMING,
+  NODE_RULES,
   resolveNodeOptions,
+  resolveTiming,
   SECRET_FILE,
   type NodeOptions,
   type RaftTiming,

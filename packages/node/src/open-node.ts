@@ -2,13 +2,9 @@ import { availableParallelism, hostname } from 'node:os'
 import { systemClock, type Clock, type Random } from '@quorumlite/runtime'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
 import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
+import { isKeyFile, loadSecrets } from '@quorumlite/transport'
 import type { MonitoredNode, Node, NodeHealth, ReadMetrics } from './api/node.ts'
-import {
-  READER_THREADS_MAX,
-  resolveNodeOptions,
-  type NodeOptions,
-  type ResolvedNodeOptions,
-} from './api/options.ts'
+import { resolveNodeOptions, type NodeOptions, type ResolvedNodeOptions } from './api/options.ts'
 import { resolveStopOptions, type StopOptions } from './api/stop-options.ts'
 import type { InlineNode, InlinePlatform } from './host/inline-node.ts'
 import { openWorkerNode } from './host/worker-node.ts'
@@ -28,6 +24,10 @@ import { NodeLog } from './monitoring/node-log.ts'
  * console.log(node.info.addresses)
  */
 export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
+  const resolved = resolveNodeOptions(options, hostname(), availableParallelism())
+  // Refuses a wrong secret before the directory is created. A file need not exist yet.
+  if (resolved.secret !== undefined && !isKeyFile(resolved.secret))
+    await loadSecrets(resolved.secret)
   const log = new NodeLog(systemClock, options.logger)
   const onWaiting = (reason: string): void => {
     log.onWaiting(reason)
@@ -43,7 +43,7 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     options.health === undefined
       ? undefined
       : await (await import('./monitoring/health-server.ts')).serveHealth(options.health, health)
-  const node = await startNode(options, monitor, log).catch(async (cause: Error) => {
+  const node = await startNode(options, resolved, monitor, log).catch(async (cause: Error) => {
     onFailure(cause)
     await server?.close()
     throw cause
@@ -75,6 +75,7 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
 
 async function startNode(
   options: NodeOptions,
+  resolved: ResolvedNodeOptions,
   monitor: HealthMonitor,
   log: NodeLog,
 ): Promise<Node> {
@@ -91,9 +92,6 @@ async function startNode(
       onEvent?.(event)
     },
   }
-  const cores = availableParallelism()
-  const readerThreads = Math.min(Math.max(cores - 1, 1), READER_THREADS_MAX)
-  const resolved = resolveNodeOptions({ readerThreads, ...options }, hostname())
   return options.threads === 'inline'
     ? openInlineNode(resolved, undefined, listeners)
     : openWorkerNode(resolved, listeners)

@@ -3,6 +3,7 @@ export {
   type ChunkedReadOptions,
   type Client,
   connect,
+  type ClientOptions,
   type CloseOptions,
   type ConnectOptions,
   type ConsistencyLevel,
@@ -62,6 +63,7 @@ export {
 } from '@quorumlite/cluster'
 export type {
   AuditEvent,
+  LimitOptions,
   LogFields,
   Logger,
   NodeEvent,
@@ -88,6 +90,7 @@ export {
   type NodeMetrics,
   type SlowStatement,
   toPrometheusText,
+  OptionError,
   QuorumliteError,
   type Role,
   type RoleChange,

@@ -1,8 +1,9 @@
 import { join as joinPath } from 'node:path'
 import {
   type Client,
+  CLIENT_RULES,
+  type ClientOptions,
   connect,
-  type ConnectOptions,
   type Database,
   type QueryOptions,
   type StatementInput,
@@ -12,6 +13,7 @@ import {
   type LocalDatabases,
   type LocalDatabasesOptions,
   type MonitoredNode,
+  NODE_RULES,
   type NodeHealth,
   type NodeInfo,
   type NodeOptions,
@@ -22,7 +24,15 @@ import {
   type StopOptions,
 } from '@quorumlite/node'
 import { createIdentity, type Dialer } from '@quorumlite/transport'
-import { QuorumliteError, type SqlParameters, spareRefusal } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  type SqlParameters,
+  spareRefusal,
+  checkDatabaseName,
+  checkOptions,
+  type OptionRules,
+  rule,
+} from '@quorumlite/wire'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
@@ -32,12 +42,16 @@ export interface OpenOptions extends NodeOptions {
   /** The default database, `db`. Default: `main`, which exists in every cluster. */
   readonly database?: string
   /** Defaults of the client: time limit, integers and others. */
-  readonly client?: Omit<
-    ConnectOptions,
-    'addresses' | 'secret' | 'token' | 'database' | 'transport'
-  >
+  readonly client?: ClientOptions
   /** Options of synchronous reads: `db.local`. */
   readonly local?: LocalDatabasesOptions
+}
+
+export const OPEN_RULES: OptionRules<OpenOptions> = {
+  ...NODE_RULES,
+  database: rule.text,
+  client: rule.object(CLIENT_RULES),
+  local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
 }
 
 /** A database of the cluster, and this node's copy of it. */
@@ -78,6 +92,7 @@ export interface Quorumlite extends AsyncDisposable {
  * Starts a node in this process. Give every machine the same `peers` and `secret`, at every start; or `bootstrap`, for a cluster
  * of one node. Resolves when there is a leader and this node has caught up. Until then `onWaiting` reports what it waits for.
  *
+ * @throws OptionError for an unknown option or a wrong value, before anything is created
  * @throws QuorumliteError as `openNode`; the error of the node, if it fails before it is ready
  * @example
  * const ql = await open({ dataDir: './data', bootstrap: true })
@@ -87,7 +102,10 @@ export interface Quorumlite extends AsyncDisposable {
  * await ql.close()
  */
 export async function open(options: OpenOptions): Promise<Quorumlite> {
-  const opening = openNode(options)
+  checkOptions(options, rule.object(OPEN_RULES))
+  const { database = DEFAULT_DATABASE, client: _client, local: _local, ...nodeOptions } = options
+  checkDatabaseName(database)
+  const opening = openNode(nodeOptions)
   // Created while the workers start. Its error is thrown below, where the node can be stopped.
   const identity = createIdentity()
   identity.catch(() => undefined)

@@ -1,7 +1,7 @@
 // Users write addresses as `host:port` or as multiaddrs. Transports and stored state have only multiaddrs.
 
 import { isIP } from 'node:net'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, type OptionRule, rule } from '@quorumlite/wire'
 
 const PORT_MAX = 65_535
 
@@ -16,14 +16,28 @@ export interface HostPort {
  * @throws QuorumliteError INVALID_ARGUMENT
  */
 export function toMultiaddr(address: string): string {
-  if (typeof address === 'string' && address.startsWith('/')) return address
+  const multiaddr = parseAddress(address)
+  if (multiaddr !== undefined) return multiaddr
+  throw new QuorumliteError('INVALID_ARGUMENT', `'${address}' is not an address`, {
+    hint: 'Addresses look like db-1:4100, 10.0.0.1:4100, [::1]:4100 or /ip4/10.0.0.1/tcp/4100.',
+  })
+}
+
+/** Multiaddrs without a host, such as those of a simulated network, are left to their transport. */
+export const ADDRESS_RULE: OptionRule = rule.where('host:port or a multiaddr of TCP', (value) => {
+  const address = parseAddress(value)
+  if (!address || !/^\/(ip|dns)[46]?\//.test(address)) return address !== undefined
+  const tcp = toHostPort(address)
+  if (!tcp || tcp.port > PORT_MAX) return false
+  return hasHostName(address) || address.startsWith(fromHostPort(tcp))
+})
+
+function parseAddress(address: unknown): string | undefined {
+  if (typeof address !== 'string') return undefined
+  if (address.startsWith('/')) return address
   const [, ip6, name, port] = /^(?:\[(.+)\]|([\w.-]+)):(\d+)$/.exec(address) ?? []
   const host = ip6 !== undefined && isIP(ip6) === 6 ? ip6 : name
-  if (host === undefined || Number(port) > PORT_MAX) {
-    throw new QuorumliteError('INVALID_ARGUMENT', `'${address}' is not an address`, {
-      hint: 'Addresses look like db-1:4100, 10.0.0.1:4100, [::1]:4100 or /ip4/10.0.0.1/tcp/4100.',
-    })
-  }
+  if (host === undefined || Number(port) > PORT_MAX) return undefined
   return fromHostPort({ host, port: Number(port) })
 }
 

@@ -372,16 +372,6 @@ export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(ERROR_CODES, code)
 }
 
-/** The error for a request beyond a limit. `limit` is its name in docs/limits.md. */
-export function limitExceeded(
-  code: ErrorCode,
-  limit: string,
-  message: string,
-  options?: QuorumliteErrorOptions,
-): QuorumliteError {
-  return new QuorumliteError(code, `${message} (limit ${limit})`, options)
-}
-
 /** Stored data has a format that this version cannot read. */
 export function unknownFormat(
   what: string,

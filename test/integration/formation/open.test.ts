@@ -73,8 +73,8 @@ test('by default a node listens on all interfaces, at the port of its peers', ()
 })
 
 test.each<[Partial<NodeOptions>, string]>([
-  [{ peers: ['db-0'] }, "'db-0' is not an address"],
-  [{ peers: ['db-0:70000'] }, 'is not an address'],
+  [{ peers: ['db-0'] }, "peers[0] must be host:port or a multiaddr of TCP, not 'db-0'"],
+  [{ peers: ['db-0:70000'] }, 'must be host:port'],
   [{ peers: 'a:1,b:1' as never }, 'must be an array'],
   [{ peers: ['a:1', 'a:1'] }, 'has an address twice'],
   [{ peers: ['a:1', 'b:2'] }, 'listen is needed'],

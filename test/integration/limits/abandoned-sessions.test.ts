@@ -15,7 +15,7 @@ test('abandoned sessions that fill the table expire, although no client can writ
   const insert = (): Promise<unknown> =>
     cluster.run(client.execute('insert into t values (1)', [], { timeoutMs: 3000 }))
 
-  await expect(insert()).rejects.toThrow('limit sessionsMax')
+  await expect(insert()).rejects.toThrow('limit experimental.sessionsMax')
   await wait({ cluster }, TTL_MS)
   await expect(insert()).resolves.toMatchObject({ changes: 1 })
 })

@@ -1,6 +1,7 @@
 // Reads the tables of docs/limits.md, and drives each entry past its limit while another client writes.
 
 import type { Client } from '@quorumlite/client'
+import { describeLimit } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { read } from '../../architecture/sources.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -35,7 +36,7 @@ const UNITS: Readonly<Record<string, number>> = {
   h: 3_600_000,
 }
 
-const ROW = /^\| `(\w+)` \|[^|]+\| ([\d,.]+) ?(\w*)[^|]*\| (?:`([A-Z_]+)`)?/gm
+const ROW = /^\| `(\w+)` \|[^|\n]+\| ([\d,.]+) ?(\w*)[^|]*\| (?:`([A-Z_]+)`)?/gm
 const ENTRIES = [...read('docs/limits.md').matchAll(ROW)].map(([, name, number, unit, code]) => ({
   name: name!,
   value: Number(number!.replaceAll(',', '')) * (UNITS[unit!] ?? 1),
@@ -60,7 +61,7 @@ test.each(ENTRIES)('beyond $name, another client still writes', async ({ name, c
   const gapMs = longestGapMs(cluster, other, stop.signal)
 
   const exceeded = exceed({ cluster, client, openRaw })
-  const message: unknown = expect.stringContaining(`(limit ${name})`)
+  const message: unknown = expect.stringContaining(`(${describeLimit(name)})`)
   await (code ? expect(exceeded).rejects.toMatchObject({ code, message }) : exceeded)
 
   stop.abort()

@@ -10,7 +10,7 @@ const SORT_100_MB = `with recursive n(i) as (select 1 union all select i + 1 fro
 test('a query may use a quarter of the memory of its node', async () => {
   await using cluster = await ProcessCluster.start(1, () => ({ args: ['--memory-mib', '256'] }))
   const db = await cluster.connect()
-  const hint: unknown = expect.stringContaining('limit readerMemoryBytesMax')
+  const hint: unknown = expect.stringContaining('limit experimental.readerMemoryBytesMax')
   const sorted = db.query(SORT_100_MB).then(({ length }) => length)
   await Promise.all([
     expect(sorted).rejects.toMatchObject({ code: 'SQL_ERROR', hint }),

@@ -2,7 +2,6 @@ import { STREAM_REQUESTS_MAX } from '@quorumlite/wire'
 import { expect } from 'vitest'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
 import { QUERIES_PER_STREAM_MAX } from '../../../packages/node/src/server/quotas/query-slots.ts'
-import { DEFAULT_SQL_LIMITS as SQL } from '../../../packages/sql/src/execution/sql-limits.ts'
 import { query } from '../../support/raw-client.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
 import { begin, expectProblem, flood, lowered, step, usageOf, wait } from './scene-steps.ts'
@@ -49,10 +48,10 @@ export const READ_LIMITS: LimitCases = {
     exceed: (scene) => openReads(scene, 'openReadsMax'),
   },
   readersMax: {
-    value: SQL.readersMax,
+    value: NODE.readersMax,
     cluster: { node: { limits: { openReadsMax: 1000, openReadsPerStreamMax: 1000 } } },
     exceed: async (scene) =>
-      flood(scene, await scene.openRaw(), SQL.readersMax + 1, () => begin(true)),
+      flood(scene, await scene.openRaw(), NODE.readersMax + 1, () => begin(true)),
   },
   unreadBytesPerStreamMax: {
     ...lowered('unreadBytesPerStreamMax', 2 << 20),
@@ -72,11 +71,11 @@ export const READ_LIMITS: LimitCases = {
     },
   },
   snapshotAgeMaxMs: {
-    value: SQL.snapshotAgeMaxMs,
+    value: NODE.snapshotAgeMaxMs,
     async exceed(scene) {
       const raw = await scene.openRaw()
       const transaction = await raw.begin('main', true)
-      await wait(scene, SQL.snapshotAgeMaxMs + 1000)
+      await wait(scene, NODE.snapshotAgeMaxMs + 1000)
       await raw.ask(step(transaction, 'select 1'))
     },
   },

@@ -49,14 +49,3 @@ test('endless queries of a client, a database and a principal leave a thread for
   abort.abort()
   expect(new Set(await Promise.all(endless))).toEqual(new Set(['ABORTED']))
 })
-
-test('the time of queries and writes can be limited', async () => {
-  await using cluster = await ProcessCluster.start(1, () => ({
-    args: ['--limit', 'readerTimeLimitMs=50', '--limit', 'statementTimeLimitMs=60'],
-  }))
-  const client = await cluster.connect()
-  await expect(client.query(ENDLESS, [], { timeoutMs: 50_000 })).rejects.toThrow(
-    '(limit readerTimeLimitMs)',
-  )
-  await expect(client.execute(ENDLESS)).rejects.toThrow(/ 60 ms.*limit statementTimeLimitMs/)
-})

@@ -33,7 +33,7 @@ export const SESSION_LIMITS: LimitCases = {
       expect(await raw.codeOf(write(neverWrote, 'select 1'))).toBe('SESSION_EXPIRED')
       await expectProblem(scene, 'sessionsMax')
       await expect(scene.cluster.run(scene.client.execute('select 1'))).rejects.toThrow(
-        'limit sessionsMax',
+        'limit experimental.sessionsMax',
       )
       await raw.openSession()
     },

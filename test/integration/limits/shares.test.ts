@@ -16,6 +16,7 @@ beforeEach(async () => {
     pendingBytesMax: 20_000,
     importBytesMax: 10_000,
     uploadBytesMax: 1000,
+    uploadBytesPerStreamMax: 500,
   }
   cluster = await InlineCluster.start({ seed: 1, nodes: 1, node: { limits } })
   client = await cluster.connect()

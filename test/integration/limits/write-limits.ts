@@ -7,7 +7,6 @@ import {
 } from '@quorumlite/wire'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
 import { STEPS_PER_TRANSACTION_MAX } from '../../../packages/node/src/server/transaction-handler.ts'
-import { DEFAULT_SQL_LIMITS as SQL } from '../../../packages/sql/src/execution/sql-limits.ts'
 import { write } from '../../support/raw-client.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
 import { begin, chunk, expectProblem, flood, lowered, step, wait } from './scene-steps.ts'
@@ -56,12 +55,12 @@ export const WRITE_LIMITS: LimitCases = {
     },
   },
   transactionIdleMs: {
-    value: SQL.transactionIdleMs,
-    exceed: (scene) => holdOwnDatabase(scene, SQL.transactionIdleMs + 100),
+    value: NODE.transactionIdleMs,
+    exceed: (scene) => holdOwnDatabase(scene, NODE.transactionIdleMs + 100),
   },
   transactionTotalMs: {
-    value: SQL.transactionTotalMs,
-    exceed: (scene) => holdOwnDatabase(scene, SQL.transactionIdleMs - 100),
+    value: NODE.transactionTotalMs,
+    exceed: (scene) => holdOwnDatabase(scene, NODE.transactionIdleMs - 100),
   },
 
   uploadsPerStreamMax: {
@@ -77,8 +76,7 @@ export const WRITE_LIMITS: LimitCases = {
       cluster.run(client.importDatabase('file', new Uint8Array(1001))),
   },
   uploadBytesPerStreamMax: {
-    ...lowered('uploadBytesMax', 1000),
-    value: NODE.uploadBytesMax / 2,
+    ...lowered('uploadBytesPerStreamMax', 500),
     async exceed({ openRaw }) {
       const raw = await openRaw()
       for (const id of [1, 2]) await raw.ask(chunk(id, 501))

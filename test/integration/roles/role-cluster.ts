@@ -1,9 +1,9 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf, type Cluster } from '@quorumlite/cluster'
-import type { InlineNode, NodeOptions } from '@quorumlite/node'
+import type { InlineNode } from '@quorumlite/node'
 import { roleOf } from '@quorumlite/wire'
 import { expect, onTestFinished } from 'vitest'
-import type { InlineCluster } from '../../support/inline-cluster.ts'
+import type { InlineCluster, InlineNodeOptions } from '../../support/inline-cluster.ts'
 import { ListedCluster } from '../../support/listed-cluster.ts'
 
 /** Few ticks for each election timeout, since the tests span minutes of virtual time. */
@@ -24,8 +24,8 @@ export class RoleCluster {
   }
 
   static async start(
-    founders: readonly Partial<NodeOptions>[] = [{}, {}, {}],
-    node: Partial<NodeOptions> = {},
+    founders: readonly InlineNodeOptions[] = [{}, {}, {}],
+    node: InlineNodeOptions = {},
   ): Promise<RoleCluster> {
     const listed = new ListedCluster(
       { seed: 1, nodes: founders.length, node: { timing: TIMING, ...node } },
@@ -65,13 +65,13 @@ export class RoleCluster {
   }
 
   /** Resolves when the new node is ready, and the client knows it. */
-  async join(options: Partial<NodeOptions> = {}): Promise<void> {
+  async join(options: InlineNodeOptions = {}): Promise<void> {
     await this.restart(this.inline.addMachine(), options)
     await this.run(this.client.waitForLeader())
   }
 
   /** Starts the node of a machine, and resolves when it is ready. */
-  async restart(machine: number, options: Partial<NodeOptions> = {}): Promise<void> {
+  async restart(machine: number, options: InlineNodeOptions = {}): Promise<void> {
     await this.inline.startNode(machine, { peers: this.#peers, ...options })
     await this.inline.until(
       () => this.inline.machines[machine]!.health?.ready === true,
@@ -98,6 +98,6 @@ export class RoleCluster {
   }
 }
 
-export function inDomains(domains: string): Partial<NodeOptions>[] {
+export function inDomains(domains: string): InlineNodeOptions[] {
   return domains.split(' ').map((failureDomain) => ({ failureDomain }))
 }

@@ -1,8 +1,9 @@
 // Draws the configuration of one seed: its faults, its cluster and its limits. Times are virtual.
 
-import { DEFAULT_TIMING, type NodeOptions, type RaftTiming } from '@quorumlite/node'
+import { DEFAULT_TIMING, type RaftTiming } from '@quorumlite/node'
 import type { SeededRandom } from '../random.ts'
 import type { ScenarioName } from './faults/fault-injector.ts'
+import type { InlineNodeOptions } from '../../support/inline-cluster.ts'
 
 export const FAULTS = [
   'add machine',
@@ -106,7 +107,7 @@ export interface FullPlan {
   readonly concurrency: number
   /** Mean time between two operations. */
   readonly thinkMs: number
-  readonly node: Partial<NodeOptions>
+  readonly node: InlineNodeOptions
   readonly pipeline: boolean
 }
 
@@ -117,7 +118,7 @@ export function drawPlan(random: SeededRandom): FullPlan {
   )
   const drift = random.pick([0, 0.02, 0.1])
   const fragmentBytesMax = random.pick([8 << 10, 32 << 10])
-  const partsInFlightMax = random.pick([1, 4])
+  const fragmentsInFlightMax = random.pick([1, 4])
   return {
     nodes: random.pick([1, 3, 3, 3, 3, 5]),
     durationMs: 38_000,
@@ -152,9 +153,9 @@ export function drawPlan(random: SeededRandom): FullPlan {
         // Some are slow, so that faults happen during a snapshot.
         snapshotBytesPerSecond: random.pick([128 << 20, 128 << 20, 64 << 10, 32 << 10]),
         fragmentBytesMax,
-        partsInFlightMax,
+        fragmentsInFlightMax,
         // The lowest value that is allowed.
-        uncommittedBytesMax: 2 * partsInFlightMax * fragmentBytesMax,
+        uncommittedBytesMax: 2 * fragmentsInFlightMax * fragmentBytesMax,
         requestTimeoutMs: 2_000,
         evictIdleMs: random.pick([240, 60_000]),
         // With the default, scrubbing these few pages takes a second.

@@ -1,6 +1,6 @@
 import { Console } from 'node:console'
 import { PassThrough } from 'node:stream'
-import { NodeLog, type Logger, type NodeEvent } from '@quorumlite/node'
+import { NodeLog, type NodeEvent } from '@quorumlite/node'
 import { createVirtualClock } from '@quorumlite/testing'
 import { pino } from 'pino'
 import { expect, test } from 'vitest'
@@ -78,10 +78,4 @@ test('a logger that throws or rejects is still called', () => {
   log.onWaiting('')
   log.onFailed(new Error())
   expect(calls).toBe(3)
-})
-
-test.each([null, true, { info() {} }])('%j is refused as a logger', (logger) => {
-  expect(() => new NodeLog(createVirtualClock(), logger as unknown as Logger)).toThrow(
-    'logger needs the methods',
-  )
 })

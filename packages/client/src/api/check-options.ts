@@ -1,66 +1,74 @@
+// The rules for the options of `connect` and of calls. They are checked before anything is sent.
+
 import { isUint8Array } from 'node:util/types'
-import { QuorumliteError } from '@quorumlite/wire'
-import type { BeginOptions, ConnectOptions, OperationOptions, QueryOptions } from './options.ts'
+import { ADDRESS_RULE, KEY_SOURCE_RULE } from '@quorumlite/transport'
+import {
+  checkOption,
+  CHUNK_CREDIT_MAX,
+  type OptionRule,
+  type OptionRules,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
+import type { ClientOptions, ConnectOptions } from './options.ts'
 
-type Checked = OperationOptions & QueryOptions & BeginOptions & Partial<ConnectOptions>
+const isCount = rule.integer(0).accepts
+const isId = rule.integer(1).accepts
 
-const LEVELS: readonly unknown[] = ['linearizable', 'session', 'stale']
-const INTEGERS: readonly unknown[] = ['number', 'bigint', 'mixed']
-
-/** Checks options before anything is sent. @throws QuorumliteError INVALID_ARGUMENT, which names the option */
-export function checkOptions(options: Checked): void {
-  if (typeof options !== 'object' || options === null)
-    throw invalid('the options', 'an object', options)
-  const { timeoutMs, outcomeGraceMs, maxStalenessMs, rowsBytesMax, signal } = options
-  checkDuration('timeoutMs', timeoutMs)
-  checkDuration('outcomeGraceMs', outcomeGraceMs)
-  checkDuration('maxStalenessMs', maxStalenessMs)
-  if (rowsBytesMax !== undefined && !(rowsBytesMax > 0)) {
-    throw invalid('rowsBytesMax', 'a number above 0', rowsBytesMax)
-  }
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-    throw invalid('signal', 'an AbortSignal', signal)
-  }
-  const { consistency, integers, readFrom, position } = options
-  if (consistency !== undefined && !LEVELS.includes(consistency)) {
-    throw invalid('consistency', `one of ${LEVELS.join(', ')}`, consistency)
-  }
-  if (integers !== undefined && !INTEGERS.includes(integers)) {
-    throw invalid('integers', `one of ${INTEGERS.join(', ')}`, integers)
-  }
-  if (readFrom !== undefined && !isReadFrom(readFrom)) {
-    throw invalid('readFrom', "a node id, 'leader' or 'any'", readFrom)
-  }
-  if (position !== undefined) checkPosition(position)
+export const CLIENT_RULES: OptionRules<ClientOptions> = {
+  timeoutMs: rule.number(0),
+  waitForMajority: rule.boolean,
+  outcomeGraceMs: rule.number(0),
+  integers: rule.oneOf('number', 'bigint', 'mixed'),
+  rowsBytesMax: rule.number(1),
+  paramsInErrors: rule.boolean,
+  tracing: rule.boolean,
+  signal: rule.signal,
+  clock: rule.withMethods('nowMs', 'setTimer'),
+  random: rule.withMethods('next', 'bytes'),
 }
 
-function checkDuration(name: string, value: number | undefined): void {
-  if (value !== undefined && !(value >= 0)) throw invalid(name, 'a number from 0', value)
+export const CONNECT_RULE: OptionRule = rule.object<ConnectOptions>({
+  ...CLIENT_RULES,
+  addresses: rule.required(rule.array(ADDRESS_RULE)),
+  secret: KEY_SOURCE_RULE,
+  token: KEY_SOURCE_RULE,
+  database: rule.text,
+  transport: rule.withMethods('open', 'close'),
+})
+
+const CALL_RULES: Readonly<Record<string, OptionRule>> = {
+  ...CLIENT_RULES,
+  consistency: rule.oneOf('linearizable', 'session', 'stale'),
+  position: rule.where('a position of a result or a client', isPosition),
+  maxStalenessMs: rule.number(0),
+  readFrom: rule.where(
+    "a node id, 'leader' or 'any'",
+    (it) => it === 'leader' || it === 'any' || isId(it),
+  ),
+  window: rule.integer(1, CHUNK_CREDIT_MAX),
+  commit: rule.oneOf('all', 'chunk'),
+  chunkRows: rule.integer(1),
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
-export function checkPosition(position: unknown): void {
-  const { group, timelineId, index } = (position ?? {}) as Record<string, unknown>
-  if (isCount(group) && isCount(index) && isUint8Array(timelineId)) return
-  throw invalid('a position', 'the position of a result or a client', position)
+/** Ignores unknown names, because adapters pass their own options on. @throws OptionError */
+export function checkCallOptions(options: object): void {
+  checkOption('argument', options, rule.anyObject)
+  for (const name in options) {
+    if (!Object.hasOwn(CALL_RULES, name)) continue
+    checkOption(name, (options as Record<string, unknown>)[name], CALL_RULES[name]!)
+  }
 }
 
-/** @throws QuorumliteError INVALID_ARGUMENT. Nodes would reject the handle again and again, until the time limit. */
+/** Nodes would reject a wrong handle until the time limit. @throws QuorumliteError INVALID_ARGUMENT */
 export function checkHandle(handle: unknown): void {
   const { session, sequenceNumber } = (handle ?? {}) as Record<string, unknown>
-  if (isCount(session) && session !== 0 && isCount(sequenceNumber) && sequenceNumber !== 0) return
-  throw invalid('a handle', 'the session and sequence number of an OUTCOME_UNKNOWN error', handle)
+  if (isId(session) && isId(sequenceNumber)) return
+  const message = 'a handle must be the session and sequence number of an OUTCOME_UNKNOWN error'
+  throw new QuorumliteError('INVALID_ARGUMENT', message)
 }
 
-function isReadFrom(value: unknown): boolean {
-  return value === 'leader' || value === 'any' || (isCount(value) && value !== 0)
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value) && Number(value) >= 0
-}
-
-function invalid(name: string, expected: string, actual: unknown): QuorumliteError {
-  const shown = typeof actual === 'object' ? 'another object' : `'${String(actual as string)}'`
-  return new QuorumliteError('INVALID_ARGUMENT', `${name} must be ${expected}, not ${shown}`)
+function isPosition(position: unknown): boolean {
+  const { group, timelineId, index } = (position ?? {}) as Record<string, unknown>
+  return isCount(group) && isCount(index) && isUint8Array(timelineId)
 }

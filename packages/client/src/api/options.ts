@@ -53,6 +53,12 @@ export interface ConnectOptions {
   readonly random?: Random
 }
 
+/** The options of `connect` that also apply to the client of `open`. */
+export type ClientOptions = Omit<
+  ConnectOptions,
+  'addresses' | 'secret' | 'token' | 'database' | 'transport'
+>
+
 export interface OperationOptions {
   /** The time limit in milliseconds. */
   readonly timeoutMs?: number

@@ -3,7 +3,6 @@ import {
   encodeStatement,
   type ErrorCode,
   type ExportChunk,
-  CHUNK_CREDIT_MAX,
   type LogPosition,
   QuorumliteError,
   type Rows as RowsChunk,
@@ -217,10 +216,6 @@ export class ReadRequests {
     createDecoder: ChunkStreamOptions<Chunk>['createDecoder'],
   ): ChunkStream<Chunk> {
     const { window } = body.value
-    if (!Number.isInteger(window) || window < 1 || window > CHUNK_CREDIT_MAX) {
-      const message = `a window is 1 to ${CHUNK_CREDIT_MAX} chunks, not ${window}`
-      throw new QuorumliteError('INVALID_ARGUMENT', message)
-    }
     const tryNodes: ChunkStreamOptions<Chunk>['tryNodes'] = (scope, attempt) =>
       this.tryNodes(readFrom, scope, attempt)
     return new ChunkStream({ body, window, createDecoder, tryNodes, ...timeouts })

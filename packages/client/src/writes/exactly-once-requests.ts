@@ -6,6 +6,7 @@ import {
   QuorumliteError,
   type RequestKey,
   type WriteOperation,
+  describeLimit,
 } from '@quorumlite/wire'
 import { WriteError } from '../api/write-error.ts'
 import type { NodeConnection, RecordedOutcome } from '../connections/node-connection.ts'
@@ -269,7 +270,7 @@ function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
     case 'failure':
       throw failureToError(result.value)
     case 'resultNotKept': {
-      const message = `the write was executed, but its result was not kept (limit ${result.limit})`
+      const message = `the write was executed, but its result was not kept (${describeLimit(result.limit)})`
       throw new WriteError('RESULT_NOT_KEPT', 'executed', message)
     }
     case 'notExecuted': {

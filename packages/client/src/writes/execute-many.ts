@@ -4,6 +4,7 @@ import {
   type Statement,
   UPLOADED_BATCH_BYTES_MAX,
 } from '@quorumlite/wire'
+import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions } from '../api/options.ts'
 import type { ExecuteManyResult, ExecuteResult } from '../api/result.ts'
 import type { RowSource } from '../api/statement.ts'
@@ -22,6 +23,7 @@ export async function executeMany(
   options: ExecuteManyOptions,
   executeBatch: (statements: Statement[]) => Promise<ExecuteResult[]>,
 ): Promise<ExecuteManyResult> {
+  checkCallOptions(options)
   const { sql } = encodeStatement({ sql: text })
   let total: ExecuteManyResult = { rowCount: 0, changes: 0, position: undefined }
   for await (const chunks of commitsOf(rows, options)) {
@@ -44,12 +46,6 @@ async function* commitsOf(
   rows: RowSource,
   { commit = 'all', chunkRows = BULK_CHUNK_ROWS, signal }: ExecuteManyOptions,
 ): AsyncGenerator<RowChunk[]> {
-  if (commit !== 'all' && commit !== 'chunk') {
-    throw new QuorumliteError('INVALID_ARGUMENT', "commit must be 'all' or 'chunk'")
-  }
-  if (!Number.isInteger(chunkRows) || chunkRows < 1) {
-    throw new QuorumliteError('INVALID_ARGUMENT', 'chunkRows must be a whole number from 1')
-  }
   const all: RowChunk[] = []
   let bytes = 0
   for await (const chunk of rowChunks(rows, chunkRows)) {

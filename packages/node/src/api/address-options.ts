@@ -1,5 +1,5 @@
 import { hasHostName, toHostPort, toMultiaddr } from '@quorumlite/transport'
-import { MEMBERS_MAX, QuorumliteError } from '@quorumlite/wire'
+import { MEMBERS_MAX, checkOption, OptionError, rule } from '@quorumlite/wire'
 
 /** How a node finds its cluster. Addresses are `host:port` or multiaddrs. */
 export interface AddressOptions {
@@ -24,28 +24,24 @@ export interface AddressOptions {
 /** With multiaddrs only. `size` is 0 if it is not known. */
 export type ResolvedAddressOptions = Required<AddressOptions>
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
+/** @throws OptionError if the options do not fit together */
 export function resolveAddressOptions(options: AddressOptions): ResolvedAddressOptions {
   const { bootstrap = false, size } = options
   const peers = toMultiaddrs('peers', options.peers)
   if (bootstrap && peers.length > 0) {
-    throw invalidOption(
+    throw new OptionError(
       'bootstrap',
       'is for a cluster of one node and cannot be combined with peers',
     )
   }
   if (peers.length > MEMBERS_MAX)
-    throw invalidOption('peers', `has more than ${MEMBERS_MAX} entries`)
-  if (size !== undefined) {
-    if (peers.length === 0) throw invalidOption('size', 'needs peers')
-    if (!Number.isInteger(size) || size < peers.length || size > MEMBERS_MAX) {
-      throw invalidOption('size', `must be an integer from ${peers.length} to ${MEMBERS_MAX}`)
-    }
-  }
+    throw new OptionError('peers', `has more than ${MEMBERS_MAX} entries`)
+  if (size !== undefined && peers.length === 0) throw new OptionError('size', 'needs peers')
+  checkOption('size', size, rule.integer(peers.length, MEMBERS_MAX))
   const advertise = toMultiaddrs('advertise', options.advertise)
   for (const [option, addresses] of Object.entries({ peers, advertise })) {
     if (addresses.some(isWildcard))
-      throw invalidOption(
+      throw new OptionError(
         option,
         'needs addresses that other nodes can dial, not 0.0.0.0, [::] or port 0',
       )
@@ -56,15 +52,10 @@ export function resolveAddressOptions(options: AddressOptions): ResolvedAddressO
   return { peers, size: size ?? (isSizeKnown ? peers.length : 0), bootstrap, listen, advertise }
 }
 
-export function invalidOption(option: string, why: string): QuorumliteError {
-  return new QuorumliteError('INVALID_ARGUMENT', `option ${option} ${why}`)
-}
-
 function toMultiaddrs(option: string, addresses: readonly string[] = []): string[] {
-  if (!Array.isArray(addresses)) throw invalidOption(option, 'must be an array of addresses')
   const multiaddrs = addresses.map(toMultiaddr)
   if (new Set(multiaddrs).size < multiaddrs.length)
-    throw invalidOption(option, 'has an address twice')
+    throw new OptionError(option, 'has an address twice')
   return multiaddrs
 }
 
@@ -77,7 +68,7 @@ function defaultListen(peers: readonly string[]): string[] {
   const [port, another] = new Set(peers.flatMap((peer) => toHostPort(peer)?.port ?? []))
   if (port === undefined) return ['/ip4/127.0.0.1/tcp/0']
   if (another !== undefined)
-    throw invalidOption('listen', 'is needed, because the entries of peers have different ports')
+    throw new OptionError('listen', 'is needed, because the entries of peers have different ports')
   const hasIp6 = peers.some((peer) => /^\/(ip|dns)6\//.test(peer))
   return [`/ip4/0.0.0.0/tcp/${port}`, ...(hasIp6 ? [`/ip6/::/tcp/${port}`] : [])]
 }

@@ -1,14 +1,21 @@
-import type { KeySource } from '@quorumlite/transport'
-import type { FixedRole } from '@quorumlite/wire'
+import { type KeySource, ADDRESS_RULE, KEY_SOURCE_RULE } from '@quorumlite/transport'
 import {
-  invalidOption,
+  type FixedRole,
+  checkOption,
+  checkOptions,
+  MEMBERS_MAX,
+  OptionError,
+  type OptionRules,
+  rule,
+} from '@quorumlite/wire'
+import {
   resolveAddressOptions,
   type AddressOptions,
   type ResolvedAddressOptions,
 } from './address-options.ts'
 import type { NodeEventListener } from './events.ts'
-import { resolveNodeLimits, type NodeLimits } from './limits.ts'
-import type { Logger } from './logger.ts'
+import { resolveNodeLimits, type NodeLimits, LIMITS_RULE, type LimitOptions } from './limits.ts'
+import { type Logger, LOG_LEVELS } from './logger.ts'
 
 /** Intervals of the Raft protocol, in milliseconds. */
 export interface RaftTiming {
@@ -38,8 +45,6 @@ export interface NodeOptions extends AddressOptions {
   readonly dataDir: string
   /** For a new node: the role that it keeps until `setRole` changes it. Default: the policy of the cluster decides. */
   readonly fixedRole?: FixedRole
-  /** The earlier name of `fixedRole`: `learner` stands for `standby`. */
-  readonly role?: 'voter' | 'learner'
   /** The zone, rack or host with which this node may fail; at most 128 characters. Voters are spread over failure domains. */
   readonly failureDomain?: string
   /** Shown in `status`. Default: the host name. */
@@ -65,7 +70,8 @@ export interface NodeOptions extends AddressOptions {
    */
   readonly readerThreads?: number
   readonly timing?: Partial<RaftTiming>
-  readonly limits?: Partial<NodeLimits>
+  /** Use the same on all nodes. */
+  readonly limits?: LimitOptions
   /**
    * `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503, also before `open` resolves.
    * `/metrics` has the metrics for Prometheus. None needs a login.
@@ -111,64 +117,85 @@ export const SECRET_FILE = 'cluster.secret'
 
 export const FIRST_KEY_GENERATION = 1
 
-export const READER_THREADS_MAX = 16
+const READER_THREADS_MAX = 16
 const FAILURE_DOMAIN_LENGTH_MAX = 128
+const INTERVAL_RULE = rule.integer(1, 3_600_000)
 
-/** @throws QuorumliteError INVALID_ARGUMENT naming the option. */
-export function resolveNodeOptions(options: NodeOptions, hostname: string): ResolvedNodeOptions {
-  if (typeof options.dataDir !== 'string' || options.dataDir === '') {
-    throw invalidOption('dataDir', 'must be the path of a directory')
-  }
-  const timing = { ...DEFAULT_TIMING, ...options.timing }
-  const { tickMs, heartbeatMs, electionTimeoutMs } = timing
-  if (!(tickMs > 0 && heartbeatMs >= tickMs && electionTimeoutMs >= 3 * heartbeatMs)) {
-    throw invalidOption('timing', 'needs tickMs <= heartbeatMs <= electionTimeoutMs / 3')
-  }
-  const { readerThreads = 1 } = options
-  if (!Number.isInteger(readerThreads) || readerThreads < 0 || readerThreads > READER_THREADS_MAX) {
-    throw invalidOption('readerThreads', `must be an integer from 0 to ${READER_THREADS_MAX}`)
-  }
+export const NODE_RULES: OptionRules<NodeOptions> = {
+  dataDir: rule.required(rule.where('a path', (it) => typeof it === 'string' && it !== '')),
+  peers: rule.array(ADDRESS_RULE),
+  size: rule.integer(1, MEMBERS_MAX),
+  bootstrap: rule.boolean,
+  listen: rule.array(ADDRESS_RULE),
+  advertise: rule.array(ADDRESS_RULE),
+  fixedRole: rule.oneOf('standby', 'spare'),
+  failureDomain: rule.where(
+    `a text of at most ${FAILURE_DOMAIN_LENGTH_MAX} characters`,
+    (it) => typeof it === 'string' && it.length <= FAILURE_DOMAIN_LENGTH_MAX,
+  ),
+  name: rule.text,
+  secret: KEY_SOURCE_RULE,
+  joinToken: KEY_SOURCE_RULE,
+  keyGeneration: rule.integer(FIRST_KEY_GENERATION),
+  threads: rule.oneOf('workers', 'inline'),
+  readerThreads: rule.integer(0, READER_THREADS_MAX),
+  timing: rule.object<RaftTiming>({
+    tickMs: INTERVAL_RULE,
+    heartbeatMs: INTERVAL_RULE,
+    electionTimeoutMs: INTERVAL_RULE,
+  }),
+  limits: LIMITS_RULE,
+  health: ADDRESS_RULE,
+  signal: rule.signal,
+  onWaiting: rule.callback,
+  onProgress: rule.callback,
+  onEvent: rule.callback,
+  logger: rule.withMethods(...LOG_LEVELS),
+  metrics: rule.boolean,
+}
+
+/** Checks the options, and adds the defaults for this machine. @throws OptionError */
+export function resolveNodeOptions(
+  options: NodeOptions,
+  hostname: string,
+  cores = 1,
+): ResolvedNodeOptions {
+  checkOptions(options, rule.object(NODE_RULES))
   if (options.joinToken !== undefined && !options.peers?.length) {
-    throw invalidOption('joinToken', 'needs the address of a member in peers')
+    throw new OptionError('joinToken', 'needs the address of a member in peers')
   }
-  const { keyGeneration = FIRST_KEY_GENERATION } = options
-  if (!Number.isSafeInteger(keyGeneration) || keyGeneration < FIRST_KEY_GENERATION) {
-    throw invalidOption('keyGeneration', 'must be a positive integer')
-  }
+  const { metrics = true, limits } = options
   return {
     dataDir: options.dataDir,
     ...resolveAddressOptions(options),
-    ...resolvePlacement(options),
+    fixedRole: options.fixedRole,
+    failureDomain: options.failureDomain ?? '',
     name: options.name ?? hostname,
     secret: options.secret,
     joinToken: options.joinToken,
-    keyGeneration,
-    readerThreads,
-    timing,
-    limits: resolveNodeLimits({
-      ...(options.metrics === false && { slowStatementMs: Infinity }),
-      ...options.limits,
-    }),
-    metrics: options.metrics ?? true,
+    keyGeneration: options.keyGeneration ?? FIRST_KEY_GENERATION,
+    readerThreads: options.readerThreads ?? Math.min(Math.max(cores - 1, 1), READER_THREADS_MAX),
+    timing: resolveTiming(options.timing),
+    limits: resolveNodeLimits(
+      metrics ? limits : { ...limits, slowStatementMs: limits?.slowStatementMs ?? Infinity },
+    ),
+    metrics,
     pipeline: true,
   }
 }
 
-function resolvePlacement(
-  options: NodeOptions,
-): Pick<ResolvedNodeOptions, 'fixedRole' | 'failureDomain'> {
-  const { role = 'voter', failureDomain = '' } = options
-  if (role !== 'voter' && role !== 'learner')
-    throw invalidOption('role', 'was replaced by fixedRole')
-  const { fixedRole = role === 'learner' ? 'standby' : undefined } = options
-  if (fixedRole !== undefined && fixedRole !== 'standby' && fixedRole !== 'spare') {
-    throw invalidOption('fixedRole', "must be 'standby' or 'spare'")
-  }
-  if (typeof failureDomain !== 'string' || failureDomain.length > FAILURE_DOMAIN_LENGTH_MAX) {
-    throw invalidOption(
-      'failureDomain',
-      `must be a text of at most ${FAILURE_DOMAIN_LENGTH_MAX} characters`,
-    )
-  }
-  return { fixedRole, failureDomain }
+/** @throws OptionError if the intervals do not fit together */
+export function resolveTiming(
+  given: Partial<RaftTiming> = {},
+  defaults: RaftTiming = DEFAULT_TIMING,
+): RaftTiming {
+  const { tickMs = defaults.tickMs, heartbeatMs = defaults.heartbeatMs } = given
+  const { electionTimeoutMs = defaults.electionTimeoutMs } = given
+  checkOption('timing.heartbeatMs', heartbeatMs, rule.atLeast(tickMs, 'tickMs'))
+  checkOption(
+    'timing.electionTimeoutMs',
+    electionTimeoutMs,
+    rule.atLeast(3 * heartbeatMs, '3 times heartbeatMs'),
+  )
+  return { tickMs, heartbeatMs, electionTimeoutMs }
 }

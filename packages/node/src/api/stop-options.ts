@@ -1,4 +1,4 @@
-import { invalidOption } from './address-options.ts'
+import { checkOptions, rule } from '@quorumlite/wire'
 
 export interface StopOptions {
   /** How long running calls, transactions and streams may take before they are aborted. Default: 5,000 ms. */
@@ -14,12 +14,15 @@ export interface StopOptions {
 
 export type ResolvedStopOptions = Required<StopOptions>
 
-/** @throws QuorumliteError INVALID_ARGUMENT */
+const STOP_RULE = rule.object<StopOptions>({
+  drainMs: rule.number(0),
+  leave: rule.boolean,
+  leaveTimeoutMs: rule.number(0),
+})
+
+/** @throws OptionError */
 export function resolveStopOptions(options: StopOptions = {}): ResolvedStopOptions {
+  checkOptions(options, STOP_RULE)
   const { drainMs = 5_000, leave = false, leaveTimeoutMs = 60_000 } = options
-  if (typeof leave !== 'boolean') throw invalidOption('leave', 'must be true or false')
-  for (const [name, ms] of Object.entries({ drainMs, leaveTimeoutMs })) {
-    if (!(typeof ms === 'number' && ms >= 0)) throw invalidOption(name, 'must be a number from 0')
-  }
   return { drainMs, leave, leaveTimeoutMs }
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import { toHostPort, toMultiaddr } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, OptionError } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
 
 const CHECKS = ['live', 'ready', 'leader'] as const
@@ -22,7 +22,7 @@ export interface HealthServer {
  */
 export async function serveHealth(address: string, read: () => NodeHealth): Promise<HealthServer> {
   const tcp = toHostPort(toMultiaddr(address))
-  if (!tcp) throw new QuorumliteError('INVALID_ARGUMENT', 'option health must be host:port')
+  if (!tcp) throw new OptionError('health', 'must be host:port', { value: address })
   const timeouts = { requestTimeout: TIMEOUT_MS, connectionsCheckingInterval: TIMEOUT_MS }
   let sendMetrics = (response: ServerResponse): void => void response.writeHead(503, TEXT).end()
   const server = createServer(timeouts, (request, response) => {

@@ -1,9 +1,8 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { invalidOption } from '../api/address-options.ts'
 import { EVENT_LEVELS, type NodeEvent } from '../api/events.ts'
-import { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from '../api/logger.ts'
+import type { LogFields, Logger, LogLevel } from '../api/logger.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import { PRODUCT_VERSION } from '../api/version.ts'
 
@@ -31,11 +30,7 @@ export class NodeLog {
   #isWaiting = true
   #hasStopped = false
 
-  /** @throws QuorumliteError INVALID_ARGUMENT if the logger lacks a method */
   constructor(clock: Clock, logger: Logger | undefined) {
-    if (logger !== undefined && LOG_LEVELS.some((level) => typeof logger?.[level] !== 'function')) {
-      throw invalidOption('logger', `needs the methods ${LOG_LEVELS.join(', ')}`)
-    }
     this.#clock = clock
     this.#logger = logger
   }

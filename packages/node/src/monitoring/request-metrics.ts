@@ -23,7 +23,7 @@ const LIMIT_CODES: ReadonlySet<string> = new Set([
   'MEMORY_LOW',
 ])
 /** As `limitExceeded` writes it. */
-const LIMIT_NAME = /\(limit (\w{1,48})\)/
+const LIMIT_NAME = /\(limit (?:experimental\.)?(\w{1,48})[,)]/
 
 interface PendingResponse {
   readonly count: number

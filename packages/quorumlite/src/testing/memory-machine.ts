@@ -9,6 +9,7 @@ import {
   openInlineNode,
   type RaftTiming,
   resolveNodeOptions,
+  resolveTiming,
   type StopOptions,
 } from '@quorumlite/node'
 import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
@@ -51,9 +52,9 @@ export class MemoryMachine {
       ...(addresses.length === 1 ? { bootstrap: true } : { peers: addresses }),
       secret,
       client: { ...options.client, clock },
-      timing: { ...TIMING, ...options.timing },
+      timing: resolveTiming(options.timing, TIMING),
       // A synchronous read could not wait for an evicted database, which this thread has to load.
-      limits: { evictIdleMs: Infinity, ...options.limits },
+      limits: { ...options.limits, evictIdleMs: options.limits?.evictIdleMs ?? Infinity },
     }
   }
 
@@ -111,7 +112,8 @@ export class MemoryMachine {
     const monitor = new HealthMonitor(clock, undefined)
     life.signal.addEventListener('abort', () => monitor.end(killedError(peerId)))
     const log = new NodeLog(clock, this.#options.logger)
-    const options = resolveNodeOptions(this.#options, peerId)
+    const { client: _client, ...nodeOptions } = this.#options
+    const options = resolveNodeOptions(nodeOptions, peerId)
     const node = await openInlineNode(options, this.#platform(clock, life.signal), {
       onHealth: (health) => monitor.update(health),
       onEvent: (event) => {

@@ -1,10 +1,10 @@
 import { type Client, connect, type OperationOptions } from '@quorumlite/client'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, checkOptions, rule } from '@quorumlite/wire'
 import { migrate } from '../migrations/migrate.ts'
 import type { Quorumlite } from '../open.ts'
 import { closeMachines, MemoryMachine } from './memory-machine.ts'
 import { createMemoryNetwork, type MemoryNetwork } from './memory-network.ts'
-import type { TestDatabaseOptions } from './test-database.ts'
+import { type TestDatabaseOptions, TEST_DATABASE_RULES } from './test-database.ts'
 
 export interface TestClusterOptions extends TestDatabaseOptions {
   /** The number of nodes, from 1 to 7. Default: 3. */
@@ -31,7 +31,10 @@ export interface TestCluster extends AsyncDisposable {
   close(): Promise<void>
 }
 
-const NODES_MAX = 7
+const OPTIONS_RULE = rule.object<TestClusterOptions>({
+  ...TEST_DATABASE_RULES,
+  nodes: rule.integer(1, 7),
+})
 
 /**
  * Starts real nodes with simulated disks and a simulated network, in the calling thread and in real time. Resolves when all are ready.
@@ -43,16 +46,11 @@ const NODES_MAX = 7
  * await cluster.db.execute('create table job (id integer primary key)')
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const { nodes = 3, migrations } = options
-  if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX) {
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      `option nodes must be an integer from 1 to ${NODES_MAX}`,
-    )
-  }
+  checkOptions(options, OPTIONS_RULE)
+  const { nodes = 3, migrations, ...machineOptions } = options
   const network = createMemoryNetwork(nodes)
   const { addresses, secret, clock, links } = network
-  const machines = addresses.map((_, index) => new MemoryMachine(index, network, options))
+  const machines = addresses.map((_, index) => new MemoryMachine(index, network, machineOptions))
   try {
     const services = await Promise.all(machines.map((machine) => machine.start()))
     const transport = links.createTransport('client', { listen: false })

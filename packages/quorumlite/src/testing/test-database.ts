@@ -1,13 +1,26 @@
 import type { Client } from '@quorumlite/client'
+import { checkOptions, type OptionRules, rule } from '@quorumlite/wire'
 import type { MigrationSource } from '../migrations/load-migrations.ts'
 import { migrate } from '../migrations/migrate.ts'
-import type { EmbeddedDatabase } from '../open.ts'
+import { type EmbeddedDatabase, OPEN_RULES } from '../open.ts'
 import { closeMachines, MemoryMachine, type MemoryMachineOptions } from './memory-machine.ts'
 import { createMemoryNetwork } from './memory-network.ts'
 
 export interface TestDatabaseOptions extends MemoryMachineOptions {
   /** Applied before the database is returned: a directory or a list, as for `migrate`. */
   readonly migrations?: MigrationSource
+}
+
+export const TEST_DATABASE_RULES: OptionRules<TestDatabaseOptions> = {
+  client: OPEN_RULES.client,
+  limits: OPEN_RULES.limits,
+  timing: OPEN_RULES.timing,
+  onEvent: OPEN_RULES.onEvent,
+  logger: OPEN_RULES.logger,
+  migrations: rule.where(
+    'a directory or an array',
+    (it) => typeof it === 'string' || 'href' in Object(it) || Array.isArray(it),
+  ),
 }
 
 /** The same as `db` of `open()`, with `local`. */
@@ -28,12 +41,14 @@ export interface TestDatabase extends EmbeddedDatabase, AsyncDisposable {
  * await db.execute('insert into job (state) values (?)', ['new'])
  */
 export async function createTestDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {
+  checkOptions(options, rule.object(TEST_DATABASE_RULES))
+  const { migrations, ...machineOptions } = options
   const network = createMemoryNetwork(1)
-  const machine = new MemoryMachine(0, network, options)
+  const machine = new MemoryMachine(0, network, machineOptions)
   const close = (): Promise<void> => closeMachines([machine], network)
   try {
     const { db, client } = await machine.start()
-    if (options.migrations !== undefined) await migrate(db, options.migrations)
+    if (migrations !== undefined) await migrate(db, migrations)
     return Object.assign(db, { client, close, [Symbol.asyncDispose]: close })
   } catch (error) {
     await close()

@@ -1,8 +1,7 @@
 import assert from 'node:assert'
-import type { Failure } from '@quorumlite/wire'
+import type { Failure, NodeLimits } from '@quorumlite/wire'
 import { diverged, failure, isOutOfMemory } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReport, SqlCommand } from '../protocol/messages.ts'
 import { unpackPages } from '../protocol/page-batch.ts'
 import type {
@@ -43,7 +42,7 @@ export interface EvictedDatabasesOptions {
   readonly databases: Databases
   readonly factory: DatabaseFactory
   readonly memory: MemoryReclaimer
-  readonly limits: SqlLimits
+  readonly limits: NodeLimits
   readonly report: SendReport
   /** Runs a command that was held. */
   readonly onReady: (command: SqlCommand) => void

@@ -1,10 +1,9 @@
 import type { Engine } from '@quorumlite/sqlite'
 import type { Timer } from '@quorumlite/runtime'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { PAGE_BYTES, type NodeLimits } from '@quorumlite/wire'
 import { isOutOfMemory } from '../execution/errors.ts'
 import { heapCapacity, type MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type { ReaderThreads } from '../reader/reader-threads.ts'
 import { outOfMemory, type SnapshotRegistry } from '../reader/snapshot-registry.ts'
@@ -24,7 +23,7 @@ const USELESS_CHECKPOINTS_MAX = 3
 export interface EvictorOptions {
   readonly engine: Engine
   readonly scheduler: Scheduler
-  readonly limits: SqlLimits
+  readonly limits: NodeLimits
   readonly databases: Databases
   readonly snapshots: SnapshotRegistry
   /** Undefined if there are no reader threads. */

@@ -6,6 +6,7 @@ import {
   errorToFailure,
   type ErrorCode,
   type Failure,
+  describeLimit,
 } from '@quorumlite/wire'
 import { READ_ONLY_HINT, refusalHint } from './refusal-hints.ts'
 
@@ -51,8 +52,7 @@ const ROWIDS_HINT =
 const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
-const QUERY_MEMORY_HINT =
-  'Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (limit readerMemoryBytesMax).'
+const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (${describeLimit('readerMemoryBytesMax')}).`
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 

@@ -1,7 +1,6 @@
 import type { Timer } from '@quorumlite/runtime'
-import { limitExceeded, type QuorumliteError } from '@quorumlite/wire'
+import { limitExceeded, type QuorumliteError, type NodeLimits } from '@quorumlite/wire'
 import type { Scheduler } from './scheduler.ts'
-import type { SqlLimits } from './sql-limits.ts'
 
 /** How often an idle transaction checks whether another client waits. */
 const CONTENTION_CHECK_MS = 100
@@ -9,7 +8,7 @@ const CONTENTION_CHECK_MS = 100
 /** Ends an interactive transaction that is idle or open for too long. */
 export class TransactionDeadline {
   readonly #scheduler: Scheduler
-  readonly #limits: SqlLimits
+  readonly #limits: NodeLimits
   readonly #isContended: () => boolean
   readonly #onTimeout: (error: QuorumliteError) => void
   readonly #endsAtMs: number
@@ -19,7 +18,7 @@ export class TransactionDeadline {
 
   constructor(
     scheduler: Scheduler,
-    limits: SqlLimits,
+    limits: NodeLimits,
     isContended: () => boolean,
     onTimeout: (error: QuorumliteError) => void,
   ) {
@@ -70,7 +69,7 @@ export class TransactionDeadline {
     }
   }
 
-  #timeOut(limit: keyof SqlLimits, why: string): void {
+  #timeOut(limit: keyof NodeLimits, why: string): void {
     const message = `the transaction was rolled back: ${why} for ${this.#limits[limit]} ms`
     this.#onTimeout(limitExceeded('TRANSACTION_TIMEOUT', limit, message))
   }

@@ -1,7 +1,6 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError, limitExceeded } from '@quorumlite/wire'
-import type { SqlLimits } from '../execution/sql-limits.ts'
+import { QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import { unsupported } from './sqlite-file.ts'
 
 type Limit = 'importCheckMs' | 'importCompileMs'
@@ -25,7 +24,7 @@ export function checkContent(
   engine: EngineBase,
   connection: Connection,
   clock: Clock,
-  limits: Pick<SqlLimits, Limit>,
+  limits: Pick<NodeLimits, Limit>,
 ): void {
   const endsAtMs = clock.nowMs() + limits.importCheckMs
   const tooSlow = (what: string, limit: Limit): QuorumliteError => {

@@ -1,17 +1,16 @@
 import type { Connection } from '@quorumlite/sqlite'
-import { limitExceeded } from '@quorumlite/wire'
+import { limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import { connectOrRefuse } from '../execution/errors.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { ReadableStore } from './snapshot-registry.ts'
 
 /** Connections to the committed version of a database. Each serves one read at a time, on its own snapshot. */
 export class ConnectionPool {
   readonly store: ReadableStore
-  readonly #limits: SqlLimits
+  readonly #limits: NodeLimits
   readonly #idle: Connection[] = []
   #acquired = 0
 
-  constructor(store: ReadableStore, limits: SqlLimits) {
+  constructor(store: ReadableStore, limits: NodeLimits) {
     this.store = store
     this.#limits = limits
   }

@@ -45,7 +45,7 @@ export class DatabaseExports {
       store,
       pin: this.#memory.retry(() => store.pin()),
       openedAtMs: this.#services.scheduler.clock.nowMs(),
-      ageMaxMs: this.#services.limits.exportAgeMaxMs,
+      ageLimit: 'exportAgeMaxMs',
       nextPgno: 1,
       credit,
       evict: (why) => this.#refuse(running, why),

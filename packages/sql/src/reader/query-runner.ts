@@ -1,5 +1,10 @@
 import { SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
-import { rowChunkCount, QuorumliteError, type Statement as StatementText } from '@quorumlite/wire'
+import {
+  rowChunkCount,
+  QuorumliteError,
+  type Statement as StatementText,
+  ROWS_CHUNK_BYTES,
+} from '@quorumlite/wire'
 import type { ConnectionPool } from './connection-pool.ts'
 import { areNamesShort, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
@@ -55,12 +60,12 @@ export class QueryRunner {
 
   /** Runs a query that ends within one slice and the engine's time limit. Otherwise returns false, without any report. */
   tryShort(requestId: number, pool: ConnectionPool, text: StatementText): boolean {
-    const { sliceRowsMax, sliceBytes } = this.#services.limits
+    const { sliceRowsMax } = this.#services.limits
     let connection: Connection | undefined
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       const statement = prepareQuery(connection, text)
-      const { rowCount, cells, done } = statement.stepCells(sliceRowsMax, sliceBytes)
+      const { rowCount, cells, done } = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
       if (done) this.#reportRows(requestId, statement, rowCount, cells, true)
       return done
     } catch (error) {
@@ -97,7 +102,7 @@ export class QueryRunner {
     const running: RunningQuery = {
       ...query,
       openedAtMs: this.#services.scheduler.clock.nowMs(),
-      ageMaxMs: this.#services.limits.snapshotAgeMaxMs,
+      ageLimit: 'snapshotAgeMaxMs',
       store: query.pool.store,
       evict: (why) => {
         this.#end(running)
@@ -146,8 +151,8 @@ export class QueryRunner {
   /** Reports the next rows, and returns how many chunks they take on the wire. */
   #stepSlice(requestId: number, statement: Statement): { done: boolean; chunks: number } {
     this.#onRun(requestId)
-    const { sliceRowsMax, sliceBytes } = this.#services.limits
-    const { rowCount, cells, done } = statement.stepCells(sliceRowsMax, sliceBytes)
+    const { sliceRowsMax } = this.#services.limits
+    const { rowCount, cells, done } = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
     this.#reportRows(requestId, statement, rowCount, cells, done)
     return { done, chunks: rowChunkCount(cells.length) }
   }

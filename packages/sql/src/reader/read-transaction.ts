@@ -30,7 +30,7 @@ export function beginReadTransaction(
 class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly transaction: number
   readonly openedAtMs: number
-  readonly ageMaxMs: number
+  readonly ageLimit = 'snapshotAgeMaxMs'
   readonly #services: ReadServices
   readonly #pool: ConnectionPool
   readonly #connection: Connection
@@ -40,7 +40,6 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   constructor(services: ReadServices, transaction: number, pool: ConnectionPool) {
     this.transaction = transaction
     this.openedAtMs = services.scheduler.clock.nowMs()
-    this.ageMaxMs = services.limits.snapshotAgeMaxMs
     this.#services = services
     this.#pool = pool
     this.#connection = pool.acquire()

@@ -6,12 +6,11 @@ import {
   type StoreAddress,
 } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
-import { QuorumliteError, errorToFailure } from '@quorumlite/wire'
+import { QuorumliteError, errorToFailure, type NodeLimits } from '@quorumlite/wire'
 import { toStatementFailure } from '../execution/errors.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import { checkContent } from '../import/content-check.ts'
 import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
@@ -24,7 +23,7 @@ export interface ReaderServiceOptions {
   readonly port: Port<ReaderReport, ReaderCommand>
   readonly engine: ReaderEngine
   readonly clock: Clock
-  readonly limits: SqlLimits
+  readonly limits: NodeLimits
   /** Receives the request whose statement runs next, so that it can be interrupted, and `NO_REQUEST` afterwards. */
   readonly onRun: (requestId: number) => void
 }

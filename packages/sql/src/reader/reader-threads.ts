@@ -1,10 +1,9 @@
 import type { Engine, EngineSharing, PageStore } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
-import type { Failure, Statement } from '@quorumlite/wire'
+import type { Failure, Statement, NodeLimits } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { failure } from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type {
   SendReport,
   SqlCommand,
@@ -22,7 +21,7 @@ export interface ReaderSetup {
   readonly sharing: EngineSharing
   /** The number that `attachReader` returned. */
   readonly reader: number
-  readonly limits: SqlLimits
+  readonly limits: NodeLimits
   /** The buffer of its `ThreadSignals`. */
   readonly signals: SharedArrayBuffer
   /** The buffer of the `ReaderMemory` of all threads. */

@@ -1,15 +1,14 @@
 import type { Connection, ConnectOptions, PageStore, StoreInfo } from '@quorumlite/sqlite'
 import type { Timer } from '@quorumlite/runtime'
-import { PAGE_BYTES, QuorumliteError, limitExceeded } from '@quorumlite/wire'
+import { PAGE_BYTES, QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReaderReport } from '../protocol/messages.ts'
 
 /** Objects that the reads of one thread share. */
 export interface ReadServices {
   readonly scheduler: Scheduler
-  readonly limits: SqlLimits
+  readonly limits: NodeLimits
   readonly snapshots: SnapshotRegistry
   readonly transactions: OpenTransactions
   readonly report: SendReaderReport
@@ -24,7 +23,7 @@ export interface ReadableStore {
 /** A read that takes long, and keeps the pages of its version in memory. */
 export interface OpenSnapshot {
   readonly openedAtMs: number
-  readonly ageMaxMs: number
+  readonly ageLimit: 'snapshotAgeMaxMs' | 'exportAgeMaxMs'
   readonly store: ReadableStore
   /** Closes the snapshot, and reports `why` to its owner. */
   evict(why: QuorumliteError): void
@@ -40,14 +39,14 @@ export interface RemoteReaders {
 /** The snapshots of all databases. Closes those that are too old or keep too much memory, oldest first. */
 export class SnapshotRegistry {
   readonly #scheduler: Scheduler
-  readonly #limits: SqlLimits
+  readonly #limits: NodeLimits
   readonly #remote: RemoteReaders | undefined
   /** In the order in which they were opened. */
   readonly #open = new Set<OpenSnapshot>()
   readonly #remotePins = new Map<PageStore, RemotePin>()
   #sweepTimer: Timer | undefined
 
-  constructor(scheduler: Scheduler, limits: SqlLimits, remote?: RemoteReaders) {
+  constructor(scheduler: Scheduler, limits: NodeLimits, remote?: RemoteReaders) {
     this.#scheduler = scheduler
     this.#limits = limits
     this.#remote = remote
@@ -106,9 +105,11 @@ export class SnapshotRegistry {
   #evictAged(): void {
     const nowMs = this.#scheduler.clock.nowMs()
     for (const snapshot of this.#open) {
-      if (nowMs - snapshot.openedAtMs < snapshot.ageMaxMs) continue
+      const ageMaxMs = this.#limits[snapshot.ageLimit]
+      if (nowMs - snapshot.openedAtMs < ageMaxMs) continue
       this.#open.delete(snapshot)
-      snapshot.evict(tooOld(snapshot.ageMaxMs))
+      const message = `the snapshot was closed: it was open for ${ageMaxMs} ms`
+      snapshot.evict(limitExceeded('SNAPSHOT_TOO_OLD', snapshot.ageLimit, message))
     }
   }
 
@@ -161,11 +162,6 @@ interface RemotePin {
 export function outOfMemory(): QuorumliteError {
   const message = 'the snapshot was closed because memory is low'
   return new QuorumliteError('SNAPSHOT_TOO_OLD', message)
-}
-
-function tooOld(ageMaxMs: number): QuorumliteError {
-  const message = `the snapshot was closed: it was open for ${ageMaxMs} ms`
-  return limitExceeded('SNAPSHOT_TOO_OLD', 'snapshotAgeMaxMs', message)
 }
 
 function tooExpensive(): QuorumliteError {

@@ -1,8 +1,7 @@
 import type { Engine } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
-import type { Failure } from '@quorumlite/wire'
+import type { Failure, NodeLimits } from '@quorumlite/wire'
 import type { StoreListener } from '../databases/page-addresses.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReaderThreadsOptions } from '../reader/reader-threads.ts'
 
@@ -12,28 +11,7 @@ export interface SqlOptions {
   readonly pipeline: boolean
   /** Threads for long queries. 0: they run in the SQL worker, in time slices. */
   readonly readerThreads: number
-  readonly limits: {
-    /** WebAssembly memory for all databases together. */
-    readonly memoryBytesMax: number
-    /** Page records of one log entry. A larger commit is split into fragments. */
-    readonly fragmentBytesMax: number
-    /** A database that was not used for so long may be evicted. */
-    readonly evictIdleMs: number
-    /** A statement that runs so long is reported. */
-    readonly slowStatementMs: number
-    /** Idle time of a write transaction while another client waits. */
-    readonly contendedTransactionIdleMs: number
-    /** See `SqlLimits`. */
-    readonly statementTimeLimitMs: number
-    readonly batchTimeLimitMs: number
-    readonly maintenanceTimeLimitMs: number
-    /** One run of SQLite in a reader thread. */
-    readonly readerTimeLimitMs: number
-    /** See `ReaderThreadsOptions.reserve`. */
-    readonly readerThreadsReserve: number
-    /** Page caches and sorting of all reader threads. */
-    readonly readerMemoryBytesMax: number
-  }
+  readonly limits: NodeLimits
 }
 
 export interface SqlServiceOptions {
@@ -41,7 +19,7 @@ export interface SqlServiceOptions {
   /** The service closes it. */
   readonly engine: Engine
   readonly clock: Clock
-  readonly limits?: Partial<SqlLimits>
+  readonly limits: NodeLimits
   /** False: each commit is published before the next request runs. Slow; a reference for tests. */
   readonly pipeline?: boolean
   /** Runs long reads in threads. Needs an engine with shared memory. Default: they run in time slices. */

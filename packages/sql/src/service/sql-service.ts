@@ -1,7 +1,7 @@
 import assert from 'node:assert'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { Port } from '@quorumlite/runtime'
-import { failureToError, type Failure } from '@quorumlite/wire'
+import { failureToError, type Failure, type NodeLimits } from '@quorumlite/wire'
 import { CheckpointReads } from '../databases/checkpoint-reads.ts'
 import { DatabaseFactory } from '../databases/database-factory.ts'
 import type { Database } from '../databases/database.ts'
@@ -22,7 +22,6 @@ import { OpenTransactions } from '../execution/open-transactions.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { SizeLimits } from '../execution/size-limits.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
-import { DEFAULT_SQL_LIMITS, checkedSqlLimits, type SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/replication-messages.ts'
 import type { RequestCommand } from '../protocol/request-messages.ts'
@@ -69,8 +68,7 @@ export class SqlService {
   #verifiedTraps = 0
 
   constructor(options: SqlServiceOptions) {
-    const { port, engine, clock, pipeline = true, readerThreads, storeListener } = options
-    const limits = checkedSqlLimits({ ...DEFAULT_SQL_LIMITS, ...options.limits })
+    const { port, engine, clock, limits, pipeline = true, readerThreads, storeListener } = options
     const scheduler = new Scheduler(
       clock,
       limits.sliceMs,
@@ -180,7 +178,7 @@ export class SqlService {
     this.#port.close()
   }
 
-  #start({ statementTimeLimitMs }: SqlLimits): void {
+  #start({ statementTimeLimitMs }: NodeLimits): void {
     this.#engine.setTimeLimit(statementTimeLimitMs, 'statementTimeLimitMs')
     const blankPage1 = this.#engine.blankPage1()
     using store = this.#engine.createStore('blank')

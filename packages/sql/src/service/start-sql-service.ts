@@ -76,28 +76,15 @@ export class SqlSupervisor {
 
   #serve(engine: Engine, corruption?: Failure): SqlService {
     const { options, clock, startReader, storeListener } = this.#options
-    const { pipeline, readerThreads: threadsMax } = options
-    const { memoryBytesMax, fragmentBytesMax, evictIdleMs, slowStatementMs } = options.limits
-    const { contendedTransactionIdleMs, readerMemoryBytesMax } = options.limits
-    const { readerTimeLimitMs, readerThreadsReserve: reserve } = options.limits
-    const { statementTimeLimitMs, batchTimeLimitMs, maintenanceTimeLimitMs } = options.limits
+    const { pipeline, limits, readerThreads: threadsMax } = options
+    const { memoryBytesMax, readerThreadsReserve: reserve } = limits
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
       port: this.#port,
       engine,
       clock,
       pipeline,
-      limits: {
-        statementTimeLimitMs,
-        batchTimeLimitMs,
-        maintenanceTimeLimitMs,
-        readerTimeLimitMs,
-        fragmentBytesMax,
-        slowStatementMs,
-        evictIdleMs,
-        contendedTransactionIdleMs,
-        readerMemoryBytesMax,
-      },
+      limits,
       readerThreads:
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       storeListener: this.#hostPort

@@ -1,9 +1,9 @@
 import type { Engine } from '@quorumlite/sqlite'
+import type { NodeLimits } from '@quorumlite/wire'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
-import type { SqlLimits } from '../execution/sql-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type { PausedPrincipals } from './paused-principals.ts'
 import type { PausedSessions } from './paused-sessions.ts'
@@ -16,7 +16,7 @@ export interface WriterServices {
   readonly transactions: OpenTransactions
   readonly paused: PausedSessions
   readonly pausedPrincipals: PausedPrincipals
-  readonly limits: SqlLimits
+  readonly limits: NodeLimits
   readonly sizeLimits: SizeLimits
   /** The term in which this node leads; 0: it does not lead, and writer queues pause. */
   readonly leadership: { readonly term: number }

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Random } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, type OptionRule } from '@quorumlite/wire'
 import { readPrivateFile } from './private-file.ts'
 
 const RANDOM_BYTES = 32
@@ -25,6 +25,16 @@ export interface KeyKind {
 
 /** The text of a key, its UTF-8 bytes, or a file that holds it. */
 export type KeySource = string | Uint8Array | { readonly file: string }
+
+export const KEY_SOURCE_RULE: OptionRule = {
+  expected: 'text, bytes or { file }',
+  isSecret: true,
+  accepts(value) {
+    if (!isKeyFile(value as KeySource)) return true
+    const { file, ...others } = (value ?? {}) as Record<string, unknown>
+    return typeof file === 'string' && Object.keys(others).length === 0
+  },
+}
 
 export function generateKey(kind: KeyKind, random: Random): string {
   return format(kind, random.bytes(RANDOM_BYTES))

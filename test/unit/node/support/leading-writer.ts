@@ -101,7 +101,7 @@ export function beginLeading(): void {
   proposals = new Proposals(raft, () => undefined)
   const sql = new SqlClient(fakeWorker())
   const storage = { entries: (index: number) => [log[index - 1]!] }
-  const small = { partsInFlightMax: 2, pendingWritesMax: 4, pendingBytesMax: 1_000 }
+  const small = { fragmentsInFlightMax: 2, pendingWritesMax: 4, pendingBytesMax: 1_000 }
   const limits = { ...DEFAULT_NODE_LIMITS, ...small }
   const epochs = new WriterEpochs()
   const queue = new ApplyQueue(sql, storage as never, limits)

@@ -1,6 +1,5 @@
 import { encodeStatement } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
-import { DEFAULT_SQL_LIMITS } from '../../../../packages/sql/src/execution/sql-limits.ts'
 import {
   placeRead,
   type ReadOwner,
@@ -8,6 +7,7 @@ import {
 } from '../../../../packages/sql/src/reader/thread-placement.ts'
 import { ReadRouter } from '../../../../packages/sql/src/service/read-router.ts'
 import { sql } from '../support/sql-worker.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 
 const A: ReadOwner = { stream: 1, database: 1 }
 const B: ReadOwner = { stream: 2, database: 1 }
@@ -32,7 +32,7 @@ test('after half a second, a flood of short queries of a principal goes to reade
   const moved: unknown[] = []
   const router = new ReadRouter(
     { traps: 0, setTimeLimit: () => undefined } as never,
-    { limits: DEFAULT_SQL_LIMITS, scheduler: { clock: { nowMs: () => nowMs } } } as never,
+    { limits: DEFAULT_NODE_LIMITS, scheduler: { clock: { nowMs: () => nowMs } } } as never,
     { tryShort: () => ++nowMs > 0 } as never,
     {
       mayBeShort: () => true,

@@ -17,6 +17,7 @@ import {
   type SqlValue,
   type Statement,
   type StatementResult,
+  type NodeLimits,
 } from '@quorumlite/wire'
 import { expect } from 'vitest'
 // The service is internal to the package: its exports are for services and simulators.
@@ -30,12 +31,12 @@ import type {
   TransactionEnded,
 } from '../../../../packages/sql/src/protocol/request-messages.ts'
 import type { ReaderThreadsOptions } from '../../../../packages/sql/src/reader/reader-threads.ts'
-import type { SqlLimits } from '../../../../packages/sql/src/execution/sql-limits.ts'
 import { SqlService } from '../../../../packages/sql/src/service/sql-service.ts'
 import { createDelayedPorts } from './inline-ports.ts'
+import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 
 export interface TestWorkerOptions {
-  readonly limits?: Partial<SqlLimits>
+  readonly limits?: Partial<NodeLimits>
   readonly pipeline?: boolean
   readonly delayMs?: () => number
   readonly clock?: VirtualClock
@@ -105,8 +106,9 @@ export class TestWorker implements Disposable {
       this.reports.push(...batch)
       for (const { kind } of batch) if (kind === 'checkpointRequested') this.onCheckpointRequested()
     })
-    const { limits = {}, pipeline = true, readerThreads, storeListener } = options
+    const { pipeline = true, readerThreads, storeListener } = options
     const { clock } = this
+    const limits = { ...DEFAULT_NODE_LIMITS, slowStatementMs: Infinity, ...options.limits }
     const mode = { limits, pipeline, readerThreads, storeListener }
     this.service = new SqlService({ port: its, engine, clock, ...mode })
   }

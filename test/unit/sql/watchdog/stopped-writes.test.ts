@@ -82,7 +82,7 @@ test('the statements of a batch or script share one time limit', async () => {
   vi.spyOn(worker.clock, 'nowMs').mockImplementation(() => nowMs++)
   const statements = Array.from({ length: 60 }, () => 'SELECT 1;')
   const script = statements.join('')
-  const limit = '(limit batchTimeLimitMs)'
+  const limit = '(limit experimental.batchTimeLimitMs)'
   expect((await worker.error(statements.map((text) => sql(text)))).message).toContain(limit)
   expect((await worker.error(script)).message).toContain(limit)
 

@@ -147,7 +147,7 @@ export class CommitProposer {
     return new FragmentedProposal({
       commit,
       commitId: this.#nextCommitId++,
-      inFlightMax: limits.partsInFlightMax,
+      inFlightMax: limits.fragmentsInFlightMax,
       requestNext: (respond) => {
         sql.ask({ kind: 'encodeFragment', database, speculation }, (report) => {
           if (term !== epochs.term) return

@@ -30,8 +30,7 @@ export class PrincipalQuota {
     const used = this.#used.of(principal) + correction
     if (used < this.#max) return undefined
     const message = `the clients of this principal have ${used} ${this.#description}`
-    const hint =
-      'Use fewer at a time, give each service a principal of its own, or raise the limit.'
+    const hint = 'Use fewer at a time, or give each service a principal of its own.'
     return limitExceeded('TOO_MANY_REQUESTS', this.#limit, message, { hint })
   }
 

@@ -38,13 +38,13 @@ class Upload {
  * together could all fail and start again forever. It is not the oldest, because a client could keep that place with a single byte.
  */
 export class UploadQuota {
-  readonly #limit: string
+  readonly #limit: keyof NodeLimits
   readonly #bytesMax: number
   readonly #uploads = new Set<Upload>()
   #bytes = 0
 
   /** `limit` is the name of `bytesMax`. */
-  constructor(limit: string, bytesMax: number) {
+  constructor(limit: keyof NodeLimits, bytesMax: number) {
     this.#limit = limit
     this.#bytesMax = bytesMax
   }
@@ -93,7 +93,7 @@ export class Uploads {
 
   constructor(shared: readonly UploadQuota[], limits: NodeLimits) {
     this.#quotas = [
-      new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesMax / 2),
+      new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesPerStreamMax),
       ...shared,
     ]
     this.#limits = limits

@@ -1,12 +1,12 @@
 import type { Command } from '@commander-js/extra-typings'
 import {
-  DEFAULT_NODE_LIMITS,
   LOG_LEVELS,
   type Logger,
   type LogLevel,
   openNode,
-  type NodeLimits,
   resolveStopOptions,
+  type LimitOptions,
+  parseLimit,
 } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
 import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
@@ -30,9 +30,8 @@ export const define: DefineCommand = (command, io) => {
       name,
     } = options
     if (dataDir === undefined) throw usage('--data DIR is missing')
-    const { joinToken: file, drainMs } = options
+    const { joinToken: file, drainMs, fixedRole } = options
     const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
-    const fixedRole = options.fixedRole ?? (options.role === 'learner' && 'standby')
     const node = await openNode({
       dataDir,
       peers,
@@ -108,7 +107,6 @@ once. The exit code is 1 if the node has failed.`)
       'a new node stays a standby or a spare (default: the policy decides)',
       oneOf(['standby', 'spare']),
     )
-    .option('--role <ROLE>', 'learner means --fixed-role standby', oneOf(['voter', 'learner']))
     .option(
       '--drain-ms <N>',
       'how long a stop waits for open transactions and reads',
@@ -171,8 +169,8 @@ once. The exit code is 1 if the node has failed.`)
       integer(0),
     )
     .option(
-      '--limit <NAME=N>',
-      'any limit that docs/limits.md marks with *, or clusterVersionMax (docs/upgrades.md); repeatable',
+      '--limit <NAME=VALUE>',
+      'a limit of docs/limits.md, as in transactionIdleMs=60000 or experimental.sessionsMax=1000; repeatable',
       repeatable,
     )
 }
@@ -192,23 +190,15 @@ function createLogger({ logLevel, json }: StartFlags, io: CommandIo): Logger {
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
 }
 
-function toLimits(options: StartFlags): Partial<NodeLimits> {
+function toLimits(options: StartFlags): LimitOptions {
   const { memoryMib, checkpointMib, slowMs, evictIdleSeconds, diskReserveMib, scrubKib } = options
-  return {
+  const limits: LimitOptions = {
     ...(memoryMib !== undefined && { memoryBytesMax: memoryMib * MIB }),
     ...(checkpointMib !== undefined && { checkpointLogBytes: checkpointMib * MIB }),
     ...(slowMs !== undefined && { slowStatementMs: slowMs || Infinity }),
     ...(evictIdleSeconds !== undefined && { evictIdleMs: evictIdleSeconds * 1_000 || Infinity }),
     ...(diskReserveMib !== undefined && { diskReserveBytes: diskReserveMib * MIB }),
-    ...(scrubKib !== undefined && { scrubBytesPerSecond: scrubKib * 1_024 }),
-    ...Object.fromEntries((options.limit ?? []).map(parseLimit)),
+    ...(scrubKib !== undefined && { experimental: { scrubBytesPerSecond: scrubKib * 1_024 } }),
   }
-}
-
-function parseLimit(setting: string): [name: string, value: number] {
-  const [, name = '', value] = /^(\w+)=(\d+)$/.exec(setting) ?? []
-  if (Object.hasOwn(DEFAULT_NODE_LIMITS, name)) return [name, Number(value)]
-  throw usage(
-    `--limit needs the name of a limit and a number, as in sessionsMax=1000, not '${setting}'`,
-  )
+  return (options.limit ?? []).reduce((all, setting) => parseLimit(setting, all), limits)
 }

@@ -1,0 +1,56 @@
+// Errors of requests that exceed a limit.
+
+import { type ErrorCode, QuorumliteError, type QuorumliteErrorOptions } from './errors.ts'
+import { PAGE_BYTES } from './limits.ts'
+import {
+  EXPERIMENTAL_LIMITS,
+  FIXED_LIMITS,
+  type LimitName,
+  STABLE_LIMITS,
+} from './options/node-limits.ts'
+
+const MIB = 1024 * 1024
+
+export function limitExceeded(
+  code: ErrorCode,
+  limit: LimitName,
+  message: string,
+  options?: QuorumliteErrorOptions,
+): QuorumliteError {
+  return new QuorumliteError(code, `${message} (${describeLimit(limit)})`, options)
+}
+
+/** Gives the name under which a limit can be set, or says that it is fixed. */
+export function describeLimit(name: string): string {
+  if (name in STABLE_LIMITS) return `limit ${name}`
+  if (name in EXPERIMENTAL_LIMITS) return `limit experimental.${name}`
+  if (name === 'databaseBytesMax') return `limit ${name}, set by setSizeLimit`
+  const value = FIXED_LIMITS[name as keyof typeof FIXED_LIMITS]
+  if (typeof value !== 'object') return `limit ${name}, fixed`
+  return `limit ${name}, fixed at ${value.factor} times the ${describeLimit(value.of)}`
+}
+
+export function sizeOf(pages: number): string {
+  return `${((pages * PAGE_BYTES) / MIB).toFixed(1)} MiB`
+}
+
+/** `pages`: the size of the database, or the size that it would have. */
+export function databaseFull(name: string, pages: number, pagesMax: number): QuorumliteError {
+  return limitExceeded(
+    'DATABASE_FULL',
+    'databaseBytesMax',
+    `database '${name}' has reached its limit: ${sizeOf(pages)} (${pages} pages) of at most ${sizeOf(pagesMax)} (${pagesMax} pages)`,
+    {
+      hint: `Delete rows (then VACUUM makes it smaller), or raise the limit: 'quorumlite databases limit SIZE ${name}', or setSizeLimit() of a client.`,
+    },
+  )
+}
+
+/** `room`: pages by which databases may still grow. */
+export function memoryLow(what: string, room: number): QuorumliteError {
+  return limitExceeded(
+    'MEMORY_LOW',
+    'memoryBytesMax',
+    `${what}; in the memory of the leader databases can grow by ${sizeOf(room)} (${room} pages)`,
+  )
+}

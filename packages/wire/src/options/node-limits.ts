@@ -1,0 +1,216 @@
+// The table of a node's limits. Their types and checks, `--limit`, their names in errors, and the
+// tables of docs/limits.md follow from it. `isolatedDeclarations` needs the `as` of each row.
+
+import {
+  ENTRY_PAGES_BYTES_MAX,
+  OUTSTANDING_REQUESTS_MAX,
+  PAGE_BYTES,
+  RECORDED_RESULT_BYTES_MAX,
+  TRANSACTION_BYTES_MAX,
+  UPLOADS_PER_STREAM_MAX,
+} from '../limits.ts'
+import { CLUSTER_VERSION } from '../version.ts'
+
+/** A multiple of a limit that is above it in the table, rounded up. */
+export interface Ratio {
+  readonly factor: number
+  readonly of: string
+  readonly atLeast: number
+}
+
+type Value = number | Ratio
+type Setting = readonly [byDefault: Value, min: number, max?: number]
+
+const KIB = 1024
+const MIB = 1024 * KIB
+const GIB = 1024 * MIB
+const HOUR = 3_600_000
+const DAY = 24 * HOUR
+/** The sizes within an encoded commit: see wasm/README.md. */
+const COMMIT_HEADER_BYTES = 32
+const PAGE_RECORD_BYTES = 8 + PAGE_BYTES
+const COMMIT_PAGES = Math.floor((TRANSACTION_BYTES_MAX - COMMIT_HEADER_BYTES) / PAGE_RECORD_BYTES)
+
+export const STABLE_LIMITS = {
+  /** Memory for all databases. A follower with less than its leader can run out of it, and fail. */
+  memoryBytesMax: [4 * GIB, 32 * MIB, 4 * GIB] as Setting,
+  /** With less free disk space, a leader accepts no writes. 0: the disk is not monitored. */
+  diskReserveBytes: [256 * MIB, 0] as Setting,
+  /** Run time of a statement of a write. The writes of all databases wait for it. */
+  statementTimeLimitMs: [1_000, 1, DAY] as Setting,
+  /** The same for VACUUM, REINDEX, ANALYZE, CREATE INDEX and migrations. */
+  maintenanceTimeLimitMs: [times(1, 'statementTimeLimitMs', 60_000), 1, DAY] as Setting,
+  /** Time between the statements of a write transaction. */
+  transactionIdleMs: [5_000, 1, DAY] as Setting,
+  /** The same while another client waits for its database. */
+  contendedTransactionIdleMs: [1_500, 1, DAY] as Setting,
+  /** Duration of a write transaction. Other writes to its database wait for it. */
+  transactionTotalMs: [times(6, 'transactionIdleMs', 30_000), 1, DAY] as Setting,
+  /** Run time of a query until its next chunk of rows. Other queries of its thread wait for it. */
+  readerTimeLimitMs: [60_000, 1, DAY] as Setting,
+  /** Duration of a query or a read-only transaction, which keeps old pages in memory. */
+  snapshotAgeMaxMs: [times(1, 'readerTimeLimitMs', 60_000), 1, DAY] as Setting,
+  /** An idle database leaves the memory after this time, and as long again for each MiB. */
+  evictIdleMs: [60_000, 1, Infinity] as Setting,
+  /** Log after which a checkpoint starts. Less means faster restarts and more disk writes. */
+  checkpointLogBytes: [16 * MIB, KIB] as Setting,
+  /** Compressed snapshots that a node sends. Below the range, receivers would time out. */
+  snapshotBytesPerSecond: [128 * MIB, 32 * KIB] as Setting,
+  /** A statement that spends so long in SQLite is logged with its plan. */
+  slowStatementMs: [100, 1, Infinity] as Setting,
+  /** The cluster version does not rise above this, so that an upgrade can be rolled back. */
+  clusterVersionMax: [CLUSTER_VERSION, 1, CLUSTER_VERSION] as Setting,
+}
+
+export const EXPERIMENTAL_LIMITS = {
+  /** Run time of all statements of a batch. It is checked between them. */
+  batchTimeLimitMs: [times(5, 'statementTimeLimitMs', 5_000), 1, DAY] as Setting,
+  /** Duration of an export. */
+  exportAgeMaxMs: [HOUR, 1, DAY] as Setting,
+  /** Old pages that reads keep. Above it, the oldest reads fail. */
+  snapshotBytesMax: [512 * MIB, MIB, 4 * GIB] as Setting,
+  /** Memory of all reader threads together, for sorting and caches. */
+  readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
+  // The page store has room for 32 readers.
+  /** Threads beyond `readerThreads` for other clients. A node may start three times as many. */
+  readerThreadsReserve: [1, 0, 4] as Setting,
+  /** Read-only transactions, row streams and exports on a node. */
+  openReadsMax: [128, 1] as Setting,
+  /** Responses that clients have not read. */
+  unreadBytesMax: [times(1 / 32, 'memoryBytesMax', 32 * MIB), MIB] as Setting,
+  /** A stream is closed if its client leaves responses unread for this time. */
+  unreadTimeoutMs: [30_000, 1, DAY] as Setting,
+  /** Unanswered requests above 16 KiB. */
+  requestBytesMax: [times(1 / 32, 'memoryBytesMax', 32 * MIB), MIB] as Setting,
+  /** Writes that wait at the leader. All those of one session have to fit. */
+  pendingWritesMax: [16_384, OUTSTANDING_REQUESTS_MAX] as Setting,
+  /** Their size. It has to exceed `importBytesMax`, or an import would keep other writes out. */
+  pendingBytesMax: [2 * TRANSACTION_BYTES_MAX, 1] as Setting,
+  /** One upload, such as a database file. It becomes one transaction. */
+  importBytesMax: [TRANSACTION_BYTES_MAX, 1, TRANSACTION_BYTES_MAX] as Setting,
+  /** Run time of the check of an imported file. */
+  importCheckMs: [20_000, 1, DAY] as Setting,
+  /** Uploads to a node besides the largest, until their writes are answered. */
+  uploadBytesMax: [times(1 / 16, 'memoryBytesMax'), 1] as Setting,
+  /** Open sessions of the cluster. A client usually needs two. */
+  sessionsMax: [65_536, 1] as Setting,
+  /** Open sessions of one peer id. */
+  sessionsPerClientMax: [128, 1] as Setting,
+  /** Results that the cluster stores for retries. Above it, a session may have only a few. */
+  storedResultsMax: [262_144, 1] as Setting,
+  /** Their size, with writes in flight. Further results are not kept. */
+  storedResultBytesMax: [32 * MIB, MIB] as Setting,
+  /** Streams of one principal to a node. */
+  connectionsPerPrincipalMax: [1_024, 1] as Setting,
+  /** Its unanswered requests. */
+  requestsPerPrincipalMax: [8_192, 1] as Setting,
+  /** Its transactions that hold or wait for a database. */
+  transactionsPerPrincipalMax: [1_024, 1] as Setting,
+  /** Pages in one log entry. Larger commits are split into fragments. */
+  fragmentBytesMax: [ENTRY_PAGES_BYTES_MAX, 2 * PAGE_BYTES, ENTRY_PAGES_BYTES_MAX] as Setting,
+  /** Fragments in the log that are not applied yet. Other writes wait behind them. */
+  fragmentsInFlightMax: [4, 1, 32] as Setting,
+  /** A checkpoint also starts when the oldest entry since the last one has this age. */
+  checkpointIntervalMs: [300_000, 1] as Setting,
+  /** Entries kept before a checkpoint. A follower that lags further needs a snapshot. */
+  trailingEntries: [8_192, 0] as Setting,
+  /** Their size. If they are large, fewer are kept. */
+  trailingBytes: [64 * MIB, 0] as Setting,
+  /** Pages that are checked against their hashes, in memory and again on disk. 0: none. */
+  scrubBytesPerSecond: [MIB, 0] as Setting,
+  /** Interval at which the free disk space is checked. */
+  diskCheckMs: [1_000, 1, DAY] as Setting,
+  /** A node that has joined and never caught up is removed after this time of silence. */
+  joinExpiryMs: [HOUR, 1] as Setting,
+}
+
+/** No option sets these. Tests lower them, to reach them sooner. */
+export const FIXED_LIMITS = {
+  openReadsPerStreamMax: times(1 / 2, 'openReadsMax') as Value,
+  openReadsPerPrincipalMax: times(1.5, 'openReadsMax') as Value,
+  requestBytesPerPrincipalMax: times(1.5, 'requestBytesMax') as Value,
+  unreadBytesPerPrincipalMax: times(1.5, 'unreadBytesMax') as Value,
+  uploadBytesPerStreamMax: times(1 / 2, 'uploadBytesMax') as Value,
+  uploadBytesPerPrincipalMax: times(1 / 2, 'uploadBytesMax') as Value,
+  sessionsPerPrincipalMax: times(1 / 8, 'sessionsMax', 2) as Value,
+  storedResultBytesPerClientMax: times(1 / 8, 'storedResultBytesMax') as Value,
+  /** These two are no ratios: a stream needs room for large messages also on a small node. */
+  requestBytesPerStreamMax: (64 * MIB) as Value,
+  unreadBytesPerStreamMax: (32 * MIB) as Value,
+  relayedStreamsPerPrincipalMax: 128,
+  outstandingRequestsMax: OUTSTANDING_REQUESTS_MAX as Value,
+  uploadsPerStreamMax: UPLOADS_PER_STREAM_MAX as Value,
+  /** Sessions that one request may keep alive. */
+  keptSessionsMax: 1_024,
+  /** Timeout of reads and administrative requests that have none of their own. */
+  requestTimeoutMs: 10_000,
+  /** Log that a leader appends ahead of the commit index. Fragments take at most half of it. */
+  uncommittedBytesMax: (64 * MIB) as Value,
+  /** Applied pages that the SQL worker has not published yet. Above it, applying pauses. */
+  appliedAheadBytesMax: (64 * MIB) as Value,
+  /** Entries kept for a peer that receives a snapshot, and then continues from the log. */
+  keptEntriesMax: times(16, 'trailingEntries', 131_072) as Value,
+  /** Pages that a checkpoint reads and writes at a time. */
+  checkpointPagesPerBatch: 64,
+  /** How long a leadership transfer waits for open transactions, and then for writes in flight. */
+  transferDrainMs: 1_000,
+  /** Pages that one transaction may write. */
+  transactionPagesMax: COMMIT_PAGES as Value,
+  /** The result of a write, and that of a statement in an interactive transaction. */
+  recordedResultBytesMax: RECORDED_RESULT_BYTES_MAX as Value,
+  stepResultBytesMax: (8 * MIB) as Value,
+  /** After a write had to be stopped, further writes of its session are refused for so long. */
+  sessionPauseMs: 250,
+  /** Reading the schema of an imported file, or compiling one object. Connections repeat that. */
+  importCompileMs: 500,
+  /** A query that takes longer in the SQL worker starts again in a reader thread. */
+  shortReadMs: 2,
+  /** A time slice: how long queues run before new messages are read, and the rows of a query. */
+  sliceMs: 10,
+  sliceRowsMax: 1_024,
+  /** Commits that wait for their quorum. Writers pause above it: a write would wait behind them. */
+  speculativeBytesMax: (8 * MIB) as Value,
+  /** How often the age and the size of the snapshots of reads are checked. */
+  snapshotSweepMs: 250,
+  /** Concurrent reads of one database, and the idle connections that are kept for the next ones. */
+  readersMax: 256,
+  idleReadersMax: 8,
+  /** Databases with open connections. The least recently used ones are disconnected above it. */
+  connectedDatabasesMax: 64,
+  /** Commands that wait for one evicted database. More reads are refused. */
+  heldCommandsMax: 4_096,
+  /** Commits that wait for evicted databases. Above it `markApplied` waits, and so does the log. */
+  heldBytesMax: (64 * MIB) as Value,
+}
+
+/** The names that errors have for constants. */
+export const CONSTANT_LIMITS = [
+  'accessRecordsMax',
+  'keptResultBytesMax',
+  'metricsPerStreamMax',
+  'relayedStreamsMax',
+  'requestsPerStreamMax',
+  'resultBytesMax',
+  'stepsPerTransactionMax',
+  'transactionBytesMax',
+  'transactionsPerStreamMax',
+] as const
+
+type Numbers<Table> = { readonly [Name in keyof Table]: number }
+
+/** The limits that can be set. docs/limits.md has their defaults and ranges. */
+export interface LimitOptions extends Partial<Numbers<typeof STABLE_LIMITS>> {
+  /** Any release may change or remove these. */
+  readonly experimental?: Partial<Numbers<typeof EXPERIMENTAL_LIMITS>>
+}
+
+/** The value of each limit of a node. */
+export type NodeLimits = Numbers<
+  typeof STABLE_LIMITS & typeof EXPERIMENTAL_LIMITS & typeof FIXED_LIMITS
+>
+
+export type LimitName = keyof NodeLimits | (typeof CONSTANT_LIMITS)[number] | 'databaseBytesMax'
+
+function times(factor: number, of: string, atLeast = 0): Ratio {
+  return { factor, of, atLeast }
+}

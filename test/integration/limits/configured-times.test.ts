@@ -1,0 +1,78 @@
+// The times of statements, transactions and reads take effect, above and below their defaults.
+
+import type { NodeLimits } from '@quorumlite/node'
+import { expect, onTestFinished, test } from 'vitest'
+import { InlineCluster } from '../../support/inline-cluster.ts'
+import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
+import { wait } from './scene-steps.ts'
+
+const ENDLESS =
+  'with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n'
+
+async function start(limits: Partial<NodeLimits>) {
+  const cluster = await InlineCluster.start({ seed: 1, nodes: 1, node: { limits } })
+  onTestFinished(() => cluster.close())
+  const client = await cluster.connect()
+  await cluster.run(client.execute('create table t(v)'))
+  return { cluster, client }
+}
+
+test.each([
+  { name: 'transactionIdleMs', ms: 60_000, readOnly: false },
+  { name: 'transactionIdleMs', ms: 2_000, readOnly: false },
+  { name: 'transactionTotalMs', ms: 2_000, readOnly: false },
+  { name: 'snapshotAgeMaxMs', ms: 90_000, readOnly: true },
+  { name: 'snapshotAgeMaxMs', ms: 2_000, readOnly: true },
+])('with $name at $ms, a transaction lasts as long', async ({ name, ms, readOnly }) => {
+  const { cluster, client } = await start({ [name]: ms })
+  const pauseFor = async (pauseMs: number): Promise<void> => {
+    const transaction = await cluster.run(client.begin({ readOnly }))
+    await wait({ cluster }, pauseMs)
+    await cluster.run(transaction.query(readOnly ? 'select 1' : 'insert into t values (1)'))
+    await cluster.run(transaction.commit())
+  }
+  await pauseFor(ms - 500)
+  await expect(pauseFor(ms + 500)).rejects.toThrow(`${ms} ms (limit ${name})`)
+})
+
+test('another client waits for contendedTransactionIdleMs', async () => {
+  const { cluster, client } = await start({ contendedTransactionIdleMs: 4_000 })
+  const other = await cluster.connect()
+  const transaction = await cluster.run(client.begin())
+  await cluster.run(other.execute('insert into t values (1)'))
+  await expect(cluster.run(transaction.query('select 1'))).rejects.toThrow(
+    '4000 ms (limit contendedTransactionIdleMs)',
+  )
+})
+
+test('an export that is too old names its own limit', async () => {
+  const { cluster, client } = await start({ exportAgeMaxMs: 2_000 })
+  await cluster.run(client.execute('insert into t values (zeroblob(1000000))'))
+  const stream = client.export({ window: 1 })
+  await cluster.run(stream.head())
+  await wait({ cluster }, 3_000)
+  const readAll = async (): Promise<void> => {
+    for await (const chunk of stream) void chunk
+  }
+  await expect(cluster.run(readAll())).rejects.toThrow('(limit experimental.exportAgeMaxMs)')
+})
+
+test('--limit reaches the SQL worker and the reader threads', async () => {
+  const limits = {
+    statementTimeLimitMs: 50,
+    maintenanceTimeLimitMs: 60,
+    readerTimeLimitMs: 70,
+    transactionIdleMs: 80,
+  }
+  const args = Object.entries(limits).flatMap(([name, ms]) => ['--limit', `${name}=${ms}`])
+  await using cluster = await ProcessCluster.start(1, () => ({ args }))
+  await using db = await cluster.connect({ timeoutMs: 120_000 })
+  const transaction = await db.begin()
+  // It runs when the transaction has been rolled back.
+  await expect(db.execute(ENDLESS)).rejects.toThrow(/ 50 ms.*limit statementTimeLimitMs/)
+  await expect(transaction.query('select 1')).rejects.toThrow('80 ms (limit transactionIdleMs)')
+  await expect(db.execute(ENDLESS, [], { migration: true })).rejects.toThrow(
+    / 60 ms.*limit maintenanceTimeLimitMs/,
+  )
+  await expect(db.query(ENDLESS)).rejects.toThrow(/ 70 ms.*limit readerTimeLimitMs/)
+})

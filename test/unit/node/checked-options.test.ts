@@ -1,0 +1,105 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { inspect } from 'node:util'
+import { connect, generateSecret, open, OptionError } from 'quorumlite'
+import { createTestCluster, createTestDatabase } from 'quorumlite/testing'
+import { afterAll, expect, test } from 'vitest'
+
+const root = mkdtempSync(join(tmpdir(), 'quorumlite-options-'))
+const dataDir = join(root, 'data')
+const secret = generateSecret()
+
+afterAll(() => rmSync(root, { recursive: true }))
+
+const CALLS = {
+  open: (options: object) => open({ dataDir, bootstrap: true, ...options }),
+  connect: (options: object) => connect({ addresses: ['127.0.0.1:1'], secret, ...options }),
+  createTestCluster,
+  createTestDatabase,
+}
+
+async function refusal(call: keyof typeof CALLS, options: object): Promise<unknown> {
+  const error: unknown = await CALLS[call](options).catch((cause: unknown) => cause)
+  expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
+  expect(existsSync(dataDir)).toBe(false)
+  return error
+}
+
+test.each<[keyof typeof CALLS, object, string]>([
+  ['open', { role: 'learner' }, 'fixedRole'],
+  ['open', { timeoutMs: 1 }, 'client.timeoutMs'],
+  ['open', { timing: { heartBeat: 1 } }, 'timing.heartbeatMs'],
+  ['open', { client: { integer: 'bigint' } }, 'client.integers'],
+  ['open', { local: { timeoutMs: 1 } }, 'local.timeLimitMs'],
+  ['open', { limits: { sessionMax: 1 } }, 'limits.experimental.sessionsMax'],
+  ['connect', { timeout: 1 }, 'timeoutMs'],
+  ['createTestCluster', { node: 1 }, 'nodes'],
+  ['createTestDatabase', { migration: '.' }, 'migrations'],
+])('%s refuses %j, and suggests %s', async (call, options, nearest) => {
+  expect(await refusal(call, options)).toMatchObject({ nearest })
+})
+
+test.each<[keyof typeof CALLS, string, unknown]>([
+  ['open', 'dataDir', ''],
+  ['open', 'bootstrap', 'false'],
+  ['open', 'threads', 'worker'],
+  ['open', 'readerThreads', 17],
+  ['open', 'health', '/ip4/999.0.0.1/tcp/1'],
+  ['open', 'onEvent', true],
+  ['open', 'logger', null],
+  ['open', 'logger', true],
+  ['open', 'limits', null],
+  ['open', 'limits.slowStatementMs', 0],
+  ['open', 'limits.sessionsMax', -1],
+  ['open', 'limits.experimental.sessionsMax', -1],
+  ['open', 'limits.experimental.openReadsMax', 'many'],
+  ['open', 'timing.tickMs', NaN],
+  ['open', 'timing.heartbeatMs', 10],
+  ['open', 'timing.electionTimeoutMs', 200],
+  ['open', 'client.timeoutMs', '5'],
+  ['open', 'local.timeLimitMs', 0],
+  ['connect', 'addresses', 'db-1:4100'],
+  ['connect', 'addresses', undefined],
+  ['connect', 'tracing', 0],
+  ['createTestCluster', 'nodes', 8],
+  ['createTestCluster', 'timing.electionTimeoutMs', 100],
+  ['createTestDatabase', 'limits.transactionIdleMs', -1],
+])('%s refuses %s: %o', async (call, option, value) => {
+  const options = option.split('.').reduceRight((inner, name) => ({ [name]: inner }), value)
+  expect(await refusal(call, options as object)).toMatchObject({ option, value })
+})
+
+test('a logger needs all methods', async () => {
+  expect(await refusal('open', { logger: { info() {} } })).toMatchObject({ option: 'logger' })
+})
+
+test('the error has name, value, range and the nearest name', async () => {
+  const error = await refusal('open', { limits: { memoryBytesMaxx: 1 } })
+  const expected = 'an integer from 33554432 to 4294967296'
+  expect(error).toBeInstanceOf(OptionError)
+  expect(error).toMatchObject({
+    message: `option limits.memoryBytesMaxx (1) is unknown; the nearest known one is limits.memoryBytesMax (${expected})`,
+    option: 'limits.memoryBytesMaxx',
+    value: 1,
+    expected,
+    nearest: 'limits.memoryBytesMax',
+  })
+})
+
+test.each<[keyof typeof CALLS, object]>([
+  ['open', { secrett: secret }],
+  ['open', { secret: secret.slice(4) }],
+  ['open', { secret: { text: secret } }],
+  ['open', { joinToken: [secret] }],
+  ['open', { bootstrap: secret }],
+  ['open', { client: { token: secret } }],
+  ['connect', { addresses: [secret] }],
+  ['connect', { signal: { secret } }],
+])('%s does not repeat a misplaced secret (%#)', async (call, options) => {
+  expect(inspect(await refusal(call, options), { depth: null })).not.toContain(secret.slice(4))
+})
+
+test.each([open, connect])('%o needs options', async (call) => {
+  await expect(call(undefined as never)).rejects.toBeInstanceOf(OptionError)
+})

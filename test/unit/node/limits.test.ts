@@ -1,0 +1,102 @@
+import {
+  DEFAULT_NODE_LIMITS,
+  type LimitOptions,
+  type NodeLimits,
+  parseLimit,
+  resolveNodeOptions,
+} from '@quorumlite/node'
+import {
+  CONSTANT_LIMITS,
+  describeLimit,
+  EXPERIMENTAL_LIMITS,
+  FIXED_LIMITS,
+  FRAME_BYTES_MAX,
+  MESSAGE_OVERHEAD_BYTES_MAX,
+  STABLE_LIMITS,
+} from '@quorumlite/wire'
+import { expect, test } from 'vitest'
+import { filesBelow, read } from '../../architecture/sources.ts'
+
+const resolve = (limits: LimitOptions): NodeLimits =>
+  resolveNodeOptions({ dataDir: 'data', limits }, 'host').limits
+
+test.each(Object.entries({ ...STABLE_LIMITS, ...EXPERIMENTAL_LIMITS }))(
+  '%s can be set within its range, under the name that errors give',
+  (name, [, min, max = Number.MAX_SAFE_INTEGER]) => {
+    const given = describeLimit(name).replace('limit ', '')
+    const set = (value: number): NodeLimits => resolve(parseLimit(`${given}=${value}`))
+    const lowest = name === 'pendingBytesMax' ? DEFAULT_NODE_LIMITS.importBytesMax + 1 : min
+    for (const value of [lowest, max]) expect(set(value)).toHaveProperty(name, value)
+    expect(set(DEFAULT_NODE_LIMITS[name as keyof NodeLimits])).toEqual(DEFAULT_NODE_LIMITS)
+    for (const value of [lowest - 1, lowest + 0.5, max === Infinity ? NaN : max + 1]) {
+      expect(() => set(value)).toThrow(`${given} must be`)
+    }
+  },
+)
+
+test.each([...Object.keys(FIXED_LIMITS), ...CONSTANT_LIMITS])('%s is said to be fixed', (name) => {
+  expect(describeLimit(name)).toContain(`limit ${name}, fixed`)
+  for (const given of [name, `experimental.${name}`]) {
+    expect(() => parseLimit(`${given}=1`)).toThrow(describeLimit(name))
+  }
+})
+
+test('a text names a limit without describeLimit only if that is a stable one', () => {
+  const others = [...Object.keys({ ...EXPERIMENTAL_LIMITS, ...FIXED_LIMITS }), ...CONSTANT_LIMITS]
+  const inSentence = `(?:limits?|[Rr]aise|[Ll]ower|the|of|than) \`?(?:limits\\.)?`
+  const forSqlite = `setTimeLimit\\(.*'`
+  const named = new RegExp(`(?:${inSentence}|${forSqlite})(?:${others.join('|')})\\b|\\(limit \\$`)
+  const files = filesBelow('packages', '.ts')
+    .filter((path) => /^packages\/[^/]+\/src\//.test(path))
+    .filter((path) => named.test(read(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, '')))
+  // It repeats the name that `setTimeLimit` has got.
+  expect(files).toEqual(['packages/sqlite/src/module/interrupts.ts'])
+})
+
+test('every default is a positive integer', () => {
+  const isValid = (value: number): boolean => Number.isSafeInteger(value) && value > 0
+  expect(Object.entries(DEFAULT_NODE_LIMITS).filter(([, value]) => !isValid(value))).toEqual([])
+})
+
+test('ratios follow the limit that is set, and undefined is the default', () => {
+  const experimental = { openReadsMax: 10, sessionsMax: undefined as never }
+  expect(resolve({ memoryBytesMax: 256 << 20, experimental })).toMatchObject({
+    uploadBytesMax: 16 << 20,
+    uploadBytesPerPrincipalMax: 8 << 20,
+    requestBytesMax: 32 << 20,
+    openReadsPerStreamMax: 5,
+    sessionsMax: 65_536,
+  })
+  expect(describeLimit('openReadsPerStreamMax')).toBe(
+    'limit openReadsPerStreamMax, fixed at 0.5 times the limit experimental.openReadsMax',
+  )
+})
+
+test('fragments leave space for other entries, and a result fits into a frame', () => {
+  const { fragmentBytesMax, fragmentsInFlightMax } = EXPERIMENTAL_LIMITS
+  const { uncommittedBytesMax, stepResultBytesMax } = DEFAULT_NODE_LIMITS
+  expect(fragmentBytesMax[2]! * fragmentsInFlightMax[2]!).toBeLessThanOrEqual(
+    uncommittedBytesMax / 2,
+  )
+  expect(stepResultBytesMax + MESSAGE_OVERHEAD_BYTES_MAX).toBeLessThanOrEqual(FRAME_BYTES_MAX)
+})
+
+test('--limit adds to the earlier ones', () => {
+  const earlier = { evictIdleMs: 1, experimental: { openReadsMax: 2 } }
+  expect(parseLimit('experimental.sessionsMax=3', earlier)).toEqual({
+    evictIdleMs: 1,
+    experimental: { openReadsMax: 2, sessionsMax: 3 },
+  })
+})
+
+test.each([
+  ['transactionIdleMs', 'must be NAME=VALUE'],
+  ['diskReserveBytes=', "must be an integer from 0, not ''"],
+  ['diskReserveBytes=Infinity', 'must be an integer from 0, not Infinity'],
+  ['experimental=1', 'must be an object'],
+  ['__proto__=1', 'is unknown'],
+  ['sessionMax=1', 'the nearest known one is experimental.sessionsMax'],
+  ['databaseBytesMax=1', 'set by setSizeLimit'],
+])('--limit %s is refused', (setting, message) => {
+  expect(() => parseLimit(setting)).toThrow(message)
+})
