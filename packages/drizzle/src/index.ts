@@ -1,3 +1,5 @@
+/** @module @quorumlite/drizzle */
+
 export { drizzle, type QuorumliteDrizzleConfig, QuorumliteDatabase } from './database.ts'
 export { migrate } from './migrate.ts'
 export type { QuorumliteRunResult, QuorumliteTransactionConfig } from './session.ts'

@@ -1,1 +1,3 @@
+/** @module @quorumlite/kysely */
+
 export { QuorumliteDialect, type QuorumliteDialectConfig } from './dialect.ts'

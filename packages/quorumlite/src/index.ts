@@ -1,3 +1,5 @@
+/** @module quorumlite */
+
 export {
   type BeginOptions,
   type ChunkedReadOptions,

@@ -1,4 +1,8 @@
-// quorumlite/testing: databases and clusters for the tests of a service. They run in memory, in the calling thread.
+/**
+ * Databases and clusters for the tests of a service. They run in memory, in the calling thread.
+ *
+ * @module quorumlite/testing
+ */
 
 // First, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
