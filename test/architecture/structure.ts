@@ -47,7 +47,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
 
 const SOURCES = filesBelow('packages', '.ts').filter((path) => /^packages\/[^/]+\/src\//.test(path))
 
-export function sourcesOf(name: string): string[] {
+function sourcesOf(name: string): string[] {
   return SOURCES.filter((path) => path.startsWith(`packages/${name}/src/`))
 }
 

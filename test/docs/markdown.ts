@@ -34,7 +34,7 @@ export function fencesOf(page: string): Fence[] {
 }
 
 /** The page without code. */
-export function proseOf(page: string): string {
+function proseOf(page: string): string {
   return read(page)
     .replaceAll(/^```.*?^```$/gms, '')
     .replaceAll(/`[^`\n]*`/g, (code) => code.replaceAll(/[[\]()]/g, ' '))

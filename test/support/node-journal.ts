@@ -10,7 +10,7 @@ const ENTRY_HEADER_BYTES = 16
 const PAGE_BYTES = 4096
 
 /** The path of the only segment that a young node has written to. */
-export async function segmentOf(dataDir: string): Promise<string> {
+async function segmentOf(dataDir: string): Promise<string> {
   const journal = join(dataDir, 'storage', 'journal')
   const names = (await readdir(journal)).sort()
   return join(journal, names[0]!)

@@ -41,7 +41,7 @@ function parseAddress(address: unknown): string | undefined {
   return fromHostPort({ host, port: Number(port) })
 }
 
-export function fromHostPort({ host, port }: HostPort): string {
+function fromHostPort({ host, port }: HostPort): string {
   const version = isIP(host)
   return `/${version === 0 ? 'dns' : `ip${version}`}/${host}/tcp/${port}`
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert'
 import { malformed } from './errors.ts'
 
-export const CHECKSUM_BYTES = 8
+const CHECKSUM_BYTES = 8
 const CHECKSUM_HEX = /^[0-9a-f]{16}$/
 
 /** A checksum of 8 little-endian bytes as 16 hex digits, most significant first. */

@@ -55,7 +55,11 @@ function readState() {
     if (depth === 0 || Object(value) !== value) return
     for (const key of Reflect.ownKeys(value)) {
       const property = Object.getOwnPropertyDescriptor(value, key)
-      visit(`${path}.${String(key)}`, property.value ?? property.get, depth - 1)
+      visit(
+        `${path}.${String(key)}`,
+        Reflect.get(property, 'value' in property ? 'value' : 'get'),
+        depth - 1,
+      )
     }
   }
   for (const key of Reflect.ownKeys(globalThis)) {

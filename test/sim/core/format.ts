@@ -81,7 +81,7 @@ export function formatEntry(entry: Entry): string {
   return entry.data.length === 0 ? place : `${place}:${new TextDecoder().decode(entry.data)}`
 }
 
-export function formatConfChange(change: ConfChange | undefined): string {
+function formatConfChange(change: ConfChange | undefined): string {
   if (change === undefined) {
     return 'undecodable'
   }

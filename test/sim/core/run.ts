@@ -13,7 +13,7 @@ import { drawPlan } from './plan.ts'
 import { ACCEPTED_COUNTERS, SimulatedCluster } from './simulated-cluster.ts'
 
 /** Number of events before the faults end. */
-export const STEPS = 5_000
+const STEPS = 5_000
 
 export interface CoreRun {
   readonly cluster: SimulatedCluster
@@ -21,7 +21,7 @@ export interface CoreRun {
 }
 
 /** Throws the first violation. */
-export function runCore(seed: number, trace: Trace = new Trace(), steps = STEPS): Coverage {
+function runCore(seed: number, trace: Trace = new Trace(), steps = STEPS): Coverage {
   const coverage = new Coverage()
   const random = new SeededRandom(seed)
   const plan = drawPlan(random)
@@ -55,7 +55,7 @@ function repeat(cluster: SimulatedCluster, meanMs: number, act: () => void): voi
   })
 }
 
-export const CORE_COUNTERS: readonly string[] = [
+const CORE_COUNTERS: readonly string[] = [
   ...ACCEPTED_COUNTERS,
   ...PARTITIONS.map((kind) => `partition ${kind}`),
   'append from further back',

@@ -53,7 +53,7 @@ export function shareCommit(raft: Raft): void {
 }
 
 /** Sends one append; without entries only if `evenIfEmpty`. Returns false if nothing was sent. */
-export function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boolean {
+function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.isPaused() || isSpare(raft, progress)) {
     return false
   }

@@ -47,7 +47,7 @@ export interface SqlRequest {
 
 export let clock: VirtualClock
 export let state: StateMachine
-export let published: PublishedIndex
+let published: PublishedIndex
 export let proposals: Proposals
 export let writes: WriteService
 /** The entries that the Raft node accepted. */

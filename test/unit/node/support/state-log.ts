@@ -14,7 +14,7 @@ import {
   type ApplyResult,
 } from '../../../../packages/node/src/replica/state-machine/state-machine.ts'
 
-export const CONF: ConfState = {
+const CONF: ConfState = {
   voters: [1],
   learners: [],
   votersOutgoing: [],

@@ -14,7 +14,7 @@ import type {
 import { createDelayedPorts } from './inline-ports.ts'
 import { TestWorker, type TestWorkerOptions } from './sql-worker.ts'
 
-export const THREADS_MAX = 2
+const THREADS_MAX = 2
 
 /** Readers that run in the thread of the test, behind delayed ports. A test can end them like threads. */
 export class Readers {

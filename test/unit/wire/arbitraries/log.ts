@@ -24,7 +24,7 @@ const snapshot: Arbitrary<Snapshot> = fc.record({
   metadata: fc.record({ index: natural, term: natural, confState }),
 })
 
-export const raftMessage: Arbitrary<Message> = fc
+const raftMessage: Arbitrary<Message> = fc
   .record({
     type: fc.integer({ min: 1, max: 13 }) as Arbitrary<MessageType>,
     from: natural,
