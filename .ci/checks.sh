@@ -1,0 +1,73 @@
+# What .ci/run and .ci/nightly share. Every check runs once. The last line of the output has the
+# number of checks that passed and failed: each test is one, and so is each command.
+#
+# The caller sets QUORUMLITE_SEED, and LIMIT_SECONDS for the whole run.
+
+export CI=true TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1 QUORUMLITE_SEED
+
+# A line for each check: "passed: NAME", "failed: NAME" or "not run: NAME". Vitest adds its tests.
+QUORUMLITE_RESULTS=$(mktemp)
+export QUORUMLITE_RESULTS
+trap 'rm -f "$QUORUMLITE_RESULTS"' EXIT
+
+echo "QUORUMLITE_SEED=$QUORUMLITE_SEED repeats this run."
+
+record() { echo "$*" >>"$QUORUMLITE_RESULTS"; }
+
+# check NAME COMMAND...: the exit code 77 means that this machine cannot run the check.
+check() {
+  local name=$1 began=$SECONDS outcome
+  shift
+  if [ "$SECONDS" -ge "$LIMIT_SECONDS" ]; then
+    record "failed: $name (not run: the $LIMIT_SECONDS s of the run are over)"
+    return 1
+  fi
+  echo "== $name"
+  timeout --kill-after=30 $((LIMIT_SECONDS - began)) "$@" </dev/null
+  case $? in
+    0) outcome=passed ;;
+    77) outcome="not run" ;;
+    *) outcome=failed ;;
+  esac
+  record "$outcome: $name"
+  echo "== $name: $outcome ($((SECONDS - began)) s)"
+  [ "$outcome" != failed ]
+}
+
+simulate() { # simulate NAME OPTION...
+  check "$1" npm run --silent sim -- --seed "$QUORUMLITE_SEED" "${@:2}"
+}
+
+# Compilers for WebAssembly and the sanitizers, the sqlite3 shell for comparison, and strace, which
+# counts syncs.
+install_tools() {
+  local packages=(clang-19 lld-19 libclang-rt-19-dev libclang-rt-19-dev-wasm32 wasi-libc sqlite3 strace)
+  local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
+  [ "$(id -u)" -eq 0 ] || apt=(sudo "${apt[@]}")
+  dpkg -s "${packages[@]}" >/dev/null 2>&1 && return
+  check "apt-get update" "${apt[@]}" update && check "apt-get install" "${apt[@]}" install "${packages[@]}"
+}
+
+# Installs what the checks need, or ends the run.
+prepare() {
+  if ! { install_tools && check "npm ci" npm ci --no-audit --no-fund; }; then
+    record "not run: all other checks"
+    finish
+  fi
+  # An optional sample database.
+  if [ -f ../shared/data/chinook.sqlite ]; then
+    QUORUMLITE_CHINOOK=$(cd ../shared/data && pwd)
+    export QUORUMLITE_CHINOOK
+  fi
+}
+
+finish() {
+  local failed
+  failed=$(grep -ac '^failed: ' "$QUORUMLITE_RESULTS")
+  echo "== summary ($SECONDS s)"
+  grep -a '^not run: ' "$QUORUMLITE_RESULTS"
+  grep -a '^failed: ' "$QUORUMLITE_RESULTS"
+  echo "$(grep -ac '^passed: ' "$QUORUMLITE_RESULTS") passed, $failed failed"
+  [ "$failed" -eq 0 ]
+  exit
+}
