@@ -4,23 +4,59 @@ import { RunReporter } from './test/support/run-reporter.ts'
 
 process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
 
-// Tests import the packages' sources through the '@quorumlite/source' export condition, so they never see a stale
-// build. Process tests start the built files: `npm test` builds first.
+/** `npm test` runs all unit tests but these, which take five seconds or more. */
+const SLOW_UNIT_TESTS = [
+  'test/unit/raft/fuzz.test.ts',
+  'test/unit/sql/{eviction-memory,little-memory}.test.ts',
+  'test/unit/sqlite/watchdog/watchdog.test.ts',
+  'test/unit/storage/{crash-concurrent,damage}.test.ts',
+  'test/unit/transport/process.test.ts',
+  'test/unit/wire/malformed.test.ts',
+]
+
+/** Of all other tests, it runs only these. */
+const QUICK_OTHER_TESTS = [
+  'test/architecture*.test.ts',
+  'test/docs/{errors,formats,limits,links}.test.ts',
+  'test/integration/{driver,killed-leader,power-loss,server,simulator,transactions}.test.ts',
+  'test/integration/tools/{drizzle,kysely}.test.ts',
+]
+
+// Tests import the packages' sources through the '@quorumlite/source' export condition, so they
+// never see a stale build. Process tests start the built files: `npm test` builds first.
 export default defineConfig({
   resolve: { conditions: ['@quorumlite/source'] },
   ssr: { resolve: { conditions: ['@quorumlite/source', 'node', 'import', 'default'] } },
   test: {
-    include: ['test/**/*.test.ts'],
-    // test/upgrades/run.mjs builds the previous release for this test.
-    exclude: defaultExclude.concat(
-      process.env['QUORUMLITE_PREVIOUS_BUILD'] ? [] : ['test/upgrades/mixed-cluster.test.ts'],
-    ),
+    projects: [
+      {
+        extends: true,
+        test: {
+          name: 'quick',
+          include: ['test/unit/**/*.test.ts', ...QUICK_OTHER_TESTS],
+          exclude: SLOW_UNIT_TESTS,
+          // A new process for each file would take as long as the tests.
+          isolate: false,
+          restoreMocks: true,
+          unstubEnvs: true,
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'slow',
+          include: ['test/*.test.ts', 'test/!(unit)/**/*.test.ts', ...SLOW_UNIT_TESTS],
+          exclude: [...defaultExclude, ...QUICK_OTHER_TESTS],
+        },
+      },
+    ],
     setupFiles: ['test/support/setup.ts'],
     reporters: ['minimal', new RunReporter()],
     pool: 'forks',
     maxWorkers: 2,
-    // For tests that never end. A busy machine of two cores can be ten times as slow as an idle one.
+    // For tests that never end. A busy machine can be ten times as slow as an idle one.
     testTimeout: 300_000,
     hookTimeout: 300_000,
+    expect: { poll: { timeout: 60_000 } },
   },
 })

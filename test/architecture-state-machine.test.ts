@@ -10,7 +10,7 @@ const FILES = filesBelow('packages/node/src/replica/state-machine', '.ts')
 const ALLOWED: Record<string, RegExp> = {
   '@quorumlite/wire': /^/,
   '@quorumlite/raft': /^(ConfChange|ConfChangeType|ConfState|Entry|EntryType|decodeConfChange)$/,
-  '@quorumlite/runtime': /^assert$/,
+  'node:assert': /^assert$/,
 }
 
 /** Without comments. */

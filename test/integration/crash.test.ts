@@ -7,7 +7,6 @@ import { SEED } from '../support/seed.ts'
 
 // QUORUMLITE_CRASH_ROUNDS=100 runs longer. A seed repeats the choice of nodes, not the timing.
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
-const LEADER_KILLS = Number(process.env['QUORUMLITE_LEADER_KILLS'] ?? 8)
 /** For each round. Starting three nodes takes long on a busy machine. */
 const ROUND_TIMEOUT_MS = 60_000
 
@@ -26,22 +25,4 @@ test(
     await expectExactlyOnce(cluster, load, client)
   },
   (ROUNDS + 5) * ROUND_TIMEOUT_MS,
-)
-
-test(
-  `after ${LEADER_KILLS} killed leaders, the table has exactly the acknowledged inserts`,
-  async () => {
-    await using cluster = await ProcessCluster.start()
-    const client = await cluster.connect()
-    const load = await InsertLoad.start(client, 8)
-    for (let round = 0; round < LEADER_KILLS; round++) {
-      await acknowledgeMore(cluster, load, 50)
-      const leader = await cluster.leader(client)
-      await cluster.nodes[leader]!.kill()
-      await acknowledgeMore(cluster, load, 50)
-      await cluster.startNode(leader)
-    }
-    await expectExactlyOnce(cluster, load, client)
-  },
-  (LEADER_KILLS + 5) * ROUND_TIMEOUT_MS,
 )

@@ -1,4 +1,4 @@
-// Processes of this build and of the previous release in one cluster. Started by run.mjs.
+// Processes of this build and of the previous release in one cluster.
 
 import { execFile } from 'node:child_process'
 import { copyFileSync, rmSync } from 'node:fs'
@@ -16,11 +16,15 @@ import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-
 import { InsertLoad } from '../support/insert-load.ts'
 import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 import { SEED } from '../support/seed.ts'
+import { ROOT } from '../architecture/sources.ts'
+import { buildPreviousRelease } from './previous-release.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
 const ROUND_TIMEOUT_MS = 60_000
 
-const PREVIOUS = join(process.env['QUORUMLITE_PREVIOUS_BUILD']!, 'packages')
+/** Without it, no test runs. */
+const release = buildPreviousRelease()
+const PREVIOUS = join(release ?? ROOT, 'packages')
 const previous = (await import(join(PREVIOUS, 'client/src/index.ts'))) as {
   connect: typeof connect
 }
@@ -53,7 +57,7 @@ beforeEach(async () => {
 
 afterEach(() => cluster[Symbol.asyncDispose]())
 
-test(
+test.runIf(release)(
   `${ROUNDS} rounds of SIGKILL under leaders of both releases lose and duplicate nothing`,
   async () => {
     const random = createSeededRandom(SEED)
@@ -71,24 +75,27 @@ test(
   (ROUNDS + 5) * ROUND_TIMEOUT_MS,
 )
 
-test('nodes and drivers of the previous release accept a side that has a second secret', async () => {
-  const file = join(cluster.directory, 'two.secret')
-  copyFileSync(cluster.secretFile, file)
-  await addSecret(file)
-  const rotating = { args: ['--secret', file] }
-  await found(OLD, rotating, rotating)
-  await lead(0)
-  await (await cluster.connect({ secret: { file } })).execute('create table t (a)')
-  await lead(1)
-  await using old = await previous.connect({
-    addresses: cluster.addresses,
-    secret: { file: cluster.secretFile },
-    timeoutMs: ROUND_TIMEOUT_MS,
-  })
-  expect(await old.execute('insert into t values (1)')).toMatchObject({ changes: 1 })
-})
+test.runIf(release)(
+  'nodes and drivers of the previous release accept a side that has a second secret',
+  async () => {
+    const file = join(cluster.directory, 'two.secret')
+    copyFileSync(cluster.secretFile, file)
+    await addSecret(file)
+    const rotating = { args: ['--secret', file] }
+    await found(OLD, rotating, rotating)
+    await lead(0)
+    await (await cluster.connect({ secret: { file } })).execute('create table t (a)')
+    await lead(1)
+    await using old = await previous.connect({
+      addresses: cluster.addresses,
+      secret: { file: cluster.secretFile },
+      timeoutMs: ROUND_TIMEOUT_MS,
+    })
+    expect(await old.execute('insert into t values (1)')).toMatchObject({ changes: 1 })
+  },
+)
 
-test('each release joins by a snapshot of the other', async () => {
+test.runIf(release)('each release joins by a snapshot of the other', async () => {
   await found(OLD, NEW, OLD)
   const load = await InsertLoad.start(client, 2)
   for (const [sender, receiver] of [NEW, OLD].entries()) {
@@ -106,88 +113,99 @@ test('each release joins by a snapshot of the other', async () => {
   await expectExactlyOnce(cluster, load, client)
 })
 
-test('a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version', async () => {
-  const useFeature = FEATURES[CLUSTER_VERSION]
-  if (!useFeature) throw new Error(`FEATURES lacks cluster version ${CLUSTER_VERSION}`)
-  await found(BEHIND, BEHIND, BEHIND)
-  await using oldClient = await previous.connect({
-    addresses: cluster.addresses,
-    secret: { file: cluster.secretFile },
-    timeoutMs: 60_000,
-    waitForMajority: true,
-  })
-  expect(previous.connect).not.toBe(connect)
-  const load = await InsertLoad.start(oldClient, 2)
-  const replace = async (i: number, build: Build): Promise<void> => {
-    await cluster.nodes[i]!.stop()
-    await start(i, build)
-    await lead(i)
-    await acknowledgeMore(cluster, load, 50)
-  }
-  await replace(0, NEW)
-  await writeCheckpoint(0)
-  await replace(0, BEHIND)
-  await replace(0, NEW)
-  await replace(1, NEW)
-  for (const leader of [2, 1]) {
-    await lead(leader)
-    await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
-  }
-  const status = await clusterOf(client).status({ timeoutMs: 60_000 })
-  expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
-  const reason = HAS_NEW_VERSION ? 'it runs an older release' : 'its limit clusterVersionMax'
-  expect(describeStatus(status)).toContain(
-    `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: ${reason}`,
-  )
-  await replace(2, NEW)
-  await untilAll(({ clusterVersion }) => clusterVersion.current === CLUSTER_VERSION)
-  await untilAll(({ members }) => members.every(({ failureDomain }) => failureDomain === 'zone'))
-  await useFeature()
-  await replace(2, NEW)
-  await expectExactlyOnce(cluster, load, client)
-  await oldClient.transaction((tx) => tx.execute('delete from inserted'))
-  expect(await oldClient.query('select * from inserted')).toEqual([])
+test.runIf(release)(
+  'a rolling upgrade with a rollback fails no call of an old driver, and raises the cluster version',
+  async () => {
+    const useFeature = FEATURES[CLUSTER_VERSION]
+    if (!useFeature) throw new Error(`FEATURES lacks cluster version ${CLUSTER_VERSION}`)
+    await found(BEHIND, BEHIND, BEHIND)
+    await using oldClient = await previous.connect({
+      addresses: cluster.addresses,
+      secret: { file: cluster.secretFile },
+      timeoutMs: 60_000,
+      waitForMajority: true,
+    })
+    expect(previous.connect).not.toBe(connect)
+    const load = await InsertLoad.start(oldClient, 2)
+    const replace = async (i: number, build: Build): Promise<void> => {
+      await cluster.nodes[i]!.stop()
+      await start(i, build)
+      await lead(i)
+      await acknowledgeMore(cluster, load, 50)
+    }
+    await replace(0, NEW)
+    await writeCheckpoint(0)
+    await replace(0, BEHIND)
+    await replace(0, NEW)
+    await replace(1, NEW)
+    for (const leader of [2, 1]) {
+      await lead(leader)
+      await expect(useFeature()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+    }
+    const status = await clusterOf(client).status({ timeoutMs: 60_000 })
+    expect(status.nodes[1]!.status!.members).toEqual(status.nodes[2]!.status!.members)
+    const reason = HAS_NEW_VERSION ? 'it runs an older release' : 'its limit clusterVersionMax'
+    expect(describeStatus(status)).toContain(
+      `node ${idOf(2)} holds the cluster version at ${CLUSTER_VERSION - 1}: ${reason}`,
+    )
+    await replace(2, NEW)
+    await untilAll(({ clusterVersion }) => clusterVersion.current === CLUSTER_VERSION)
+    await untilAll(({ members }) => members.every(({ failureDomain }) => failureDomain === 'zone'))
+    await useFeature()
+    await replace(2, NEW)
+    await expectExactlyOnce(cluster, load, client)
+    await oldClient.transaction((tx) => tx.execute('delete from inserted'))
+    expect(await oldClient.query('select * from inserted')).toEqual([])
 
-  await cluster.nodes[0]!.stop()
-  await expectOldNodeRefusedIfOutdated('FORMAT_VERSION')
-  await start(0, NEW)
-  await writeCheckpoint(0)
-  await cluster.nodes[0]!.stop()
-  await expectOldNodeRefusedIfOutdated(`has format ${formatsOf(CLUSTER_VERSION).stateFormat}`)
-  await wipe(0)
-  await expectOldNodeRefusedIfOutdated('too old for cluster version')
-})
+    await cluster.nodes[0]!.stop()
+    await expectOldNodeRefusedIfOutdated('FORMAT_VERSION')
+    await start(0, NEW)
+    await writeCheckpoint(0)
+    await cluster.nodes[0]!.stop()
+    await expectOldNodeRefusedIfOutdated(`has format ${formatsOf(CLUSTER_VERSION).stateFormat}`)
+    await wipe(0)
+    await expectOldNodeRefusedIfOutdated('too old for cluster version')
+  },
+)
 
-test('a cluster that new nodes have founded accepts an old one only if it knows the cluster version', async () => {
-  await found(NEW, NEW, NEW)
-  await wipe(0)
-  await expectOldNodeRefusedIfOutdated('too old for cluster version')
-})
+test.runIf(release)(
+  'a cluster that new nodes have founded accepts an old one only if it knows the cluster version',
+  async () => {
+    await found(NEW, NEW, NEW)
+    await wipe(0)
+    await expectOldNodeRefusedIfOutdated('too old for cluster version')
+  },
+)
 
-test('a directory of the previous release is recovered: its driver continues, and its members stop', async () => {
-  await found(OLD, OLD, OLD)
-  await using oldClient = await previous.connect({
-    addresses: cluster.addresses,
-    secret: { file: cluster.secretFile },
-    timeoutMs: ROUND_TIMEOUT_MS,
-    waitForMajority: true,
-  })
-  await oldClient.execute('create table t as select 1 as a')
-  await oldClient.query('select a from t', [], { readFrom: idOf(0) })
-  await Promise.all(cluster.nodes.map((node) => node.kill()))
-  await recover([join(cluster.directory, 'node-0')], { confirm: () => true })
-  await start(0, NEW)
-  await oldClient.execute('insert into t values (2)')
-  const returning = [1, 2].map((i) =>
-    expect(
-      promisify(execFile)(process.execPath, [OLD.main, 'start', ...cluster.argumentsOf(i)], {
-        timeout: ROUND_TIMEOUT_MS,
-      }),
-    ).rejects.toThrow(`node ${idOf(i)} is on timeline 1, but the cluster was recovered without it`),
-  )
-  await Promise.all(returning)
-  expect([...(await client.query('select a from t'))]).toEqual([{ a: 1 }, { a: 2 }])
-})
+test.runIf(release)(
+  'a directory of the previous release is recovered: its driver continues, and its members stop',
+  async () => {
+    await found(OLD, OLD, OLD)
+    await using oldClient = await previous.connect({
+      addresses: cluster.addresses,
+      secret: { file: cluster.secretFile },
+      timeoutMs: ROUND_TIMEOUT_MS,
+      waitForMajority: true,
+    })
+    await oldClient.execute('create table t as select 1 as a')
+    await oldClient.query('select a from t', [], { readFrom: idOf(0) })
+    await Promise.all(cluster.nodes.map((node) => node.kill()))
+    await recover([join(cluster.directory, 'node-0')], { confirm: () => true })
+    await start(0, NEW)
+    await oldClient.execute('insert into t values (2)')
+    const returning = [1, 2].map((i) =>
+      expect(
+        promisify(execFile)(process.execPath, [OLD.main, 'start', ...cluster.argumentsOf(i)], {
+          timeout: ROUND_TIMEOUT_MS,
+        }),
+      ).rejects.toThrow(
+        `node ${idOf(i)} is on timeline 1, but the cluster was recovered without it`,
+      ),
+    )
+    await Promise.all(returning)
+    expect([...(await client.query('select a from t'))]).toEqual([{ a: 1 }, { a: 2 }])
+  },
+)
 
 async function found(...builds: Build[]): Promise<void> {
   await Promise.all(builds.map((build, i) => start(i, build)))

@@ -1,4 +1,3 @@
-import { systemClock } from '@quorumlite/runtime'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
 const DAY_MS = 24 * 3_600_000
@@ -10,6 +9,10 @@ vi.mock('node:timers', () => ({
   setImmediate,
   clearImmediate,
 }))
+// A copy of the module, since other test files share the original.
+const copy = '../../../packages/runtime/src/clock.ts?mocked'
+const { systemClock } = (await import(copy)) as typeof import('@quorumlite/runtime')
+vi.doUnmock('node:timers')
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())

@@ -3,7 +3,7 @@
 
 import { expect, it, vi } from 'vitest'
 
-import { recordAfter } from '../../../packages/storage/src/journal/journal-record.ts'
+import type * as JournalRecord from '../../../packages/storage/src/journal/journal-record.ts'
 
 let summedBytes = 0
 
@@ -15,6 +15,10 @@ vi.mock('node:zlib', async (importOriginal) => {
   }
   return { ...zlib, crc32 }
 })
+// A copy of the module, since other test files share the original.
+const copy = '../../../packages/storage/src/journal/journal-record.ts?mocked'
+const { recordAfter } = (await import(copy)) as typeof JournalRecord
+vi.doUnmock('node:zlib')
 
 it('data that looks like headers of long records does not slow down the search', () => {
   const numbers = new Int32Array(1 << 16)

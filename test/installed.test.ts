@@ -1,0 +1,22 @@
+// The checks that install packages from npm's registry into projects of their own.
+
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { test } from 'vitest'
+import { ROOT } from './architecture/sources.ts'
+
+const TIMEOUT_MS = 40 * 60_000
+
+/** Without the variables of this Vitest, which the tools in those projects would obey. */
+const env = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(VITEST.*|NODE_ENV|TEST)$/.test(name)),
+)
+
+test.each([
+  ['bundlers, test runners and package managers can use the packages', 'test/consumers/run.mjs'],
+  ['a generated Prisma Client works on the adapter', 'test/prisma/run.mjs'],
+])(
+  '%s (node %s)',
+  (_, file) => promisify(execFile)(process.execPath, [file], { cwd: ROOT, env }),
+  TIMEOUT_MS,
+)

@@ -1,0 +1,38 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { afterAll } from 'vitest'
+import { ROOT } from '../architecture/sources.ts'
+
+/** Release 0.2.0. Each later release is a commit that changes the version. */
+const BASE_RELEASE = '8ffb6b0637a45a9ac1585ec655c10e8c620d4031'
+
+const run = (cwd: string, command: string, ...args: string[]): string =>
+  execFileSync(command, args, { cwd, encoding: 'utf8', stdio: 'pipe' }).trim()
+const git = (...args: string[]): string => run(ROOT, 'git', ...args)
+
+/**
+ * Returns a built checkout of the previous release: QUORUMLITE_PREVIOUS_BUILD, or one that is built
+ * for this test file. Undefined if the git history does not reach back to it.
+ */
+export function buildPreviousRelease(): string | undefined {
+  const built = process.env['QUORUMLITE_PREVIOUS_BUILD']
+  if (built) return resolve(built)
+  if (spawnSync('git', ['cat-file', '-e', BASE_RELEASE], { cwd: ROOT }).status !== 0) return
+  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-previous-'))
+  afterAll(() => rmSync(directory, { recursive: true, force: true }))
+  const archive = join(directory, 'release.tar')
+  git('archive', '--output', archive, findPreviousRelease())
+  run(directory, 'tar', '-xf', archive)
+  run(directory, 'npm', 'ci', '--prefer-offline', '--no-audit', '--no-fund')
+  run(directory, 'npm', 'run', '--silent', 'build', '--', '--filter=quorumlite...')
+  return directory
+}
+
+/** The last release before the checked-out code. It uses no tags, because a clone may lack them. */
+function findPreviousRelease(): string {
+  const range = `${BASE_RELEASE}..${git('status', '--porcelain') ? 'HEAD' : 'HEAD^'}`
+  const manifest = 'packages/quorumlite/package.json'
+  return git('log', '-1', '--format=%H', '-G^  "version":', range, '--', manifest) || BASE_RELEASE
+}
