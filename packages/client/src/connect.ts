@@ -27,10 +27,11 @@ const DEFAULT_DATABASE = 'main'
 const dialsOfProcess = new Semaphore(DIALS_MAX)
 
 /**
- * Connects to a cluster. Resolves when one node has proven that it belongs to the cluster, and has reported its members.
+ * Connects to a cluster. Resolves when one node has proven that it belongs to the cluster, and has
+ * reported its members.
  *
- * @throws QuorumliteError UNAVAILABLE, with the error of each address, if no node answers in time; AUTHENTICATION_FAILED,
- *   WRONG_CLUSTER or PROTOCOL_VERSION at once; INVALID_ARGUMENT, ABORTED
+ * @throws QuorumliteError UNAVAILABLE, with the error of each address, if no node answers in time;
+ *   AUTHENTICATION_FAILED, WRONG_CLUSTER or PROTOCOL_VERSION at once; INVALID_ARGUMENT, ABORTED
  * @throws OptionError for an unknown option or a wrong value
  * @example
  * const client = await connect({
@@ -70,7 +71,8 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const router = new Router(topology, pool, search, random)
   const members = new MemberRefresh(topology, pool, router, clock, lifetime)
   const positions = new PositionTracker()
-  // Writes and COMMITs have separate sessions: a write may wait for a transaction, whose COMMIT must not wait for that write.
+  // Writes and COMMITs have separate sessions: a write may wait for a transaction, whose COMMIT
+  // must not wait for that write.
   const createWrites = (): Writes => {
     const sessions = new WriteSessions({ router, clock, lifetime, timeoutMs })
     const outcomes = new OutcomeResolver({ router, sessions, positions, clock, lifetime, graceMs })

@@ -24,8 +24,8 @@ export const OUTCOME_GRACE_MS = 3000
 export const OUTCOME_ATTEMPT_MS = 5000
 
 /**
- * A session expires this long after its last entry in the log. A client that was disconnected for longer cannot learn its last
- * outcomes.
+ * A session expires this long after its last entry in the log. A client that was disconnected for
+ * longer cannot learn its last outcomes.
  */
 export const SESSION_TTL_MS = 600_000
 /** After this part of its lifetime without a confirmed renewal a session may have expired: new writes use a new one. */
@@ -82,15 +82,16 @@ export const UPLOAD_CHUNK_BYTES: number = 256 * 1024
 export const UPLOAD_CHUNKS_IN_FLIGHT = 4
 
 /**
- * Concurrent uploads on one connection; together as many as a node accepts. Statements of transactions have their own limit: a
- * write may wait for the transaction whose statement is being uploaded.
+ * Concurrent uploads on one connection; together as many as a node accepts. Statements of
+ * transactions have their own limit: a write may wait for the transaction whose statement is being
+ * uploaded.
  */
 export const STEP_UPLOADS_MAX = 1
 export const WRITE_UPLOADS_MAX: number = UPLOADS_PER_STREAM_MAX - STEP_UPLOADS_MAX
 
 /**
- * Concurrent connection attempts of all clients in a process. A handshake takes tens of milliseconds of processor time at each
- * end: hundreds at once would all time out, and start again.
+ * Concurrent connection attempts of all clients in a process. A handshake takes tens of
+ * milliseconds of processor time at each end: hundreds at once would all time out, and start again.
  */
 export const DIALS_MAX = 8
 

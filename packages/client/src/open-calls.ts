@@ -36,7 +36,8 @@ export class OpenCalls {
     refusal.end(reason)
     const scopes = this.#scopes
     this.#scopes = refusal
-    // Single calls are still accepted: the code within a transaction or a stream may depend on them.
+    // Single calls are still accepted: the code within a transaction or a stream may depend on
+    // them.
     if (drainMs > 0 && !scopes.isUnused) await this.#drain(scopes, endMs)
     this.#refusal = refusal
     for (const calls of [this.#majority.calls, this.#withoutMajority]) {

@@ -275,8 +275,8 @@ export type AdminRequest = Extract<
 >
 
 /**
- * Sends an administrative request to the leader, until it is answered. For @quorumlite/cluster, which has a method for each
- * request.
+ * Sends an administrative request to the leader, until it is answered. For @quorumlite/cluster,
+ * which has a method for each request.
  *
  * @param client from `connect`
  */
@@ -312,8 +312,9 @@ export type InProcessReader = (statement: Statement) =>
   | undefined
 
 /**
- * Answers a query with rows that `read` returns, as if a node had sent them: in the same format, and with their position recorded. For a
- * process that embeds a node. Returns undefined if `read` does.
+ * Answers a query with rows that `read` returns, as if a node had sent them: in the same format,
+ * and with their position recorded. For a process that embeds a node. Returns undefined if `read`
+ * does.
  *
  * @throws the errors of `Database.query` for invalid arguments and results
  */

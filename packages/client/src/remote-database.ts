@@ -207,7 +207,8 @@ export class RemoteDatabase implements Database {
   }
 
   protected toQueryFormat(options: QueryOptions): QueryFormat {
-    // Without spread operators: here and in `queryInProcess` they double the processor time of a short read.
+    // Without spread operators: here and in `queryInProcess` they double the processor time of a
+    // short read.
     const { values = false, integers = this.context.integers } = options
     const { rowsBytesMax: bytesMax = this.context.rowsBytesMax } = options
     return { values, integers, bytesMax }

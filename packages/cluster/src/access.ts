@@ -46,8 +46,9 @@ export interface CreateTokenOptions extends OperationOptions {
 }
 
 /**
- * Principals and their tokens. Changes are executed exactly once, like writes. All methods throw PERMISSION_DENIED without the
- * cluster secret or the role `admin` for all databases. Changes throw UPGRADE_REQUIRED before cluster version 2.
+ * Principals and their tokens. Changes are executed exactly once, like writes. All methods throw
+ * PERMISSION_DENIED without the cluster secret or the role `admin` for all databases. Changes throw
+ * UPGRADE_REQUIRED before cluster version 2.
  *
  * @example
  * await cluster.access.grant('shop-api', 'write', 'shop')
@@ -56,10 +57,11 @@ export interface CreateTokenOptions extends OperationOptions {
  */
 export interface ClusterAccess {
   /**
-   * Sets the role of a principal for a database, or with `*` for all. Creates the principal if it does not exist. Dropping a
-   * database deletes its grants.
+   * Sets the role of a principal for a database, or with `*` for all. Creates the principal if it
+   * does not exist. Dropping a database deletes its grants.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, INVALID_ARGUMENT, TOO_MANY_ACCESS_RECORDS
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_NAME, INVALID_ARGUMENT,
+   * TOO_MANY_ACCESS_RECORDS
    */
   grant(
     principal: string,
@@ -75,14 +77,17 @@ export interface ClusterAccess {
   principals(options?: OperationOptions): Promise<readonly PrincipalInfo[]>
 
   /**
-   * Generates a token in this process, and sends only its verifier to the cluster. It can be used at once, on any node.
+   * Generates a token in this process, and sends only its verifier to the cluster. It can be used
+   * at once, on any node.
    *
-   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an expiry in the past
+   * @throws QuorumliteError PRINCIPAL_NOT_FOUND, TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an
+   * expiry in the past
    */
   createToken(principal: string, options?: CreateTokenOptions): Promise<CreatedToken>
   /**
-   * Generates a token for the option `joinToken` of one new node, which exchanges it for the cluster secret. Until that node is a
-   * member, the token is listed under the principal `(join)`, and can be revoked.
+   * Generates a token for the option `joinToken` of one new node, which exchanges it for the
+   * cluster secret. Until that node is a member, the token is listed under the principal `(join)`,
+   * and can be revoked.
    *
    * @throws QuorumliteError TOO_MANY_ACCESS_RECORDS; INVALID_ARGUMENT for an expiry in the past
    */

@@ -36,15 +36,17 @@ export interface NodeInfo extends Member {
 }
 
 /**
- * Management of a cluster. The leader makes the changes; they are idempotent, and sent again when the leader is lost. All throw
- * TIMEOUT, with the reason for the delay, after their time limit. The change may still be made after that.
+ * Management of a cluster. The leader makes the changes; they are idempotent, and sent again when
+ * the leader is lost. All throw TIMEOUT, with the reason for the delay, after their time limit. The
+ * change may still be made after that.
  */
 export interface Cluster {
   /** Principals, their roles and their tokens. */
   readonly access: ClusterAccess
 
   /**
-   * Asks every member for its status. Members that do not answer are listed with the error. Throws only if none answers.
+   * Asks every member for its status. Members that do not answer are listed with the error. Throws
+   * only if none answers.
    *
    * @example
    * const { healthy, problems } = await cluster.status()
@@ -53,7 +55,8 @@ export interface Cluster {
   status(options?: StatusOptions): Promise<ClusterStatus>
 
   /**
-   * The metrics and slow statements of every member. Members that do not answer are listed with the error. Needs no leader.
+   * The metrics and slow statements of every member. Members that do not answer are listed with the
+   * error. Needs no leader.
    *
    * @example
    * for (const { name, slowStatements } of await cluster.metrics()) console.log(name, slowStatements)
@@ -66,18 +69,20 @@ export interface Cluster {
   /** The policy, as the leader has it. */
   policy(options?: OperationOptions): Promise<RolePolicy>
   /**
-   * Changes the given settings of the policy. Surplus voters are demoted at once; all other roles change in the background.
+   * Changes the given settings of the policy. Surplus voters are demoted at once; all other roles
+   * change in the background.
    *
-   * @throws QuorumliteError INVALID_ARGUMENT, UPGRADE_REQUIRED; LOWER_AVAILABILITY if fewer voters are up than are to remain
+   * @throws QuorumliteError INVALID_ARGUMENT, UPGRADE_REQUIRED; LOWER_AVAILABILITY if fewer voters
+   * are up than are to remain
    * @example
    * await cluster.setPolicy({ voters: 5, standbys: 2 })
    */
   setPolicy(changes: Partial<RolePolicy>, options?: OperationOptions): Promise<void>
 
   /**
-   * `standby` and `spare` become the fixed role of a node; a voter first hands its vote over, if another member can take it. `auto`
-   * leaves the role to the policy again. `voter` also adds the node to the voters, after it has caught up; from the fifth voter
-   * on, the policy maintains five.
+   * `standby` and `spare` become the fixed role of a node; a voter first hands its vote over, if
+   * another member can take it. `auto` leaves the role to the policy again. `voter` also adds the
+   * node to the voters, after it has caught up; from the fifth voter on, the policy maintains five.
    *
    * @throws QuorumliteError as {@link Cluster.removeNode}; INVALID_ARGUMENT, UPGRADE_REQUIRED
    */
@@ -85,24 +90,26 @@ export interface Cluster {
   /** The same as {@link setRole} with `voter`. */
   addNode(node: NodeReference, options?: OperationOptions): Promise<void>
   /**
-   * Removes a node permanently: its id is never used again. A voter first hands its vote over, if another member can take it. After
-   * this its machine can be shut down.
+   * Removes a node permanently: its id is never used again. A voter first hands its vote over, if
+   * another member can take it. After this its machine can be shut down.
    *
-   * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS; LOWER_AVAILABILITY if other voters are down, so that the cluster
-   *   would stop or tolerate fewer failures than before; TIMEOUT also if the remaining nodes have no majority
+   * @throws QuorumliteError NOT_A_MEMBER, CONFIG_CHANGE_IN_PROGRESS; LOWER_AVAILABILITY if other
+   *   voters are down, so that the cluster would stop or tolerate fewer failures than before;
+   *   TIMEOUT also if the remaining nodes have no majority
    */
   removeNode(node: NodeReference, options?: RemovalOptions): Promise<void>
 
   /**
-   * Transfers the leadership to a voter; by default to the one with the most recent log. The leader completes its writes first.
+   * Transfers the leadership to a voter; by default to the one with the most recent log. The leader
+   * completes its writes first.
    *
    * @throws QuorumliteError NOT_A_MEMBER
    */
   transferLeadership(node?: NodeReference, options?: OperationOptions): Promise<void>
 
   /**
-   * Limits the size of one database, or of all that have no limit of their own. The cluster stores the limit; it applies on every
-   * node.
+   * Limits the size of one database, or of all that have no limit of their own. The cluster stores
+   * the limit; it applies on every node.
    *
    * @param bytes null removes the limit
    * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME

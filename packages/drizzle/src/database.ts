@@ -23,7 +23,8 @@ export interface QuorumliteDrizzleConfig<S extends Schema = Record<string, never
   extends DrizzleConfig<S>, AdapterOptions {}
 
 /**
- * Runs Drizzle's queries on a cluster. Drizzle wraps the error of a query: the QuorumliteError is its `cause`.
+ * Runs Drizzle's queries on a cluster. Drizzle wraps the error of a query: the QuorumliteError is
+ * its `cause`.
  *
  * @param database `db` of `open()`, the client of `connect()`, or one of their databases
  * @throws QuorumliteError INVALID_ARGUMENT

@@ -9,10 +9,12 @@ import {
 import { type MigrationConfig, readMigrationFiles } from 'drizzle-orm/migrator'
 
 /**
- * Applies the migrations of `drizzle-kit generate` that are newer than the last applied one, each as one transaction. It uses
- * Drizzle's own table, so an imported database continues where it was. All processes of a service may call it at once.
+ * Applies the migrations of `drizzle-kit generate` that are newer than the last applied one, each
+ * as one transaction. It uses Drizzle's own table, so an imported database continues where it was.
+ * All processes of a service may call it at once.
  *
- * @throws QuorumliteError the error of a failed statement, with file and line; the errors of any write
+ * @throws QuorumliteError the error of a failed statement, with file and line; the errors of any
+ * write
  * @example
  * await migrate(db, { migrationsFolder: './drizzle' })
  */
@@ -32,7 +34,8 @@ export async function migrate(
   const last = Number(records!.rows[0]!['last'] ?? -Infinity)
   for (const [i, { sql, hash, folderMillis }] of migrations.entries()) {
     if (folderMillis <= last) continue
-    // The table has no unique column. If another process was first, the hash is NULL, which violates a constraint as well.
+    // The table has no unique column. If another process was first, the hash is NULL, which
+    // violates a constraint as well.
     const insert = {
       sql: `insert into ${table} (hash, created_at)
         select iif(count(*) = 0, :hash, null), :folderMillis from ${table} where created_at = :folderMillis and hash = :hash`,

@@ -10,7 +10,8 @@ import {
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
 
-// These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by identity.
+// These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by
+// identity.
 export const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
 export const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
 export const COMMIT: CompiledQuery = CompiledQuery.raw('commit')
@@ -78,7 +79,8 @@ export class QuorumliteConnection implements DatabaseConnection {
         hint: 'Await all of its queries within its function.',
       })
     }
-    // The signal only ends Kysely's wait. Its abort strategy decides whether the query is cancelled.
+    // The signal only ends Kysely's wait. Its abort strategy decides whether the query is
+    // cancelled.
     this.#cancellation = signal && new AbortController()
     const options = this.#optionsWith(this.#cancellation?.signal)
     const target = this.#transaction ?? this.#database
@@ -109,8 +111,9 @@ export class QuorumliteConnection implements DatabaseConnection {
   async #rollback(): Promise<void> {
     // An error here would replace the cause of the rollback. Nothing is committed in either case.
     await this.#transaction?.rollback().catch(() => undefined)
-    // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to fail on the ended transaction
-    // first. Older versions of Kysely would still run them afterwards, and each would be committed by itself.
+    // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to
+    // fail on the ended transaction first. Older versions of Kysely would still run them
+    // afterwards, and each would be committed by itself.
     await setImmediate()
     this.#transaction = undefined
   }

@@ -1,5 +1,6 @@
-// @quorumlite/node: one member of a cluster. Services use `openNode` (through the package `quorumlite`). The other functions are for
-// tests and simulations, which provide their own platform.
+// @quorumlite/node: one member of a cluster. Services use `openNode` (through the package
+// `quorumlite`). The other functions are for tests and simulations, which provide their own
+// platform.
 
 // First, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'

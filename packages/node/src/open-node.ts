@@ -14,11 +14,13 @@ import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
 
 /**
- * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or joined a cluster. Resolves when
- * the node answers requests: its pages are loaded and its log is replayed. `whenReady` also waits for a leader.
+ * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or
+ * joined a cluster. Resolves when the node answers requests: its pages are loaded and its log is
+ * replayed. `whenReady` also waits for a leader.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor bootstrap),
- *   LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED, UNAVAILABLE, ABORTED
+ * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor
+ *   bootstrap), LISTEN_FAILED, STORAGE_LOCKED, STORAGE_DAMAGED, WRONG_PEER, AUTHENTICATION_FAILED,
+ *   UNAVAILABLE, ABORTED
  * @example
  * await using node = await openNode({ dataDir: './data', bootstrap: true })
  * console.log(node.info.addresses)
@@ -97,7 +99,8 @@ async function startNode(
     : openWorkerNode(resolved, listeners)
 }
 
-// The modules of replica, storage and SQL are only needed in the workers. The functions below load them into the calling thread.
+// The modules of replica, storage and SQL are only needed in the workers. The functions below load
+// them into the calling thread.
 
 /** Loads the modules for `openInlineNode`. For simulations, because modules cannot be loaded without advancing virtual time. */
 export async function loadInlineNode(): Promise<void> {

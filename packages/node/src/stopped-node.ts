@@ -1,16 +1,20 @@
-// Operations on the data directories of nodes that do not run. They load storage and SQLite into the calling thread when called.
+// Operations on the data directories of nodes that do not run. They load storage and SQLite into
+// the calling thread when called.
 
 import type { InstallOptions } from './offline/install-state.ts'
 import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
 import type { Seed } from './offline/seed-directory.ts'
 
 /**
- * Continues a cluster whose majority is lost for good. The directory with the best log becomes the only voter of a new timeline.
- * The data of the others is set aside, so that they join it at their next start. Writes that only lost nodes had are missing.
+ * Continues a cluster whose majority is lost for good. The directory with the best log becomes the
+ * only voter of a new timeline. The data of the others is set aside, so that they join it at their
+ * next start. Writes that only lost nodes had are missing.
  *
- * Needs memory for the largest database, and disk space for a second copy of all. After a crash it can be called again.
+ * Needs memory for the largest database, and disk space for a second copy of all. After a crash it
+ * can be called again.
  *
- * @throws QuorumliteError STORAGE_LOCKED if a node runs; INVALID_ARGUMENT, STORAGE_DAMAGED, DISK_FULL, ABORTED
+ * @throws QuorumliteError STORAGE_LOCKED if a node runs; INVALID_ARGUMENT, STORAGE_DAMAGED,
+ * DISK_FULL, ABORTED
  * @example
  * const { recovered } = await recover(['data/node-1'], { confirm: (plan) => !plan.hasMajority })
  */
@@ -22,8 +26,8 @@ export async function recover(
 }
 
 /**
- * Moves the data of a node into a subdirectory, so that the node joins as a new member at its next start. Returns the path of the
- * subdirectory; undefined if the node has no data.
+ * Moves the data of a node into a subdirectory, so that the node joins as a new member at its next
+ * start. Returns the path of the subdirectory; undefined if the node has no data.
  *
  * @throws QuorumliteError STORAGE_LOCKED if the node runs, INVALID_ARGUMENT
  */
@@ -32,10 +36,11 @@ export async function setDataAside(dataDir: string): Promise<string | undefined>
 }
 
 /**
- * Writes the data directory of the only voter of a new cluster, and returns the hexadecimal id of the cluster. For `restoreCluster`
- * of the package quorumlite.
+ * Writes the data directory of the only voter of a new cluster, and returns the hexadecimal id of
+ * the cluster. For `restoreCluster` of the package quorumlite.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if the directory has the data of a node; STORAGE_LOCKED, DISK_FULL, ABORTED
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory has the data of a node; STORAGE_LOCKED,
+ * DISK_FULL, ABORTED
  */
 export async function seedDirectory(
   dataDir: string,

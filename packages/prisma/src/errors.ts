@@ -2,13 +2,14 @@ import { DriverAdapterError, type MappedError } from '@prisma/driver-adapter-uti
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
- * Throws an error in the form that gives it a code of Prisma, such as P2002. Errors without an equivalent keep their code:
- * OUTCOME_UNKNOWN must not look like a failure.
+ * Throws an error in the form that gives it a code of Prisma, such as P2002. Errors without an
+ * equivalent keep their code: OUTCOME_UNKNOWN must not look like a failure.
  */
 export function throwForPrisma(error: unknown): never {
   if (!(error instanceof QuorumliteError)) throw error
   const mapped = toMappedError(error)
-  // Prisma copies only `code`, `message` and `meta` to its own error. The caller needs the original for `ask()`.
+  // Prisma copies only `code`, `message` and `meta` to its own error. The caller needs the original
+  // for `ask()`.
   if (!mapped) throw Object.assign(error.copy(), { meta: { cause: error } })
   const converted = new DriverAdapterError({
     ...mapped,

@@ -25,11 +25,13 @@ const CREATE_TABLE = `create table if not exists _prisma_migrations (
 )`
 
 /**
- * Does what `prisma migrate deploy` does, which cannot use driver adapters: applies the migrations that are not in Prisma's table
- * yet. Each is one transaction, and all processes of a service may call this at once.
+ * Does what `prisma migrate deploy` does, which cannot use driver adapters: applies the migrations
+ * that are not in Prisma's table yet. Each is one transaction, and all processes of a service may
+ * call this at once.
  *
  * @returns the names of the migrations that this call has applied
- * @throws QuorumliteError INVALID_MIGRATIONS; the error of a failed statement, with file and line; the errors of any write
+ * @throws QuorumliteError INVALID_MIGRATIONS; the error of a failed statement, with file and line;
+ * the errors of any write
  * @example
  * await migrate(node.db, './prisma/migrations')
  */
@@ -49,7 +51,8 @@ export async function migrate(
     const { name } = migration
     if (recorded.has(name)) continue
     const checksum = createHash('sha256').update(migration.sql).digest('hex')
-    // Names are not unique in the table. If another process was first, the id is NULL, which violates a constraint as well.
+    // Names are not unique in the table. If another process was first, the id is NULL, which
+    // violates a constraint as well.
     const insert = sql`insert into _prisma_migrations (id, checksum, migration_name, started_at, finished_at, applied_steps_count)
       select iif(count(*) = 0, ${randomUUID()}, null), ${checksum}, ${name}, unixepoch() * 1000, unixepoch() * 1000, 1
       from _prisma_migrations where migration_name = ${name} and rolled_back_at is null`

@@ -10,13 +10,14 @@ import { systemClock } from '@quorumlite/runtime'
 import type { SqlParameters } from '@quorumlite/wire'
 
 /**
- * The time for such reads between two turns of the event loop: callers that always read again would otherwise block the process.
+ * The time for such reads between two turns of the event loop: callers that always read again would
+ * otherwise block the process.
  */
 const TIME_SLICE_MS = 1
 
 /**
- * Answers `stale` reads by key in the calling thread, if this node would answer them anyway. It saves the messages to the node's
- * threads.
+ * Answers `stale` reads by key in the calling thread, if this node would answer them anyway. It
+ * saves the messages to the node's threads.
  */
 export class InProcessReads {
   readonly #node: MonitoredNode

@@ -31,8 +31,8 @@ export interface CursorRequest {
 }
 
 /**
- * Iterations over one database. Each has its own connection: while a statement of a connection is open, its other statements read
- * the same version.
+ * Iterations over one database. Each has its own connection: while a statement of a connection is
+ * open, its other statements read the same version.
  */
 export class LocalCursors {
   readonly #connect: () => Connection

@@ -13,13 +13,14 @@ import { isGone, snapshotGone } from './local-errors.ts'
 import { openWaSqlite, type WaSqlite } from './wa-sqlite.ts'
 
 /**
- * This node's copy of a database, read synchronously in the calling thread. A read sees the current state of the node, which may
- * be behind the leader; after `await local.waitFor(position)` it sees at least that position. Reads and writers do not wait for
- * each other. A long read blocks the calling thread: use `query()` of the database for it.
+ * This node's copy of a database, read synchronously in the calling thread. A read sees the current
+ * state of the node, which may be behind the leader; after `await local.waitFor(position)` it sees
+ * at least that position. Reads and writers do not wait for each other. A long read blocks the
+ * calling thread: use `query()` of the database for it.
  *
- * Every method throws QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (it writes), PARAMETER_COUNT, PARAMETER_TYPE,
- * INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD, DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED,
- * ENGINE_FAILED.
+ * Every method throws QuorumliteError: SQL_ERROR, STATEMENT_REFUSED (it writes), PARAMETER_COUNT,
+ * PARAMETER_TYPE, INTEGER_OUT_OF_RANGE, INTERRUPTED (after `timeLimitMs`), SNAPSHOT_TOO_OLD,
+ * DATABASE_NOT_FOUND, UNAVAILABLE, CLOSED, ENGINE_FAILED.
  *
  * @example
  * const { position } = await db.execute('insert into job (state) values (?)', ['new'])
@@ -36,12 +37,13 @@ export interface LocalDatabase {
   /** All reads of `work` see the same version. `work` must be synchronous. */
   snapshot<T>(work: () => T): T
   /**
-   * A connection with the API of npm wa-sqlite: prepared statements, transactions that read, and SQL functions in JavaScript.
+   * A connection with the API of npm wa-sqlite: prepared statements, transactions that read, and
+   * SQL functions in JavaScript.
    *
-   * - Each statement reads one version: the current state of the node when it starts. Statements that overlap, or are between
-   *   BEGIN and COMMIT, read the same version.
-   * - It can stay open as long as the node. If the database was evicted, dropped or replaced, the next statement reads the new
-   *   copy. Open statements fail with SNAPSHOT_TOO_OLD.
+   * - Each statement reads one version: the current state of the node when it starts. Statements
+   *   that overlap, or are between BEGIN and COMMIT, read the same version.
+   * - It can stay open as long as the node. If the database was evicted, dropped or replaced, the
+   *   next statement reads the new copy. Open statements fail with SNAPSHOT_TOO_OLD.
    * - It throws the same errors as the other methods.
    *
    * @example
@@ -62,8 +64,8 @@ export interface LocalStatement<T = Row> {
   all(params?: SqlParameters): T[]
   get(params?: SqlParameters): T | undefined
   /**
-   * Reads rows on demand, all from the same version. Read to the end or leave the loop: an open iterator keeps old pages in
-   * memory, until they are too many or too old (SNAPSHOT_TOO_OLD).
+   * Reads rows on demand, all from the same version. Read to the end or leave the loop: an open
+   * iterator keeps old pages in memory, until they are too many or too old (SNAPSHOT_TOO_OLD).
    */
   iterate(params?: SqlParameters): IterableIterator<T>
 }

@@ -11,8 +11,8 @@ import {
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
- * Connects a client to the node in its own process directly, and to all other nodes over the network. libp2p is loaded when it is
- * first needed, which is never in a cluster of one node.
+ * Connects a client to the node in its own process directly, and to all other nodes over the
+ * network. libp2p is loaded when it is first needed, which is never in a cluster of one node.
  */
 export class LocalTransport implements Dialer {
   readonly #node: Node
@@ -43,7 +43,8 @@ export class LocalTransport implements Dialer {
 
   async open(address: string, protocol: string, options?: OpenOptions): Promise<Channel> {
     const { nodeId, peerId, members } = this.#node.info
-    // After a rotation, the list of members has the old key of this node until the leader has recorded the new one.
+    // After a rotation, the list of members has the old key of this node until the leader has
+    // recorded the new one.
     const recorded = members.find((member) => member.nodeId === nodeId)?.peerId ?? peerId
     const own = [peerId, recorded].some((id) => address.endsWith(`/p2p/${id}`))
     if (own && protocol === CLIENT_PROTOCOL) return this.#node.connect(this.peerId)

@@ -45,7 +45,8 @@ function createInstruments(
   const options = { description: help }
   if (type === 'gauge') return [[name, meter.createObservableGauge(name, options)]]
   if (type === 'counter') return [[name, meter.createObservableCounter(name, options)]]
-  // The API has no observable histogram. Exporters would append `_total` to the names of monotonic counters.
+  // The API has no observable histogram. Exporters would append `_total` to the names of monotonic
+  // counters.
   return ['_bucket', '_sum', '_count'].map((part) => [
     name + part,
     meter.createObservableUpDownCounter(name + part, options),

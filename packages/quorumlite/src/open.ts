@@ -60,8 +60,8 @@ export type EmbeddedDatabase = Database & { readonly local: LocalDatabase }
 /** A node in this process, with a client of its cluster. */
 export interface Quorumlite extends AsyncDisposable {
   /**
-   * The default database. Writes are sent to the leader. Reads are linearizable by default. `db.local` reads this node's copy
-   * synchronously.
+   * The default database. Writes are sent to the leader. Reads are linearizable by default.
+   * `db.local` reads this node's copy synchronously.
    */
   readonly db: EmbeddedDatabase
   /** The client behind {@link db}: it creates, copies and imports databases. */
@@ -78,10 +78,12 @@ export interface Quorumlite extends AsyncDisposable {
   /** A database by its name. Sends nothing. @throws QuorumliteError INVALID_NAME */
   database(name: string): EmbeddedDatabase
   /**
-   * Stops without failing a call. Waits for the pending calls of this process, transfers the leadership, and waits for those of other
-   * clients; each for at most `drainMs`. Later calls of {@link close} share the first one.
+   * Stops without failing a call. Waits for the pending calls of this process, transfers the
+   * leadership, and waits for those of other clients; each for at most `drainMs`. Later calls of
+   * {@link close} share the first one.
    *
-   * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may still be a member
+   * @throws QuorumliteError INVALID_ARGUMENT; with `leave`, after the node has stopped, if it may
+   * still be a member
    * @example
    * process.once('SIGTERM', () => void ql.close())
    */
@@ -89,8 +91,9 @@ export interface Quorumlite extends AsyncDisposable {
 }
 
 /**
- * Starts a node in this process. Give every machine the same `peers` and `secret`, at every start; or `bootstrap`, for a cluster
- * of one node. Resolves when there is a leader and this node has caught up. Until then `onWaiting` reports what it waits for.
+ * Starts a node in this process. Give every machine the same `peers` and `secret`, at every start;
+ * or `bootstrap`, for a cluster of one node. Resolves when there is a leader and this node has
+ * caught up. Until then `onWaiting` reports what it waits for.
  *
  * @throws OptionError for an unknown option or a wrong value, before anything is created
  * @throws QuorumliteError as `openNode`; the error of the node, if it fails before it is ready
@@ -112,7 +115,8 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
   const node = await opening
   const connecting = new AbortController()
   let failure: Error | undefined
-  // Stops connecting, and replaces its error: without the node the client would only report a timeout.
+  // Stops connecting, and replaces its error: without the node the client would only report a
+  // timeout.
   void node.failed.then((cause) => {
     failure = cause
     connecting.abort()

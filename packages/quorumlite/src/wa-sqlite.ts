@@ -4,7 +4,8 @@ import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { isGone, snapshotGone } from './local-errors.ts'
 
 /**
- * The API of npm wa-sqlite for this node's copy of a database: see `LocalDatabase.waSqlite`. SQLite runs in the calling thread.
+ * The API of npm wa-sqlite for this node's copy of a database: see `LocalDatabase.waSqlite`. SQLite
+ * runs in the calling thread.
  */
 export interface WaSqlite extends Disposable {
   readonly sqlite3: WaSqliteApi
@@ -44,8 +45,8 @@ export interface WaSqliteApi {
   /** Ends the run, so that parameters can be bound again. */
   reset(statement: number): Promise<number>
   /**
-   * Registers a scalar function. `call` reads its arguments with `value` and sets its result with `result`, synchronously. What
-   * it throws fails the statement. `argumentCount` -1: any number.
+   * Registers a scalar function. `call` reads its arguments with `value` and sets its result with
+   * `result`, synchronously. What it throws fails the statement. `argumentCount` -1: any number.
    */
   create_function(
     db: number,

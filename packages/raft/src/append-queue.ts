@@ -1,4 +1,5 @@
-// Writes of the log: the queue of Readys whose write is not acknowledged yet, and what follows from an acknowledgement.
+// Writes of the log: the queue of Readys whose write is not acknowledged yet, and what follows from
+// an acknowledgement.
 
 import { assert } from './assert.ts'
 import { ownVoteIsDurable } from './roles/candidate.ts'
@@ -80,10 +81,12 @@ export class AppendQueue {
     const entries = unstable.nextEntries()
     const snapshot = unstable.nextSnapshot()
     unstable.acceptInProgress()
-    // Covers the whole log, not only the entries of this write: earlier writes are durable before it.
+    // Covers the whole log, not only the entries of this write: earlier writes are durable before
+    // it.
     const lastIndex = unstable.entries.length > 0 ? raft.log.lastIndex() : 0
     const messages = raft.takeMessagesAfterAppend()
-    // A committed configuration change has to be durable too: the removed members that know of it may have left for good.
+    // A committed configuration change has to be durable too: the removed members that know of it
+    // may have left for good.
     const mustSync =
       this.#isVoteNew() ||
       entries.length > 0 ||
@@ -113,8 +116,9 @@ export class AppendQueue {
       raft.log.snapshotInstalled(append.snapshotIndex)
     }
     raft.log.durableCommit = Math.max(raft.log.durableCommit, append.commit)
-    // A write of an older term proves nothing. Its entries may have been replaced, and then replaced again by equal ones
-    // that are not durable yet. The write of the new term covers the whole log.
+    // A write of an older term proves nothing. Its entries may have been replaced, and then
+    // replaced again by equal ones that are not durable yet. The write of the new term covers the
+    // whole log.
     if (append.term !== raft.term) {
       return
     }

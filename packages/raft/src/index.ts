@@ -1,4 +1,5 @@
-// Raft as a pure state machine: no clock, no I/O, no imports. README.md is the contract with the caller.
+// Raft as a pure state machine: no clock, no I/O, no imports. README.md is the contract with the
+// caller.
 
 export { AssertionError, assert } from './assert.ts'
 export {

@@ -44,8 +44,8 @@ export function isWellFormed(message: Message): boolean {
 }
 
 /**
- * Whether the numbers of a well-formed message are within reach of the state of this node. Terms and heartbeat rounds never
- * decrease, so that a single wrong one would have a lasting effect.
+ * Whether the numbers of a well-formed message are within reach of the state of this node. Terms
+ * and heartbeat rounds never decrease, so that a single wrong one would have a lasting effect.
  */
 export function isInRange(raft: Raft, message: Message): boolean {
   if (!isTermInRange(raft, message.term)) {

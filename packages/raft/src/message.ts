@@ -1,5 +1,5 @@
-// The messages between nodes. All types share one flat shape with every field present, so that V8 uses one hidden class.
-// README.md lists the fields that each type uses.
+// The messages between nodes. All types share one flat shape with every field present, so that V8
+// uses one hidden class. README.md lists the fields that each type uses.
 
 import {
   type Entry,
@@ -13,8 +13,9 @@ import {
 /** Types of messages. The numbers are part of the wire format: never change or reuse one, nor 14, a former type. */
 export const MessageType = {
   /**
-   * Pre-candidate to voters: asks for a vote in `term`, one above its own. Both kinds of votes and their responses have
-   * the sender's commit index in `commit`, and the term of that entry in `rejectHint`.
+   * Pre-candidate to voters: asks for a vote in `term`, one above its own. Both kinds of votes and
+   * their responses have the sender's commit index in `commit`, and the term of that entry in
+   * `rejectHint`.
    */
   preVote: 1,
   preVoteResponse: 2,
@@ -24,8 +25,8 @@ export const MessageType = {
   /** Leader to peers: the entries after (`index`, `logTerm`). */
   append: 5,
   /**
-   * `index`: the last matching entry. With `reject`, (`rejectHint`, `logTerm`) is the entry to probe next. `commit`: the
-   * commit index of the follower.
+   * `index`: the last matching entry. With `reject`, (`rejectHint`, `logTerm`) is the entry to
+   * probe next. `commit`: the commit index of the follower.
    */
   appendResponse: 6,
   /** Leader to peers. `context`: the heartbeat round, which the response repeats. `reject`: the peer is a spare. */
@@ -68,7 +69,8 @@ export interface Message {
 }
 
 /**
- * Creates a message with all fields empty. Decoders should start with it too, so that all messages have one hidden class.
+ * Creates a message with all fields empty. Decoders should start with it too, so that all messages
+ * have one hidden class.
  */
 export function createMessage(type: MessageType, from: NodeId, to: NodeId, term: Term): Message {
   return {

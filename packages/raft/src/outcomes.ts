@@ -1,4 +1,5 @@
-// Results of calls that may be refused in normal operation. They are constants, so that a refusal costs nothing.
+// Results of calls that may be refused in normal operation. They are constants, so that a refusal
+// costs nothing.
 
 /** Result of `step()`. */
 export type StepOutcome =
@@ -16,8 +17,8 @@ export type StepOutcome =
   /** A read, proposal or transfer that only a leader can serve. */
   | 'notLeader'
   /**
-   * The leader expects entries that this node does not have, or conflicts with committed entries: acknowledged data was lost
-   * on one of the two disks. The caller has to stop the node.
+   * The leader expects entries that this node does not have, or conflicts with committed entries:
+   * acknowledged data was lost on one of the two disks. The caller has to stop the node.
    */
   | 'diverged'
 

@@ -1,4 +1,5 @@
-// The state of a Raft node, and what all roles share. The roles are functions that take this state (folder roles/).
+// The state of a Raft node, and what all roles share. The roles are functions that take this state
+// (folder roles/).
 
 import { assert } from './assert.ts'
 import type { ResolvedConfig } from './config.ts'
@@ -154,8 +155,8 @@ export class Raft {
   }
 
   /**
-   * Leader stickiness (Ongaro's dissertation, 4.2.3): whether this node received messages of a leader so recently that it
-   * votes for no other.
+   * Leader stickiness (Ongaro's dissertation, 4.2.3): whether this node received messages of a
+   * leader so recently that it votes for no other.
    */
   isLeaderAlive(): boolean {
     if (!this.config.checkQuorum) {
@@ -173,8 +174,8 @@ export class Raft {
   }
 
   /**
-   * Votes and their responses have the commit index of the sender. Otherwise the only electable nodes might never learn that
-   * the configuration change is committed that allows their election.
+   * Votes and their responses have the commit index of the sender. Otherwise the only electable
+   * nodes might never learn that the configuration change is committed that allows their election.
    */
   attachCommit(message: Message): void {
     message.commit = this.log.committed
@@ -182,8 +183,9 @@ export class Raft {
   }
 
   /**
-   * Advances the commit index to that of another node, if the log has the entry. A candidate that learns of a configuration
-   * change in this way has asked the wrong quorum: it becomes a follower until the change is applied. Then returns true.
+   * Advances the commit index to that of another node, if the log has the entry. A candidate that
+   * learns of a configuration change in this way has asked the wrong quorum: it becomes a follower
+   * until the change is applied. Then returns true.
    */
   learnCommit(message: Message): boolean {
     const isNews = message.commit > this.log.committed
@@ -250,8 +252,8 @@ export class Raft {
   }
 
   /**
-   * Doubles the timeout with each further term without a leader. Otherwise, if votes take longer to become durable than the
-   * timeout, every election would be interrupted by the next.
+   * Doubles the timeout with each further term without a leader. Otherwise, if votes take longer to
+   * become durable than the timeout, every election would be interrupted by the next.
    */
   drawElectionTimeout(): void {
     const { electionTicks, random } = this.config

@@ -1,5 +1,5 @@
-// RawNode, the interface of this package. It has no clock and does no I/O. The caller reports events and processes the
-// Readys, as README.md describes.
+// RawNode, the interface of this package. It has no clock and does no I/O. The caller reports
+// events and processes the Readys, as README.md describes.
 
 import { AppendQueue } from './append-queue.ts'
 import { assert } from './assert.ts'
@@ -103,8 +103,8 @@ export class RawNode {
   }
 
   /**
-   * Appends one or several entries. Do not change the bytes afterwards. Returns the index of the first, in the current
-   * `term`.
+   * Appends one or several entries. Do not change the bytes afterwards. Returns the index of the
+   * first, in the current `term`.
    * @throws NotLeaderError
    * @throws ProposalDroppedError
    */
@@ -116,8 +116,8 @@ export class RawNode {
   }
 
   /**
-   * Appends a configuration change, which takes effect when it is applied. An empty `auto` change leaves a joint
-   * configuration. Returns the same as `propose`.
+   * Appends a configuration change, which takes effect when it is applied. An empty `auto` change
+   * leaves a joint configuration. Returns the same as `propose`.
    * @throws NotLeaderError
    * @throws ProposalDroppedError
    * @throws ConfChangeRefusedError
@@ -131,8 +131,8 @@ export class RawNode {
   }
 
   /**
-   * Applies a committed configuration change, `decodeConfChange(entry.data)`. Returns the resulting configuration, which the
-   * caller stores with the applied index. An invalid change has no effect.
+   * Applies a committed configuration change, `decodeConfChange(entry.data)`. Returns the resulting
+   * configuration, which the caller stores with the applied index. An invalid change has no effect.
    */
   applyConfChange(change: ConfChange | undefined): ConfState {
     return applyConfChange(this.#raft, change)
@@ -181,8 +181,8 @@ export class RawNode {
   }
 
   /**
-   * Reports that the write with this number (`Ready.appendSequence`) is durable and its snapshot installed. Call it in the
-   * order of the Readys.
+   * Reports that the write with this number (`Ready.appendSequence`) is durable and its snapshot
+   * installed. Call it in the order of the Readys.
    */
   acknowledgeAppend(sequence: number): void {
     this.#appends.acknowledge(sequence)
@@ -204,9 +204,9 @@ export class RawNode {
   }
 
   /**
-   * Requests an index at which a linearizable read may run. A later Ready has it in `readStates`, or the context in
-   * `droppedReads`. `context` is a safe integer from 1 that this node never used before, not even before a restart (start
-   * at a random number).
+   * Requests an index at which a linearizable read may run. A later Ready has it in `readStates`,
+   * or the context in `droppedReads`. `context` is a safe integer from 1 that this node never used
+   * before, not even before a restart (start at a random number).
    */
   readIndex(context: number): ReadIndexOutcome {
     assert(Number.isSafeInteger(context) && context > 0, 'a read context is an integer from 1')
@@ -223,8 +223,9 @@ export class RawNode {
   }
 
   /**
-   * With `deferCommits`: sends the commit index to all followers that do not know it. Call it some milliseconds after a
-   * commit, when no further entries have carried it. Does nothing on followers.
+   * With `deferCommits`: sends the commit index to all followers that do not know it. Call it some
+   * milliseconds after a commit, when no further entries have carried it. Does nothing on
+   * followers.
    */
   shareCommit(): void {
     if (this.#raft.role === 'leader') {
@@ -249,8 +250,8 @@ export class RawNode {
   }
 
   /**
-   * Forgets a leader that is known to have failed, so that this follower votes for another one, or campaigns, without
-   * waiting. Returns false if no leader is known.
+   * Forgets a leader that is known to have failed, so that this follower votes for another one, or
+   * campaigns, without waiting. Returns false if no leader is known.
    */
   forgetLeader(): boolean {
     const raft = this.#raft

@@ -1,4 +1,5 @@
-// A Ready: everything that the caller has to do next. README.md describes the duties for each field.
+// A Ready: everything that the caller has to do next. README.md describes the duties for each
+// field.
 
 import type { Entry, HardState, Index, NodeId, Snapshot } from './log/entry.ts'
 import type { Message } from './message.ts'
@@ -29,8 +30,8 @@ export interface Ready {
   /** Sync the write before acknowledging it. False if it only advances the commit index, or is empty. */
   readonly mustSync: boolean
   /**
-   * The number of this write, for `acknowledgeAppend()`; 0 if there is none. A write may consist only of
-   * `messagesAfterAppend`: then it is acknowledged when they are sent.
+   * The number of this write, for `acknowledgeAppend()`; 0 if there is none. A write may consist
+   * only of `messagesAfterAppend`: then it is acknowledged when they are sent.
    */
   readonly appendSequence: number
   /** Send them immediately, in parallel to the write. */

@@ -1,10 +1,11 @@
-// The clock of all quorumlite code. Nothing else reads the time or sets a timer, so that the simulator can run clusters on a
-// virtual clock.
+// The clock of all quorumlite code. Nothing else reads the time or sets a timer, so that the
+// simulator can run clusters on a virtual clock.
 
 import { performance } from 'node:perf_hooks'
 import * as timers from 'node:timers'
 
-// Fake timers in the tests of a service replace the global functions, and would stop every request. These remain the real ones.
+// Fake timers in the tests of a service replace the global functions, and would stop every request.
+// These remain the real ones.
 const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers
 
 /** As the global function, which the fake timers of Jest replace. */

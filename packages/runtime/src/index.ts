@@ -1,4 +1,5 @@
-// @quorumlite/runtime: clock, randomness and message ports. Product code gets time and chance through these interfaces only.
+// @quorumlite/runtime: clock, randomness and message ports. Product code gets time and chance
+// through these interfaces only.
 
 import './dispose-symbols.ts'
 

@@ -5,8 +5,9 @@ import type { Port } from './port.ts'
 export type PortDelay = () => number
 
 /**
- * Creates two ends of a port in one thread, for `threads: 'inline'`. Messages arrive in order, in batches and after a delay,
- * never within the call that posts them. So tests find the same races as with threads.
+ * Creates two ends of a port in one thread, for `threads: 'inline'`. Messages arrive in order, in
+ * batches and after a delay, never within the call that posts them. So tests find the same races as
+ * with threads.
  */
 export function createInlinePorts<A, B>(
   clock: Clock,

@@ -1,5 +1,6 @@
-// Binary encoding of small, frequent messages between threads: all messages of a tick share one buffer. For a one-row
-// insert, the structured clone of its message costs ten times as much, on both ends together.
+// Binary encoding of small, frequent messages between threads: all messages of a tick share one
+// buffer. For a one-row insert, the structured clone of its message costs ten times as much, on
+// both ends together.
 
 import assert from 'node:assert'
 

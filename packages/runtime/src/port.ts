@@ -1,6 +1,6 @@
 /**
- * One end of a FIFO channel between two components of a node, in different threads or in the same one. Messages of one tick
- * arrive as one batch, in order and asynchronously.
+ * One end of a FIFO channel between two components of a node, in different threads or in the same
+ * one. Messages of one tick arrive as one batch, in order and asynchronously.
  */
 export interface Port<Out, In> {
   /** Sends a message at the end of the tick. `transfer`: buffers that are moved instead of cloned. */

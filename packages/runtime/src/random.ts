@@ -1,4 +1,5 @@
-// The random numbers of all quorumlite code: from the operating system, or reproducible from a seed.
+// The random numbers of all quorumlite code: from the operating system, or reproducible from a
+// seed.
 
 import assert from 'node:assert'
 import { randomBytes } from 'node:crypto'
@@ -18,14 +19,16 @@ export const systemRandom: Random = {
 
 export interface SeededRandom extends Random {
   /**
-   * Creates an independent generator that depends only on this one's seed and `label`, not on the numbers drawn so far. With
-   * one for each component, an additional draw in one does not affect the others.
+   * Creates an independent generator that depends only on this one's seed and `label`, not on the
+   * numbers drawn so far. With one for each component, an additional draw in one does not affect
+   * the others.
    */
   fork(label: string): SeededRandom
 }
 
 /**
- * Creates a generator with the same sequence for the same seed, on every platform. Not suitable for secrets.
+ * Creates a generator with the same sequence for the same seed, on every platform. Not suitable for
+ * secrets.
  *
  * @example
  * const random = createSeededRandom(42)

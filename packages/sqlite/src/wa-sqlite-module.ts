@@ -1,5 +1,6 @@
-// The part of an Emscripten module that npm wa-sqlite uses, over the exports of quorumlite.wasm. It also corrects three faults
-// of wa-sqlite 1.0.0: texts ended at their first NUL, empty blobs became NULL, and a stray semicolon ended a script.
+// The part of an Emscripten module that npm wa-sqlite uses, over the exports of quorumlite.wasm. It
+// also corrects three faults of wa-sqlite 1.0.0: texts ended at their first NUL, empty blobs became
+// NULL, and a stray semicolon ended a script.
 import assert from 'node:assert'
 import { type Pointer, SQLITE_DONE, SQLITE_NULL, SQLITE_OK } from './module/abi.ts'
 import { type Connection, WasmConnection } from './connection/connection.ts'
@@ -24,10 +25,12 @@ export interface WaSqliteModule extends Disposable {
 }
 
 /**
- * What `Factory` of npm wa-sqlite takes, to drive a connection with its API. `open_v2` gives a handle of that connection, whatever name it is called with.
+ * What `Factory` of npm wa-sqlite takes, to drive a connection with its API. `open_v2` gives a
+ * handle of that connection, whatever name it is called with.
  *
- * `connect` is called before a statement is compiled outside a transaction. It may return another connection of the same
- * engine, if the database of the last one is gone: functions are then registered there, too.
+ * `connect` is called before a statement is compiled outside a transaction. It may return another
+ * connection of the same engine, if the database of the last one is gone: functions are then
+ * registered there, too.
  *
  * @example
  * import * as SQLite from 'wa-sqlite'

@@ -22,7 +22,8 @@ export class BackgroundTasks {
       try {
         await task()
       } catch (error) {
-        // No caller awaits the task. Its error means that the disk cannot be used, so all writes are rejected with it.
+        // No caller awaits the task. Its error means that the disk cannot be used, so all writes
+        // are rejected with it.
         this.#sequencer.fail(error)
       }
     })

@@ -1,5 +1,5 @@
-// Reads the rows of a group when a node starts, and checks that they fit together. Rows that do not fit mean that LevelDB
-// lost a write or restored an old one: the node refuses to start.
+// Reads the rows of a group when a node starts, and checks that they fit together. Rows that do not
+// fit mean that LevelDB lost a write or restored an old one: the node refuses to start.
 
 import { corrupted } from './errors.ts'
 import { LogIndex } from './log/log-index.ts'

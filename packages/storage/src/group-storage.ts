@@ -311,8 +311,8 @@ export class LevelGroupStorage implements GroupStorage {
     assert(!replacesLog || !this.#appending, 'no append runs while a snapshot is installed')
     assert(checkpoint.index >= (this.checkpoint?.index ?? 0), 'a snapshot is not older')
     const { index, term } = checkpoint
-    // Raft dissertation, 5.1: a log that contains the snapshot's last entry keeps the entries after it. Raft does not
-    // request such a snapshot, but a node that repairs its pages does.
+    // Raft dissertation, 5.1: a log that contains the snapshot's last entry keeps the entries after
+    // it. Raft does not request such a snapshot, but a node that repairs its pages does.
     const keepsLog = index <= this.lastIndex() && this.term(index) === term
     assert(keepsLog || index > replaced.hardState.commit, 'committed entries are never deleted')
     assert(keepsLog || replacesLog, 'without a hard state, the log contains the checkpoint')

@@ -1,4 +1,5 @@
-// All writes of one group to LevelDB. Each batch also contains the group's superblock, so that both change atomically.
+// All writes of one group to LevelDB. Each batch also contains the group's superblock, so that both
+// change atomically.
 
 import type { HardState, Index } from '@quorumlite/raft'
 

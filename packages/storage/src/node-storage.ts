@@ -128,8 +128,9 @@ export class LevelNodeStorage implements NodeStorage {
     try {
       if (this.failed === undefined && this.counters.syncedWrites > 0) {
         for (const group of this.#groups.values()) await group.flush()
-        // A corrupt last record of LevelDB's log looks like a torn write and is dropped. So the last write contains no new
-        // data, only the number of the journal's last record, for which the same holds.
+        // A corrupt last record of LevelDB's log looks like a torn write and is dropped. So the
+        // last write contains no new data, only the number of the journal's last record, for which
+        // the same holds.
         await this.#writeDirectory()
       }
     } finally {

@@ -21,11 +21,12 @@ const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }
 
 /**
- * Opens the durable state of one node, or creates it if the directory is new. Reads and verifies every file, which takes
- * about 1.5 s for each GB.
+ * Opens the durable state of one node, or creates it if the directory is new. Reads and verifies
+ * every file, which takes about 1.5 s for each GB.
  *
- * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory, STORAGE_DAMAGED if acknowledged data
- * is missing or altered, DISK_FULL, INVALID_ARGUMENT if this user cannot use the directory.
+ * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory,
+ * STORAGE_DAMAGED if acknowledged data is missing or altered, DISK_FULL, INVALID_ARGUMENT if this
+ * user cannot use the directory.
  *
  * @example
  * await using storage = await openStorage({ location: '/var/lib/app/quorumlite' })
@@ -86,8 +87,8 @@ async function openDirectory(
 }
 
 /**
- * The least that LevelDB accepts: 64 tables of 2 MiB. It maps open tables into memory, so that its default of 1,000 would add a second
- * copy of the databases to the resident size of the process.
+ * The least that LevelDB accepts: 64 tables of 2 MiB. It maps open tables into memory, so that its
+ * default of 1,000 would add a second copy of the databases to the resident size of the process.
  */
 const OPEN_FILES_MAX = 74
 

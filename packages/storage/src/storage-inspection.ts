@@ -1,7 +1,7 @@
-// Verifies the storage of a stopped node without changing it. LevelDB cannot open a database for reading only: it would
-// rewrite its log as tables and delete old files. So it opens a scratch directory with copies of the small files and links to
-// the tables, which are never modified. The lock file is linked too, so that a running node is detected, and no node can
-// start meanwhile.
+// Verifies the storage of a stopped node without changing it. LevelDB cannot open a database for
+// reading only: it would rewrite its log as tables and delete old files. So it opens a scratch
+// directory with copies of the small files and links to the tables, which are never modified. The
+// lock file is linked too, so that a running node is detected, and no node can start meanwhile.
 
 import { copyFile, link, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -56,11 +56,12 @@ const SCRATCH_PREFIX = '.verify-'
 const ROWS_PER_REPORT = 4_096
 
 /**
- * Verifies every file and every row, then recovers the storage as a start does. Lists all corrupt tables and rows, but only
- * the first error of the recovery. Needs disk space for a copy of LevelDB's log, a few MiB.
+ * Verifies every file and every row, then recovers the storage as a start does. Lists all corrupt
+ * tables and rows, but only the first error of the recovery. Needs disk space for a copy of
+ * LevelDB's log, a few MiB.
  *
- * Throws QuorumliteError: STORAGE_LOCKED if a process has opened the directory, INVALID_ARGUMENT if it contains no storage
- * or cannot be read.
+ * Throws QuorumliteError: STORAGE_LOCKED if a process has opened the directory, INVALID_ARGUMENT if
+ * it contains no storage or cannot be read.
  */
 export async function inspectStorage(
   location: string,
@@ -132,7 +133,8 @@ async function openCopy(
 }
 
 async function linkOrCopy(from: string, to: string, name: string): Promise<void> {
-  // Some file systems do not support links. Then only the comparison of the files detects a running node.
+  // Some file systems do not support links. Then only the comparison of the files detects a running
+  // node.
   await link(join(from, name), join(to, name)).catch(() =>
     copyFile(join(from, name), join(to, name)),
   )

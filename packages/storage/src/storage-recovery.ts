@@ -1,5 +1,5 @@
-// Reads all durable state when a node starts. LevelDB and the journal record each other's last write, so that a write that
-// either of them lost is detected.
+// Reads all durable state when a node starts. LevelDB and the journal record each other's last
+// write, so that a write that either of them lost is detected.
 
 import { corrupted } from './errors.ts'
 import { type RecoveredGroup, readSuperblocks, recoverGroup } from './group-recovery.ts'

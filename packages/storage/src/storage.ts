@@ -115,8 +115,8 @@ export interface AppendWrite {
 
 /**
  * All durable state of one node. Asynchronous methods reject with QuorumliteError:
- * - DISK_FULL or NODE_FAILED after a failed write. Later writes reject with the same error: the node has to stop and
- *   recover from its log.
+ * - DISK_FULL or NODE_FAILED after a failed write. Later writes reject with the same error: the
+ *   node has to stop and recover from its log.
  * - STORAGE_DAMAGED if a value does not match its checksum.
  * - CLOSED.
  */
@@ -154,9 +154,9 @@ export interface GroupStorage extends RaftStorage {
   readonly id: number
 
   /**
-   * Writes entries and hard state; resolves when they are durable. Only one call at a time (asserted). It takes one
-   * synced write for each MiB. A hard state that only moves the commit index is written with the next append, unless
-   * `mustSync` is set: Raft may lose it.
+   * Writes entries and hard state; resolves when they are durable. Only one call at a time
+   * (asserted). It takes one synced write for each MiB. A hard state that only moves the commit
+   * index is written with the next append, unless `mustSync` is set: Raft may lose it.
    */
   append(write: AppendWrite): Promise<void>
 
@@ -166,8 +166,9 @@ export interface GroupStorage extends RaftStorage {
   readonly checkpointTarget: Index | undefined
 
   /**
-   * Writes pages of new databases before `beginCheckpoint(targetIndex)`. The databases must not exist in the last
-   * checkpoint or at the target of an unfinished one: until the marker is written, recovery ignores these pages.
+   * Writes pages of new databases before `beginCheckpoint(targetIndex)`. The databases must not
+   * exist in the last checkpoint or at the target of an unfinished one: until the marker is
+   * written, recovery ignores these pages.
    */
   writeNewPages(targetIndex: Index, pages: readonly PageWrite[]): Promise<void>
   /** Writes the marker that allows pages to be newer than the checkpoint. `targetIndex` is at most `lastIndex()`. */
@@ -184,21 +185,22 @@ export interface GroupStorage extends RaftStorage {
   /** All pages of the database in the order of their numbers, in batches of limited size. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
   /**
-   * Reads at most `rowsMax` pages after a position (undefined: from the first one) and lists corrupt pages instead of
-   * throwing. Rejects with STORAGE_DAMAGED if LevelDB cannot read a table.
+   * Reads at most `rowsMax` pages after a position (undefined: from the first one) and lists
+   * corrupt pages instead of throwing. Rejects with STORAGE_DAMAGED if LevelDB cannot read a table.
    */
   inspectPages(after: PagePosition | undefined, rowsMax: number): Promise<InspectedPages>
 
   /** Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's index. */
   compact(throughIndex: Index): Promise<void>
   /**
-   * Starts to return the disk space of deleted and replaced rows, unless more than `writtenBytesMax` bytes were written
-   * since the last call: under load, the compaction would delay writes. Call it at regular intervals.
+   * Starts to return the disk space of deleted and replaced rows, unless more than
+   * `writtenBytesMax` bytes were written since the last call: under load, the compaction would
+   * delay writes. Call it at regular intervals.
    */
   reclaimSpace(writtenBytesMax: number): void
   /**
-   * Adds corrupt rows that were since written again to the next `reclaimSpace`. LevelDB still stores the old versions,
-   * and the next start would refuse the tables that contain them.
+   * Adds corrupt rows that were since written again to the next `reclaimSpace`. LevelDB still
+   * stores the old versions, and the next start would refuse the tables that contain them.
    */
   reclaimReplacedPages(pages: readonly PagePosition[]): void
 
@@ -206,19 +208,20 @@ export interface GroupStorage extends RaftStorage {
   indexBeforeBytes(bytesMax: number, index: Index): Index
 
   /**
-   * A stable view of the checkpoint's pages. Undefined during a checkpoint, and if there is no checkpoint. Replaced pages
-   * stay on disk until the view is closed.
+   * A stable view of the checkpoint's pages. Undefined during a checkpoint, and if there is no
+   * checkpoint. Replaced pages stay on disk until the view is closed.
    */
   pinCheckpoint(): PinnedCheckpoint | undefined
 
   /**
-   * Starts to receive a snapshot; the current state stays in use. Discards a suspended snapshot. One at a time
-   * (asserted). With `merge`, the snapshot contains only changed pages, which replace those of the existing checkpoint.
+   * Starts to receive a snapshot; the current state stays in use. Discards a suspended snapshot.
+   * One at a time (asserted). With `merge`, the snapshot contains only changed pages, which replace
+   * those of the existing checkpoint.
    */
   beginInstall(options?: { readonly merge?: boolean }): Promise<SnapshotStaging>
   /**
-   * Continues a snapshot that was neither finished nor aborted, also after a restart. Undefined if there is none, or if
-   * it is older than the current state.
+   * Continues a snapshot that was neither finished nor aborted, also after a restart. Undefined if
+   * there is none, or if it is older than the current state.
    */
   resumeInstall(): Promise<SnapshotStaging | undefined>
 }
@@ -238,8 +241,8 @@ export interface SnapshotStaging {
   /** The log index that each received page is current to. With `merges`, includes the pages of the checkpoint. */
   readonly coverage: Coverage
   /**
-   * `covered`: all pages up to `through`, including these, are current to `index`. Pages that are covered survive a
-   * restart.
+   * `covered`: all pages up to `through`, including these, are current to `index`. Pages that are
+   * covered survive a restart.
    */
   putPages(
     pages: readonly PageWrite[],
@@ -248,12 +251,12 @@ export interface SnapshotStaging {
   /** The pages of a database as they will be after `finish`. Must not run together with `putPages`. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
   /**
-   * Replaces pages, checkpoint and hard state in one atomic write. Entries after the snapshot's index stay if the log
-   * contains the snapshot's last entry; otherwise the log is empty. No append may be running. Replaced pages are deleted
-   * in the background.
+   * Replaces pages, checkpoint and hard state in one atomic write. Entries after the snapshot's
+   * index stay if the log contains the snapshot's last entry; otherwise the log is empty. No append
+   * may be running. Replaced pages are deleted in the background.
    *
-   * Without `hardState`, only pages and checkpoint are replaced, and appends may continue. The log has to contain the
-   * checkpoint's last entry.
+   * Without `hardState`, only pages and checkpoint are replaced, and appends may continue. The log
+   * has to contain the checkpoint's last entry.
    */
   finish(checkpoint: Checkpoint, hardState?: HardState): Promise<void>
   /** Stops; `resumeInstall` continues. Does nothing after `finish` or `abort`. */

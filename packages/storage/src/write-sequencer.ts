@@ -1,8 +1,9 @@
 // Writes to LevelDB: one synced batch at a time, each with the next write number.
 //
-// Every batch is synced before the next one begins, so a power loss can only lose the last write, and any other gap is
-// corruption. A later sync would not cover earlier batches: LevelDB does not sync its old log file when it starts a new one.
-// For the same reason, clear() is not used: it never syncs. Concurrent batches could reach LevelDB in any order.
+// Every batch is synced before the next one begins, so a power loss can only lose the last write,
+// and any other gap is corruption. A later sync would not cover earlier batches: LevelDB does not
+// sync its old log file when it starts a new one. For the same reason, clear() is not used: it
+// never syncs. Concurrent batches could reach LevelDB in any order.
 
 import assert from 'node:assert/strict'
 
@@ -34,7 +35,8 @@ interface QueuedJob extends WriteJob {
   reject(error: unknown): void
 }
 
-// A constant, because an object literal would not fit abstract-level's types, which lack classic-level's `sync`.
+// A constant, because an object literal would not fit abstract-level's types, which lack
+// classic-level's `sync`.
 const SYNCED = { sync: true }
 
 export class WriteSequencer {
@@ -121,7 +123,8 @@ export class WriteSequencer {
 
   async #execute(job: QueuedJob): Promise<void> {
     const number = this.#lastNumber + 1
-    // A chained batch copies keys and values as they are put. batch([...]) would block the thread five times as long.
+    // A chained batch copies keys and values as they are put. batch([...]) would block the thread
+    // five times as long.
     const batch = this.#level.batch()
     let bytes = 0
     try {
@@ -143,8 +146,9 @@ export class WriteSequencer {
     try {
       await batch.write(SYNCED)
     } catch (error) {
-      // It is unknown whether the write survives a restart. After a failed fsync, the kernel may have dropped the dirty
-      // pages, and a second fsync would succeed without writing them. Never retried.
+      // It is unknown whether the write survives a restart. After a failed fsync, the kernel may
+      // have dropped the dirty pages, and a second fsync would succeed without writing them. Never
+      // retried.
       job.reject(this.fail(error))
       return
     }

@@ -1,4 +1,5 @@
-// A clock that moves only when a test advances it. Simulated time passes quickly, and events always have the same order.
+// A clock that moves only when a test advances it. Simulated time passes quickly, and events always
+// have the same order.
 
 import assert from 'node:assert'
 import type { Clock, Timer } from '@quorumlite/runtime'
@@ -9,8 +10,8 @@ export interface VirtualClock extends Clock {
   /** Advances to the next timer and runs it. Resolves with false if there is none. */
   runNext(): Promise<boolean>
   /**
-   * Runs timers one at a time until `condition` holds. Resolves with false if it does not hold within `limitMs`, or if no
-   * timers are left.
+   * Runs timers one at a time until `condition` holds. Resolves with false if it does not hold
+   * within `limitMs`, or if no timers are left.
    */
   runUntil(condition: () => boolean, limitMs: number): Promise<boolean>
   /** Changes only the wall clock, as an operator or NTP does. */
@@ -23,8 +24,9 @@ export interface VirtualClockOptions {
   /** Initial wall clock, in milliseconds since the Unix epoch. Default: 2026-01-01. */
   readonly wallMs?: number
   /**
-   * The real event loop runs after this number of callbacks, for libraries that use `setImmediate`. Promise jobs run after each
-   * callback. Default: 1. Higher values are faster, as a turn of the event loop costs more than most callbacks.
+   * The real event loop runs after this number of callbacks, for libraries that use `setImmediate`.
+   * Promise jobs run after each callback. Default: 1. Higher values are faster, as a turn of the
+   * event loop costs more than most callbacks.
    */
   readonly turnEvery?: number
 }
@@ -178,8 +180,8 @@ function settlePromises(): Promise<void> {
 }
 
 /**
- * Waits for all promise jobs without a turn of the event loop: Node runs them before the next tick. This holds only if it is
- * called from a promise job, as after an `await`.
+ * Waits for all promise jobs without a turn of the event loop: Node runs them before the next tick.
+ * This holds only if it is called from a promise job, as after an `await`.
  */
 function settlePromiseJobs(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve))

@@ -1,4 +1,5 @@
-// Users write addresses as `host:port` or as multiaddrs. Transports and stored state have only multiaddrs.
+// Users write addresses as `host:port` or as multiaddrs. Transports and stored state have only
+// multiaddrs.
 
 import { isIP } from 'node:net'
 import { QuorumliteError, type OptionRule, rule } from '@quorumlite/wire'

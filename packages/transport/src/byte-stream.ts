@@ -1,5 +1,5 @@
-// The ordered byte stream below a channel. Streams of libp2p and of the simulated network implement it, so that both use
-// the same code for frames, queues and closing (framed-channel.ts).
+// The ordered byte stream below a channel. Streams of libp2p and of the simulated network implement
+// it, so that both use the same code for frames, queues and closing (framed-channel.ts).
 
 export interface ByteStreamEvents {
   /** Bytes in order, in chunks of any size. Not called between `pause()` and `resume()`. */

@@ -1,4 +1,5 @@
-// The error of a channel that could not be opened. Redialing of peers depends on the kind of failure.
+// The error of a channel that could not be opened. Redialing of peers depends on the kind of
+// failure.
 
 import { QuorumliteError } from '@quorumlite/wire'
 

@@ -1,4 +1,5 @@
-// A channel over a byte stream: frames, batching of the writes of a tick, backpressure in both directions, closing.
+// A channel over a byte stream: frames, batching of the writes of a tick, backpressure in both
+// directions, closing.
 
 import assert from 'node:assert'
 import {
@@ -232,7 +233,8 @@ class FramedChannel implements Channel {
       if (pause) this.#stream.pause()
     }
     if (pause || this.#deliveryScheduled) return
-    // Asynchronous, because callers of onFrame() and resume() do not expect their listener to run inside the call.
+    // Asynchronous, because callers of onFrame() and resume() do not expect their listener to run
+    // inside the call.
     this.#deliveryScheduled = true
     queueMicrotask(() => {
       this.#deliveryScheduled = false

@@ -16,8 +16,8 @@ export const CHANNEL_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024
 export const CHANNEL_CLOSE_TIMEOUT_MS = 5000
 
 /**
- * Receive window of a stream: a paused channel buffers at most this much. 1 MiB allows 160 Mbit/s at a round trip of
- * 50 ms. yamux requires the same value on both ends.
+ * Receive window of a stream: a paused channel buffers at most this much. 1 MiB allows 160 Mbit/s
+ * at a round trip of 50 ms. yamux requires the same value on both ends.
  */
 export const STREAM_WINDOW_BYTES: number = 1024 * 1024
 
@@ -65,8 +65,9 @@ export const REDIAL_MIN_MS = 50
 export const REDIAL_MAX_MS = 500
 
 /**
- * This part of the time for which the peer was not reachable is added to the delay, up to the maximum. A healed partition lasts
- * that much longer at most. Members that are gone for good cost little.
+ * This part of the time for which the peer was not reachable is added to the delay, up to the
+ * maximum. A healed partition lasts that much longer at most. Members that are gone for good cost
+ * little.
  */
 export const REDIAL_BACKOFF_RATIO: number = 1 / 8
 export const REDIAL_BACKOFF_MAX_MS = 10_000

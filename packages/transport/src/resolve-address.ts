@@ -3,8 +3,8 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { hasHostName } from './address.ts'
 
 /**
- * Returns a multiaddr for each IP address of the host name in `address`. IPv6 addresses count only if there is none of IPv4, so that
- * a machine with both is returned once.
+ * Returns a multiaddr for each IP address of the host name in `address`. IPv6 addresses count only
+ * if there is none of IPv4, so that a machine with both is returned once.
  *
  * @throws QuorumliteError UNAVAILABLE if the name has no address
  */

@@ -1,5 +1,6 @@
-// The interface to the network: authenticated peers and framed channels between them. libp2p/libp2p-transport.ts
-// implements it over TCP, and @quorumlite/testing in memory. Both pass the same conformance suite.
+// The interface to the network: authenticated peers and framed channels between them.
+// libp2p/libp2p-transport.ts implements it over TCP, and @quorumlite/testing in memory. Both pass
+// the same conformance suite.
 
 /** Protocol names of streams. A peer refuses a protocol that it does not handle. */
 export const RAFT_PROTOCOL = '/quorumlite/raft/1'
@@ -11,8 +12,8 @@ export const NODE_KEYS_PROTOCOL = '/quorumlite/node-keys/1'
 export const SNAPSHOT_PROTOCOL = '/quorumlite/snapshot/2'
 
 /**
- * One long-lived stream of frames between two peers. Frames arrive whole and in the order they were sent, or the
- * channel closes. Frames in transit may then be lost.
+ * One long-lived stream of frames between two peers. Frames arrive whole and in the order they were
+ * sent, or the channel closes. Frames in transit may then be lost.
  */
 export interface Channel {
   /** The libp2p peer id at the other end, proven by the Noise handshake of the connection. */
@@ -20,13 +21,15 @@ export interface Channel {
   readonly protocol: string
 
   /**
-   * Queues a frame of 0 to `FRAME_BYTES_MAX` bytes. All frames of one tick are written together. The bytes are not copied:
-   * do not change them afterwards.
+   * Queues a frame of 0 to `FRAME_BYTES_MAX` bytes. All frames of one tick are written together.
+   * The bytes are not copied: do not change them afterwards.
    *
-   * Returns false if the frame was queued above the high-water mark: wait for `drained()`. The channel is aborted if the queue
-   * exceeds `CHANNEL_QUEUE_BYTES_MAX`. Also returns false, and drops the frame, if the channel is closing or closed.
+   * Returns false if the frame was queued above the high-water mark: wait for `drained()`. The
+   * channel is aborted if the queue exceeds `CHANNEL_QUEUE_BYTES_MAX`. Also returns false, and
+   * drops the frame, if the channel is closing or closed.
    *
-   * @throws QuorumliteError FRAME_TOO_LARGE for more than `FRAME_BYTES_MAX` bytes; nothing was queued.
+   * @throws QuorumliteError FRAME_TOO_LARGE for more than `FRAME_BYTES_MAX` bytes; nothing was
+   * queued.
    */
   send(frame: Uint8Array): boolean
 
@@ -41,14 +44,16 @@ export interface Channel {
   drained(): Promise<void>
 
   /**
-   * Delivers frames to `listener`, never within this call. Without a listener (initially, or after `undefined`) frames wait,
-   * as with `pause()`. A frame is a view of the received bytes: copy it to keep it after the call.
+   * Delivers frames to `listener`, never within this call. Without a listener (initially, or after
+   * `undefined`) frames wait, as with `pause()`. A frame is a view of the received bytes: copy it
+   * to keep it after the call.
    */
   onFrame(listener: ((frame: Uint8Array) => void) | undefined): void
 
   /**
-   * Sets the largest frame that is accepted from now on, for unauthenticated peers. A larger one aborts the channel. Call it
-   * only while the peer waits for a frame: a channel with undelivered bytes is aborted.
+   * Sets the largest frame that is accepted from now on, for unauthenticated peers. A larger one
+   * aborts the channel. Call it only while the peer waits for a frame: a channel with undelivered
+   * bytes is aborted.
    */
   limitFrames(bytesMax: number): void
 
@@ -60,9 +65,9 @@ export interface Channel {
   resume(): void
 
   /**
-   * Sends queued frames, then closes the sending side. The other end does the same; its frames are delivered until then.
-   * Resolves when both sides are closed. Never rejects: after `CHANNEL_CLOSE_TIMEOUT_MS` the
-   * channel is aborted.
+   * Sends queued frames, then closes the sending side. The other end does the same; its frames are
+   * delivered until then. Resolves when both sides are closed. Never rejects: after
+   * `CHANNEL_CLOSE_TIMEOUT_MS` the channel is aborted.
    */
   close(): Promise<void>
 
@@ -77,8 +82,8 @@ export interface OpenOptions {
   /** Aborts the call with code ABORTED. */
   readonly signal?: AbortSignal
   /**
-   * Milliseconds to connect and open the stream; default `DIAL_TIMEOUT_MS`. An existing connection on which no stream could be
-   * opened in that time is closed with all its channels.
+   * Milliseconds to connect and open the stream; default `DIAL_TIMEOUT_MS`. An existing connection
+   * on which no stream could be opened in that time is closed with all its channels.
    */
   readonly timeoutMs?: number
   /** Accepts an address without `/p2p/ID`. The peer then has to prove its identity by the handshake. */
@@ -102,7 +107,8 @@ export interface Transport extends AsyncDisposable {
    * Opens a channel to the peer at `address`, over an existing connection to it if there is one.
    *
    * @throws DialError (UNAVAILABLE) with the kind of `failure`.
-   * @throws QuorumliteError INVALID_ARGUMENT for an address that is no multiaddr, or lacks `/p2p/` without `anyPeer`.
+   * @throws QuorumliteError INVALID_ARGUMENT for an address that is no multiaddr, or lacks `/p2p/`
+   * without `anyPeer`.
    * @throws SelfDialError (INVALID_ARGUMENT) if the address leads to this transport.
    * @throws QuorumliteError WRONG_PEER if the peer has another id than the address.
    * @throws QuorumliteError ABORTED when `signal` fired, CLOSED after `close()`.

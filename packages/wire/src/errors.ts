@@ -1,4 +1,5 @@
-// QuorumliteError, the class of all errors that quorumlite throws and sends to peers, with its codes.
+// QuorumliteError, the class of all errors that quorumlite throws and sends to peers, with its
+// codes.
 
 /**
  * All error codes. They are part of the protocol: never change the meaning of one.

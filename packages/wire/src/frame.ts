@@ -37,8 +37,9 @@ export function frameParts(bodies: readonly Uint8Array[]): Uint8Array[] {
 }
 
 /**
- * Splits a stream of chunks into the bodies of frames. A body within one chunk is a view of it; only a body that spans chunks
- * is copied. Memory use depends on the received bytes, not on the length that a peer claims.
+ * Splits a stream of chunks into the bodies of frames. A body within one chunk is a view of it;
+ * only a body that spans chunks is copied. Memory use depends on the received bytes, not on the
+ * length that a peer claims.
  */
 export class FrameReader {
   readonly #bytesMax: number
@@ -56,8 +57,9 @@ export class FrameReader {
   }
 
   /**
-   * Returns the bodies that this chunk completes, in order. They may be views of `chunk`: copy them if the chunk is reused.
-   * Throws FRAME_TOO_LARGE at the header of such a frame. Do not continue the stream after that.
+   * Returns the bodies that this chunk completes, in order. They may be views of `chunk`: copy them
+   * if the chunk is reused. Throws FRAME_TOO_LARGE at the header of such a frame. Do not continue
+   * the stream after that.
    */
   push(chunk: Uint8Array): Uint8Array[] {
     assert(!this.#failed, 'a stream was read after a frame that is too large')
@@ -127,8 +129,8 @@ export class FrameReader {
 }
 
 /**
- * Copies a frame that is kept after the call that delivered it, so that the whole receive buffer is not retained. Copies of
- * small frames share their memory.
+ * Copies a frame that is kept after the call that delivered it, so that the whole receive buffer is
+ * not retained. Copies of small frames share their memory.
  */
 export function ownFrame(frame: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = Buffer.from(frame)

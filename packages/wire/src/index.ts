@@ -1,4 +1,5 @@
-// Everything that quorumlite processes send to each other: messages, frames, SQL values, errors, limits.
+// Everything that quorumlite processes send to each other: messages, frames, SQL values, errors,
+// limits.
 
 export type { OneOf } from '../generated/messages.js'
 export * from './messages/access.ts'

@@ -1,4 +1,5 @@
-// All limits of messages and stored data, because they depend on each other. `LIMIT_RELATIONS` is checked at load.
+// All limits of messages and stored data, because they depend on each other. `LIMIT_RELATIONS` is
+// checked at load.
 
 import assert from 'node:assert'
 

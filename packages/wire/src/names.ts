@@ -1,4 +1,5 @@
-// Names are used in URLs, file names and error messages, so they are ASCII without separators or spaces.
+// Names are used in URLs, file names and error messages, so they are ASCII without separators or
+// spaces.
 
 import { QuorumliteError } from './errors.ts'
 import { DATABASE_NAME_CHARS_MAX } from './limits.ts'

@@ -36,7 +36,8 @@ export const OWN_VERSIONS: VersionRange = {
 }
 
 /**
- * Returns the highest common version. Both sides compute the same. Throws PROTOCOL_VERSION if there is none.
+ * Returns the highest common version. Both sides compute the same. Throws PROTOCOL_VERSION if there
+ * is none.
  */
 export function negotiate(remote: VersionRange, own: VersionRange = OWN_VERSIONS): number {
   if (remote.versionMin < 1 || remote.version < remote.versionMin) {
@@ -69,7 +70,8 @@ export function clusterVersionOfState(format: number): number {
 }
 
 /**
- * Guards a feature that puts something into the log which older nodes cannot apply. The leader calls it before it proposes.
+ * Guards a feature that puts something into the log which older nodes cannot apply. The leader
+ * calls it before it proposes.
  *
  * @throws QuorumliteError UPGRADE_REQUIRED
  */
@@ -100,9 +102,11 @@ export function refuseOutdatedNode(
 }
 
 /**
- * A node closes the stream at a request that it does not know, which fails all other requests on it.
+ * A node closes the stream at a request that it does not know, which fails all other requests on
+ * it.
  *
- * @throws QuorumliteError UPGRADE_REQUIRED if a node that speaks `protocol` does not know the request
+ * @throws QuorumliteError UPGRADE_REQUIRED if a node that speaks `protocol` does not know the
+ * request
  */
 export function requireKnownRequest(
   body: ClientRequestBody,

@@ -6,8 +6,9 @@ export interface CallErrorOptions {
 }
 
 /**
- * The error for the caller of a statement: with its SQL, and with a stack of the async functions that await it. To be called in the
- * `catch` of an async function. V8 then finds these functions, so that a call that succeeds does not have to capture a stack.
+ * The error for the caller of a statement: with its SQL, and with a stack of the async functions
+ * that await it. To be called in the `catch` of an async function. V8 then finds these functions,
+ * so that a call that succeeds does not have to capture a stack.
  */
 export function callError(
   error: unknown,

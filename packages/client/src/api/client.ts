@@ -18,8 +18,9 @@ export type ImportSource =
   | (() => AsyncIterable<Uint8Array>)
 
 /**
- * A connection to a cluster. It finds the leader, follows it, and retries what can safely be retried. Its own `execute`, `query`
- * and other methods of {@link Database} use the default database. All rejections are instances of QuorumliteError.
+ * A connection to a cluster. It finds the leader, follows it, and retries what can safely be
+ * retried. Its own `execute`, `query` and other methods of {@link Database} use the default
+ * database. All rejections are instances of QuorumliteError.
  *
  * @example
  * await using client = await connect({ addresses: ['db-1:4100'], secret: { file: 'cluster.secret' } })
@@ -27,8 +28,9 @@ export type ImportSource =
  */
 export interface Client extends Database, AsyncDisposable {
   /**
-   * The latest log position that this client has received; undefined before the first result. Another client that reads with it
-   * as `position`, and `session` consistency, sees at least the same state.
+   * The latest log position that this client has received; undefined before the first result.
+   * Another client that reads with it as `position`, and `session` consistency, sees at least the
+   * same state.
    */
   readonly position: LogPosition | undefined
 
@@ -39,22 +41,28 @@ export interface Client extends Database, AsyncDisposable {
   /** @throws QuorumliteError DATABASE_NOT_FOUND, and the errors of any write */
   dropDatabase(name: string, options?: DropDatabaseOptions): Promise<void>
   /**
-   * Creates a database with the current content of `source`. It takes milliseconds for any size and does not block writers: both
-   * databases share their pages in memory until one of them changes them.
+   * Creates a database with the current content of `source`. It takes milliseconds for any size and
+   * does not block writers: both databases share their pages in memory until one of them changes
+   * them.
    *
-   * The copy contains every write that was acknowledged before the call, and may contain concurrent writes.
+   * The copy contains every write that was acknowledged before the call, and may contain concurrent
+   * writes.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND, DATABASE_EXISTS, INVALID_NAME, TOO_MANY_DATABASES, and the errors of any write
+   * @throws QuorumliteError DATABASE_NOT_FOUND, DATABASE_EXISTS, INVALID_NAME, TOO_MANY_DATABASES,
+   * and the errors of any write
    * @example
    * await client.copyDatabase('main', 'before-migration')
    */
   copyDatabase(source: string, name: string, options?: CopyDatabaseOptions): Promise<void>
   /**
-   * Limits the size of one database, or of all databases without a limit of their own. Writes that exceed it fail with
-   * DATABASE_FULL. A database that is larger already keeps its size. A copy has the limit of its source.
+   * Limits the size of one database, or of all databases without a limit of their own. Writes that
+   * exceed it fail with DATABASE_FULL. A database that is larger already keeps its size. A copy has
+   * the limit of its source.
    *
-   * @param bytes rounded down to pages of 4096 bytes; null removes the limit. Without any limit a database can have 2 GiB.
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, and the errors of any write
+   * @param bytes rounded down to pages of 4096 bytes; null removes the limit. Without any limit a
+   * database can have 2 GiB.
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, and the errors of
+   * any write
    * @example
    * await client.setSizeLimit(64 * 2 ** 20, { database: 'tenant-17' })
    */
@@ -63,18 +71,20 @@ export interface Client extends Database, AsyncDisposable {
   databases(options?: OperationOptions): Promise<readonly DatabaseInfo[]>
 
   /**
-   * Replaces the content of a database with that of an SQLite file, in one write. The default time limit is ten minutes. A source
-   * that can be read only once is kept in memory, in case the upload has to start again on another leader.
+   * Replaces the content of a database with that of an SQLite file, in one write. The default time
+   * limit is ten minutes. A source that can be read only once is kept in memory, in case the upload
+   * has to start again on another leader.
    *
    * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, and the errors of any write
    */
   importDatabase(name: string, source: ImportSource, options?: ImportOptions): Promise<void>
 
   /**
-   * The outcome of a write that failed with OUTCOME_UNKNOWN, in this process or another one. If it has not been executed, it
-   * never will be.
+   * The outcome of a write that failed with OUTCOME_UNKNOWN, in this process or another one. If it
+   * has not been executed, it never will be.
    *
-   * @throws QuorumliteError TIMEOUT; SESSION_EXPIRED or NUMBER_TOO_OLD if the cluster has deleted the outcome
+   * @throws QuorumliteError TIMEOUT; SESSION_EXPIRED or NUMBER_TOO_OLD if the cluster has deleted
+   * the outcome
    */
   outcomeOf(handle: WriteHandle, options?: OperationOptions): Promise<WriteOutcome>
 
@@ -91,8 +101,8 @@ export interface Client extends Database, AsyncDisposable {
   waitForLeader(options?: OperationOptions): Promise<number>
 
   /**
-   * Closes the sessions and connections, in a few seconds at most. Calls that outlast `drainMs` reject with CLOSED; the errors of writes state
-   * the outcome. Idempotent.
+   * Closes the sessions and connections, in a few seconds at most. Calls that outlast `drainMs`
+   * reject with CLOSED; the errors of writes state the outcome. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>
 }

@@ -17,12 +17,16 @@ import type { OpenTransaction, Transaction } from './transaction.ts'
 /**
  * One database of the cluster.
  *
- * A write is executed exactly once or not at all, also when connections or leaders are lost. It fails with
- * - the error of its statement (SQL_ERROR, CONSTRAINT_UNIQUE, STATEMENT_REFUSED and others): nothing was changed;
+ * A write is executed exactly once or not at all, also when connections or leaders are lost. It
+ * fails with
+ * - the error of its statement (SQL_ERROR, CONSTRAINT_UNIQUE, STATEMENT_REFUSED and others):
+ *   nothing was changed;
  * - NOT_EXECUTED: it was not executed within its time limit, and never will be;
  * - ABORTED or CLOSED: `outcome` of the `WriteError` is `executed`, `not-executed` or `unknown`;
- * - RESULT_NOT_KEPT: it was executed, but the response was lost, and the result was too large to be stored;
- * - OUTCOME_UNKNOWN: it may have been executed, and no leader could be asked. `ask()` of the error asks again.
+ * - RESULT_NOT_KEPT: it was executed, but the response was lost, and the result was too large to be
+ *   stored;
+ * - OUTCOME_UNKNOWN: it may have been executed, and no leader could be asked. `ask()` of the error
+ *   asks again.
  *
  * Concurrent writes may be executed in another order than that of their calls.
  */
@@ -53,8 +57,8 @@ export interface Database {
     options: ExecuteOptions & { readonly values: true },
   ): Promise<ExecuteResult<SqlValue[]>[]>
   /**
-   * Executes statements as one transaction, in one round trip. `details.statementIndex` of an error is the index of the statement
-   * that failed.
+   * Executes statements as one transaction, in one round trip. `details.statementIndex` of an error
+   * is the index of the statement that failed.
    *
    * @example
    * await db.batch([
@@ -65,10 +69,12 @@ export interface Database {
   batch(statements: readonly StatementInput[], options?: ExecuteOptions): Promise<ExecuteResult[]>
 
   /**
-   * Executes one INSERT, UPDATE or DELETE for each row of parameters. The statement is compiled once, and the rows are sent in
-   * packed chunks. `details.rowIndex` of an error is the index of the row that failed.
+   * Executes one INSERT, UPDATE or DELETE for each row of parameters. The statement is compiled
+   * once, and the rows are sent in packed chunks. `details.rowIndex` of an error is the index of
+   * the row that failed.
    *
-   * @throws QuorumliteError TRANSACTION_TOO_LARGE if the rows need `commit: 'chunk'`, and the errors of any write
+   * @throws QuorumliteError TRANSACTION_TOO_LARGE if the rows need `commit: 'chunk'`, and the
+   * errors of any write
    * @example
    * await db.executeMany('insert into account values (?, ?)', [[1, 100], [2, 0]])
    * await db.executeMany('insert into event values (:at, :what)', readEvents(), { commit: 'chunk' })
@@ -88,7 +94,8 @@ export interface Database {
   /**
    * Reads from a snapshot. Does not wait for writers. For many rows, use {@link Database.stream}.
    *
-   * @throws QuorumliteError RESULT_TOO_LARGE if the rows take more than `rowsBytesMax`, TIMEOUT, ABORTED, SQL_ERROR and others
+   * @throws QuorumliteError RESULT_TOO_LARGE if the rows take more than `rowsBytesMax`, TIMEOUT,
+   * ABORTED, SQL_ERROR and others
    * @example
    * const rows = await db.query('select * from account where balance > ?', [0], { consistency: 'session' })
    */
@@ -105,7 +112,8 @@ export interface Database {
     options: StreamOptions & { readonly values: true },
   ): RowStream<SqlValue[]>
   /**
-   * As {@link Database.query}, for any number of rows: they are returned while they are received, and take bounded memory.
+   * As {@link Database.query}, for any number of rows: they are returned while they are received,
+   * and take bounded memory.
    *
    * @throws QuorumliteError for invalid parameters; StreamError while the rows are read
    * @example
@@ -126,13 +134,16 @@ export interface Database {
   export(options?: ExportOptions): ExportStream
 
   /**
-   * Runs `work` between BEGIN IMMEDIATE and COMMIT, and blocks other writers of the database during that time. If `work` throws,
-   * the transaction is rolled back. With `readOnly` it reads from one snapshot and blocks no writer.
+   * Runs `work` between BEGIN IMMEDIATE and COMMIT, and blocks other writers of the database during
+   * that time. If `work` throws, the transaction is rolled back. With `readOnly` it reads from one
+   * snapshot and blocks no writer.
    *
-   * Within `work`, use `tx`. A write through the database itself fails with INVALID_ARGUMENT, and a read does not see the changes.
+   * Within `work`, use `tx`. A write through the database itself fails with INVALID_ARGUMENT, and a
+   * read does not see the changes.
    *
-   * @throws QuorumliteError TRANSACTION_LOST: the leader was lost, and nothing was committed; TRANSACTION_TIMEOUT;
-   *   OUTCOME_UNKNOWN, as for any write, if the outcome of COMMIT could not be found out
+   * @throws QuorumliteError TRANSACTION_LOST: the leader was lost, and nothing was committed;
+   *   TRANSACTION_TIMEOUT; OUTCOME_UNKNOWN, as for any write, if the outcome of COMMIT could not be
+   *   found out
    * @example
    * await db.transaction(async (tx) => {
    *   const [account] = await tx.query('select balance from account where id = ?', [1])

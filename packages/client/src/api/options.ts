@@ -4,18 +4,19 @@ import type { IntegerMode, LogPosition } from '@quorumlite/wire'
 
 export interface ConnectOptions {
   /**
-   * Addresses of some nodes, as `host:port` or multiaddrs. One that answers is enough: it reports the others. With a multiaddr
-   * that ends in `/p2p/ID`, only the node with that key is accepted.
+   * Addresses of some nodes, as `host:port` or multiaddrs. One that answers is enough: it reports
+   * the others. With a multiaddr that ends in `/p2p/ID`, only the node with that key is accepted.
    */
   readonly addresses: readonly string[]
   /**
-   * The cluster's secret, which `quorumlite secret` has made: its text, the bytes of that text, or its file. Client and node prove
-   * to each other that they know it; it is never sent.
+   * The cluster's secret, which `quorumlite secret` has made: its text, the bytes of that text, or
+   * its file. Client and node prove to each other that they know it; it is never sent.
    */
   readonly secret?: string | Uint8Array | { readonly file: string } | undefined
   /**
-   * Instead of `secret`: a token from `quorumlite tokens create`, as text, bytes or file. The client has the roles of its principal.
-   * It is never sent. A file is read again for each connection, so that the token can be replaced while the client runs.
+   * Instead of `secret`: a token from `quorumlite tokens create`, as text, bytes or file. The
+   * client has the roles of its principal. It is never sent. A file is read again for each
+   * connection, so that the token can be replaced while the client runs.
    */
   readonly token?: string | Uint8Array | { readonly file: string } | undefined
   /** The default database. Default: `main`. */
@@ -23,18 +24,19 @@ export interface ConnectOptions {
   /** The default time limit of an operation, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number
   /**
-   * Whether calls wait until their time limit while a majority of the voters is down. Default: false, they fail after some seconds.
-   * In both cases they wait for elections, and for a cluster that is starting.
+   * Whether calls wait until their time limit while a majority of the voters is down. Default:
+   * false, they fail after some seconds. In both cases they wait for elections, and for a cluster
+   * that is starting.
    */
   readonly waitForMajority?: boolean
   /**
-   * How long the client waits for the outcome of a write after its time limit, before it throws OUTCOME_UNKNOWN. Default: 3000
-   * ms. After that it continues to ask in the background.
+   * How long the client waits for the outcome of a write after its time limit, before it throws
+   * OUTCOME_UNKNOWN. Default: 3000 ms. After that it continues to ask in the background.
    */
   readonly outcomeGraceMs?: number
   /**
-   * How 64-bit integers are returned: `number` (default) throws INTEGER_OUT_OF_RANGE above 2^53-1; `mixed` returns those as
-   * bigints; `bigint` returns all as bigints.
+   * How 64-bit integers are returned: `number` (default) throws INTEGER_OUT_OF_RANGE above 2^53-1;
+   * `mixed` returns those as bigints; `bigint` returns all as bigints.
    */
   readonly integers?: IntegerMode
   /** The maximum size of the rows of a query, in bytes. Default: 128 MiB. */
@@ -67,8 +69,8 @@ export interface OperationOptions {
 }
 
 /**
- * - `linearizable`: sees all writes that were acknowledged to any client before the read began. The node that answers asks the
- *   leader once.
+ * - `linearizable`: sees all writes that were acknowledged to any client before the read began. The
+ *   node that answers asks the leader once.
  * - `session`: sees everything that this client has seen. Waits until the node has it.
  * - `stale`: sees the current state of the node.
  */
@@ -102,8 +104,8 @@ export interface QueryOptions extends OperationOptions, ReadOptions, RowOptions 
 
 export interface ChunkedReadOptions extends ReadOptions {
   /**
-   * The time limit for each chunk, in milliseconds. The time that the reader needs does not count. To limit the total time, use
-   * `signal` with `AbortSignal.timeout()`.
+   * The time limit for each chunk, in milliseconds. The time that the reader needs does not count.
+   * To limit the total time, use `signal` with `AbortSignal.timeout()`.
    */
   readonly timeoutMs?: number
   /** Cancels the stream, also on the node, with code ABORTED. */
@@ -120,8 +122,9 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
   /** Executes with `PRAGMA foreign_keys = OFF`, which some schema changes need. */
   readonly foreignKeysOff?: boolean
   /**
-   * For schema changes of large tables: the statements may run for a minute, during which the leader executes no other SQL. Set
-   * `timeoutMs` accordingly. With `foreignKeysOff`, all foreign keys are checked before the commit.
+   * For schema changes of large tables: the statements may run for a minute, during which the
+   * leader executes no other SQL. Set `timeoutMs` accordingly. With `foreignKeysOff`, all foreign
+   * keys are checked before the commit.
    */
   readonly migration?: boolean
 }
@@ -130,8 +133,8 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
 export interface ExecuteManyOptions extends OperationOptions {
   /**
    * - `all` (default): one transaction. The rows are collected first, and may take 128 MiB.
-   * - `chunk`: one transaction for each chunk, in order. Any number of rows takes bounded memory. After an error, earlier chunks
-   *   stay committed.
+   * - `chunk`: one transaction for each chunk, in order. Any number of rows takes bounded memory.
+   *   After an error, earlier chunks stay committed.
    */
   readonly commit?: 'all' | 'chunk'
   /** Rows of a chunk, which also ends at 512 KiB. A chunk has the time limit of one statement. Default: 4096. */

@@ -12,7 +12,8 @@ export type StatementInput = string | SqlStatement
 export type RowSource = Iterable<SqlParameters> | AsyncIterable<SqlParameters>
 
 /**
- * Builds a statement from a template. Each `${value}` becomes a parameter, never a part of the SQL text.
+ * Builds a statement from a template. Each `${value}` becomes a parameter, never a part of the SQL
+ * text.
  *
  * @example
  * await db.execute(sql`insert into account (id, owner) values (${1}, ${'ann'})`)

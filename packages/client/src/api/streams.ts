@@ -12,10 +12,12 @@ export interface StreamHead {
 }
 
 /**
- * The rows of a query, of one snapshot, in bounded memory on both sides. The query is sent when the first rows or the head are
- * requested. The node stops reading when the caller does, and ends a snapshot that is open for a minute (SNAPSHOT_TOO_OLD).
+ * The rows of a query, of one snapshot, in bounded memory on both sides. The query is sent when the
+ * first rows or the head are requested. The node stops reading when the caller does, and ends a
+ * snapshot that is open for a minute (SNAPSHOT_TOO_OLD).
  *
- * A stream can be read once, either row by row or in batches. Leaving the loop cancels the query on the node.
+ * A stream can be read once, either row by row or in batches. Leaving the loop cancels the query on
+ * the node.
  *
  * @throws StreamError while it is read
  * @example
@@ -42,8 +44,8 @@ export interface ExportHead {
 }
 
 /**
- * A snapshot of a database as the bytes of an SQLite file, in consecutive chunks. Writers are not blocked. The file is complete
- * only if the loop ends without an error.
+ * A snapshot of a database as the bytes of an SQLite file, in consecutive chunks. Writers are not
+ * blocked. The file is complete only if the loop ends without an error.
  *
  * @throws StreamError while it is read
  * @example
@@ -63,9 +65,9 @@ export interface StreamErrorDetails extends ErrorDetails {
 }
 
 /**
- * A stream ended early. `code` is the code of its cause: UNAVAILABLE if the node was lost, TIMEOUT, ABORTED, SNAPSHOT_TOO_OLD,
- * SQL_ERROR and others. The driver does not restart a stream that has delivered anything, so `retryable` is false unless
- * `delivered` is 0.
+ * A stream ended early. `code` is the code of its cause: UNAVAILABLE if the node was lost, TIMEOUT,
+ * ABORTED, SNAPSHOT_TOO_OLD, SQL_ERROR and others. The driver does not restart a stream that has
+ * delivered anything, so `retryable` is false unless `delivered` is 0.
  *
  * @example
  * try {

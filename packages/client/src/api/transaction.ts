@@ -6,10 +6,12 @@ import type { RowSource, StatementInput } from './statement.ts'
 /**
  * An open transaction. Its statements run one after another, in the order of the calls.
  *
- * A failed statement leaves the transaction open, as in SQLite: catch the error to continue, or let it pass to roll back. If the
- * promise of a failed statement was not awaited, the transaction fails with that error instead of being committed.
+ * A failed statement leaves the transaction open, as in SQLite: catch the error to continue, or let
+ * it pass to roll back. If the promise of a failed statement was not awaited, the transaction fails
+ * with that error instead of being committed.
  *
- * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_ROLLED_BACK, TRANSACTION_TIMEOUT or CLOSED.
+ * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_ROLLED_BACK,
+ * TRANSACTION_TIMEOUT or CLOSED.
  */
 export interface Transaction {
   /** The log position that this transaction reads from. */
@@ -61,9 +63,10 @@ export interface Transaction {
   ): Promise<Rows<T>>
 
   /**
-   * Runs `work` in a nested transaction (a savepoint). If `work` throws, only its changes are undone, and the error is passed on.
-   * Otherwise they are committed with this transaction. Other calls of this transaction wait meanwhile; from within `work` they fail
-   * with INVALID_ARGUMENT. SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with {@link Transaction.execute}.
+   * Runs `work` in a nested transaction (a savepoint). If `work` throws, only its changes are
+   * undone, and the error is passed on. Otherwise they are committed with this transaction. Other
+   * calls of this transaction wait meanwhile; from within `work` they fail with INVALID_ARGUMENT.
+   * SAVEPOINT, RELEASE and ROLLBACK TO can also be sent with {@link Transaction.execute}.
    *
    * @example
    * await tx.transaction((tx) => redeem(tx, coupon)).catch(() => tx.execute('insert into note values (?)', ['no coupon']))
@@ -75,8 +78,8 @@ export interface Transaction {
 }
 
 /**
- * A transaction that the caller ends. Prefer `transaction()`, which cannot leave it open: an open transaction blocks other
- * writers until the node's idle limit ends it.
+ * A transaction that the caller ends. Prefer `transaction()`, which cannot leave it open: an open
+ * transaction blocks other writers until the node's idle limit ends it.
  *
  * @example
  * await using tx = await db.begin()
@@ -88,8 +91,8 @@ export interface OpenTransaction extends Transaction, AsyncDisposable {
   readonly ended: QuorumliteError | undefined
 
   /**
-   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_TIMEOUT: nothing was committed; OUTCOME_UNKNOWN, as for any write, if
-   *   the outcome could not be found out
+   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_TIMEOUT: nothing was committed;
+   *   OUTCOME_UNKNOWN, as for any write, if the outcome could not be found out
    */
   commit(): Promise<void>
 }

@@ -15,8 +15,9 @@ export interface WriteErrorDetails extends ErrorDetails {
 }
 
 /**
- * A write that failed for another reason than its statement: NOT_EXECUTED, ABORTED, CLOSED, OUTCOME_UNKNOWN, or a result that
- * was not kept or cannot be decoded. `outcome` states whether it was executed.
+ * A write that failed for another reason than its statement: NOT_EXECUTED, ABORTED, CLOSED,
+ * OUTCOME_UNKNOWN, or a result that was not kept or cannot be decoded. `outcome` states whether it
+ * was executed.
  */
 export class WriteError extends QuorumliteError {
   declare readonly details: WriteErrorDetails
@@ -43,8 +44,9 @@ export function rolledBack({ code, message, cause }: QuorumliteError): WriteErro
 }
 
 /**
- * It is not known whether the write was executed. `ask()` waits for the answer while the client is open. `details.session` and
- * `details.sequenceNumber` identify the write in any process, for `client.outcomeOf`.
+ * It is not known whether the write was executed. `ask()` waits for the answer while the client is
+ * open. `details.session` and `details.sequenceNumber` identify the write in any process, for
+ * `client.outcomeOf`.
  *
  * @example
  * try {

@@ -70,7 +70,8 @@ export class ClusterTopology {
   }
 
   learnStatus(status: NodeStatus): void {
-    // The term of a candidate does not count: if it crashes before the term is on disk, the next leader's term may be lower.
+    // The term of a candidate does not count: if it crashes before the term is on disk, the next
+    // leader's term may be lower.
     if (status.leaderId !== 0 && status.term > this.#term) this.#term = status.term
     if (status.leaderId !== 0) this.#leaderReportedMs = this.#clock.nowMs()
     if (status.members.length === 0) return

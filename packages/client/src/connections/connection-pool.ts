@@ -105,7 +105,8 @@ export class ConnectionPool {
   }
 
   /**
-   * As `connect`, but gives up after a short time, so that a machine that is down does not delay the attempt at the next node.
+   * As `connect`, but gives up after a short time, so that a machine that is down does not delay
+   * the attempt at the next node.
    */
   async connectQuickly(target: Target, deadline: Deadline): Promise<NodeConnection> {
     const open = this.get(target.nodeId ?? 0)
@@ -142,8 +143,8 @@ export class ConnectionPool {
   }
 
   /**
-   * During a rotation of the secret, replaces connections that would end with the old one. They stay open, because transactions and
-   * results may be using them.
+   * During a rotation of the secret, replaces connections that would end with the old one. They
+   * stay open, because transactions and results may be using them.
    */
   async renew(): Promise<void> {
     const credential = await this.#options.credential()
@@ -177,7 +178,8 @@ export class ConnectionPool {
         return await this.#dialOnce(address)
       } catch (error) {
         lastError = error
-        // Members may have swapped their addresses. The one that answers here now can report the new ones.
+        // Members may have swapped their addresses. The one that answers here now can report the
+        // new ones.
         if (nodeId !== undefined && (error as QuorumliteError).code === 'WRONG_PEER') {
           this.#dialOnce(withoutPeer(address)).catch(() => undefined)
         }

@@ -48,7 +48,8 @@ export class LeaderSearch {
   /**
    * Searches once. Concurrent callers share one search.
    *
-   * @throws QuorumliteError NO_LEADER, UNAVAILABLE: call again; AUTHENTICATION_FAILED and other permanent errors
+   * @throws QuorumliteError NO_LEADER, UNAVAILABLE: call again; AUTHENTICATION_FAILED and other
+   * permanent errors
    */
   find(): Promise<NodeConnection> {
     this.#running ??= this.#search().finally(() => {
@@ -177,7 +178,8 @@ export class LeaderSearch {
 }
 
 /**
- * Updates the topology from a node's status. By default the status is requested without its list of databases, which may be long.
+ * Updates the topology from a node's status. By default the status is requested without its list of
+ * databases, which may be long.
  */
 export async function requestStatus(
   connection: NodeConnection,

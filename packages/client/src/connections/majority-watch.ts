@@ -24,8 +24,9 @@ interface Outage {
 }
 
 /**
- * Ends calls early if a majority of the voters has been down for two election timeouts. Elections do not count, however long they
- * take: the voters can be reached then. Nor does a cluster that has not reported a leader to this client yet: it may be starting.
+ * Ends calls early if a majority of the voters has been down for two election timeouts. Elections
+ * do not count, however long they take: the voters can be reached then. Nor does a cluster that has
+ * not reported a leader to this client yet: it may be starting.
  */
 export class MajorityWatch {
   readonly #options: MajorityWatchOptions
@@ -47,7 +48,8 @@ export class MajorityWatch {
   }
 
   /**
-   * Called after a search that began at `startedMs`. One search alone proves nothing: this process may have been paused meanwhile.
+   * Called after a search that began at `startedMs`. One search alone proves nothing: this process
+   * may have been paused meanwhile.
    */
   onSearchFailed(startedMs: number): void {
     const error = this.#options.waitForMajority ? undefined : this.#majorityIsDown(startedMs)

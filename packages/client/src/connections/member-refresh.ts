@@ -38,7 +38,8 @@ export class MemberRefresh {
     this.#lifetime.sleep(SPARE_CONNECTIONS_DELAY_MS).then(openSpareConnections, () => undefined)
     let succeeded = true
     while (!this.#lifetime.reason) {
-      // With a single known member, usually of a cluster that is being set up, its loss would leave no node to ask.
+      // With a single known member, usually of a cluster that is being set up, its loss would leave
+      // no node to ask.
       const isLone = this.#topology.targets().length < 2
       const pauseMs = isLone || !succeeded ? LONE_MEMBER_REFRESH_MS : MEMBERS_REFRESH_MS
       try {

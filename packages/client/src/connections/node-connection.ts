@@ -152,8 +152,8 @@ export class NodeConnection {
   }
 
   /**
-   * As `request`, for an answer in chunks. An error that `read` throws ends the request. If its code is MALFORMED, it closes the
-   * connection as well.
+   * As `request`, for an answer in chunks. An error that `read` throws ends the request. If its
+   * code is MALFORMED, it closes the connection as well.
    */
   requestStream<Answer>(
     body: ClientRequestBody,
@@ -262,7 +262,8 @@ export class NodeConnection {
       await deadline.race(woken)
     } catch (error) {
       const index = this.#capacityWaiters.indexOf(wake)
-      // Each answer wakes one waiter. If this one was woken when its deadline had ended, the next one takes its place.
+      // Each answer wakes one waiter. If this one was woken when its deadline had ended, the next
+      // one takes its place.
       if (index < 0) this.#capacityWaiters.shift()?.()
       else this.#capacityWaiters.splice(index, 1)
       throw error

@@ -24,7 +24,8 @@ export class PositionTracker {
       if (latest.index < index) this.#latest = observed
       return observed
     }
-    // Another timeline exists only after a disaster recovery, which the nodes that answer now have been through.
+    // Another timeline exists only after a disaster recovery, which the nodes that answer now have
+    // been through.
     this.#latest = { group, timelineId: timelineId.slice(), index }
     return this.#latest
   }

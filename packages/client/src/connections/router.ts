@@ -53,7 +53,8 @@ export class Router {
   /**
    * The leader's connection. Waits until a leader is elected.
    *
-   * @throws the deadline's reason, with the errors of all nodes; AUTHENTICATION_FAILED and other permanent errors at once
+   * @throws the deadline's reason, with the errors of all nodes; AUTHENTICATION_FAILED and other
+   * permanent errors at once
    */
   async leader(deadline: Deadline): Promise<NodeConnection> {
     for (;;) {
@@ -149,7 +150,8 @@ export class Router {
   }
 
   /**
-   * Runs `attempt` on the leader, again and again until it succeeds or fails for another reason than the state of the cluster.
+   * Runs `attempt` on the leader, again and again until it succeeds or fails for another reason
+   * than the state of the cluster.
    */
   async withLeader<T>(
     deadline: Deadline,

@@ -3,8 +3,8 @@ import type { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 
 /**
- * The upload ids of one connection. An id is used again after its upload: the node discards what an aborted upload has left when
- * the next one starts.
+ * The upload ids of one connection. An id is used again after its upload: the node discards what an
+ * aborted upload has left when the next one starts.
  */
 class UploadIds {
   readonly #free: number[]

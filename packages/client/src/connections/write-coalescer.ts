@@ -18,8 +18,9 @@ export interface OutgoingRequest {
 }
 
 /**
- * Joins writes that are sent at the same time into one request, which costs the leader little more than a single write. They must
- * be single statements for the same database, with consecutive request ids and sequence numbers.
+ * Joins writes that are sent at the same time into one request, which costs the leader little more
+ * than a single write. They must be single statements for the same database, with consecutive
+ * request ids and sequence numbers.
  */
 export class WriteCoalescer {
   #first: OutgoingRequest | undefined
@@ -53,7 +54,8 @@ export class WriteCoalescer {
     this.#writes = []
     this.#bytes = 0
     if (writes.length === 1) return first
-    // The low watermark of the last write is the highest. It is below all of them, since none is completed.
+    // The low watermark of the last write is the highest. It is below all of them, since none is
+    // completed.
     const request = { ...last, sequenceNumber: last.sequenceNumber + 1 - writes.length }
     const operation = { kind: 'execute', value: coalesceWrites(writes) } as const
     return { ...first, body: { kind: 'write', value: { request, operation } } }

@@ -34,7 +34,8 @@ export function toRows<T>(
   rows: T[],
   properties: { columns: readonly string[]; position: LogPosition; nodeId: number },
 ): Rows<T> {
-  // `defineProperties` takes twice as long, which is a tenth of the client's time for a short query.
+  // `defineProperties` takes twice as long, which is a tenth of the client's time for a short
+  // query.
   Object.defineProperty(rows, 'columns', { value: properties.columns })
   Object.defineProperty(rows, 'position', { value: properties.position })
   return Object.defineProperty(rows, 'nodeId', { value: properties.nodeId }) as Rows<T>

@@ -16,7 +16,8 @@ export interface RowChunk {
 }
 
 /**
- * Encodes rows of parameters in chunks. Each row is encoded when it is read, so a source may reuse its arrays.
+ * Encodes rows of parameters in chunks. Each row is encoded when it is read, so a source may reuse
+ * its arrays.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, PARAMETER_TYPE, PARAMETER_COUNT, INTEGER_OUT_OF_RANGE
  */

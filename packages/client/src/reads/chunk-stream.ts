@@ -22,8 +22,9 @@ export interface ChunkStreamOptions<Chunk> {
 }
 
 /**
- * An answer in chunks, read one by one. The reader grants the node credit for as many chunks as it has consumed, so that a slow
- * reader needs bounded memory and does not block other requests on its connection.
+ * An answer in chunks, read one by one. The reader grants the node credit for as many chunks as it
+ * has consumed, so that a slow reader needs bounded memory and does not block other requests on its
+ * connection.
  */
 export class ChunkStream<Chunk extends { readonly last: boolean }> {
   readonly #options: ChunkStreamOptions<Chunk>
@@ -56,8 +57,8 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
     this.#opening ??= this.#open(this.#scope)
     using timeout = this.#createTimeout(this.#scope)
     for (;;) {
-      // A stream that was ended by its reader or the client returns nothing more. After a lost connection, received chunks come
-      // first.
+      // A stream that was ended by its reader or the client returns nothing more. After a lost
+      // connection, received chunks come first.
       if (this.reason) {
         // Its error says why no node has answered.
         await this.#opening
@@ -115,7 +116,8 @@ export class ChunkStream<Chunk extends { readonly last: boolean }> {
         hasReceived = true
         resolve()
         if (!chunk) {
-          // Counts as consumed: without more credit the node might never send the rest of the chunk.
+          // Counts as consumed: without more credit the node might never send the rest of the
+          // chunk.
           this.#countConsumed()
           return undefined
         }

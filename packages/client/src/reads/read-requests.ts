@@ -72,7 +72,8 @@ export class ReadRequests {
     const read = (connection: NodeConnection): Promise<Rows<Row>> =>
       this.#readRows(connection, body, format, deadline)
     const { readFrom } = options
-    // The usual case: an open connection, and no failure. `tryNodes` alone would take several times as long.
+    // The usual case: an open connection, and no failure. `tryNodes` alone would take several times
+    // as long.
     const connection = this.#router.openReader(readFrom, deadline)
     if (!connection) return this.tryNodes(readFrom, deadline, read)
     try {
@@ -140,8 +141,8 @@ export class ReadRequests {
   }
 
   /**
-   * Calls `read` with one connection after another, until it succeeds or fails for a reason that all nodes share. `failed` is an
-   * attempt that the caller has made.
+   * Calls `read` with one connection after another, until it succeeds or fails for a reason that
+   * all nodes share. `failed` is an attempt that the caller has made.
    */
   async tryNodes<T>(
     readFrom: ReadFrom | undefined,

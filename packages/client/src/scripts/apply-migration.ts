@@ -24,13 +24,16 @@ const SQLITE_CONSTRAINT = 19
 const ON = /^(on|yes|true|[1-9]\d*)$/i
 
 /**
- * Runs a migration and records it, as one batch. The record is inserted first: if several processes try at once, one succeeds, and
- * the others fail before the migration starts. There is no lock that a crashed process could keep.
+ * Runs a migration and records it, as one batch. The record is inserted first: if several processes
+ * try at once, one succeeds, and the others fail before the migration starts. There is no lock that
+ * a crashed process could keep.
  *
- * A migration that turns foreign keys off runs without them from start to end, and they are checked before the commit.
+ * A migration that turns foreign keys off runs without them from start to end, and they are checked
+ * before the commit.
  *
  * @returns false if the migration was recorded already
- * @throws QuorumliteError the errors of any write; those of a statement name the migration and the line
+ * @throws QuorumliteError the errors of any write; those of a statement name the migration and the
+ * line
  */
 export async function applyMigration(
   db: Database,

@@ -1,4 +1,5 @@
-// What the adapters for Kysely, Drizzle and Prisma share. These tools have one method for reads and writes.
+// What the adapters for Kysely, Drizzle and Prisma share. These tools have one method for reads and
+// writes.
 
 import { isUint8Array } from 'node:util/types'
 import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
@@ -8,8 +9,9 @@ import type { ExecuteResult } from '../api/result.ts'
 import { splitStatements } from './statement-splitter.ts'
 
 /**
- * Options for all statements of an adapter. Those of reads do not apply within transactions that can write. `stale` reads use the
- * node of this process, if there is one, unless `readFrom` is given.
+ * Options for all statements of an adapter. Those of reads do not apply within transactions that
+ * can write. `stale` reads use the node of this process, if there is one, unless `readFrom` is
+ * given.
  */
 export type AdapterOptions = Omit<QueryOptions, 'values'>
 

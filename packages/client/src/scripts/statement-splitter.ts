@@ -8,7 +8,8 @@ export interface SplitStatement {
 }
 
 /**
- * The position in a CREATE TRIGGER statement: none, in its body, after a semicolon in the body, after the END that follows it.
+ * The position in a CREATE TRIGGER statement: none, in its body, after a semicolon in the body,
+ * after the END that follows it.
  */
 type TriggerState = 'none' | 'body' | 'semicolon' | 'end'
 
@@ -22,8 +23,9 @@ const MAIN_VERBS: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Splits text into statements, as sqlite3_complete() does: a semicolon ends a statement unless it is within a string, a quoted
- * name, a comment, or the body of a trigger, which ends with `; END ;`. https://sqlite.org/c3ref/complete.html
+ * Splits text into statements, as sqlite3_complete() does: a semicolon ends a statement unless it
+ * is within a string, a quoted name, a comment, or the body of a trigger, which ends with
+ * `; END ;`. https://sqlite.org/c3ref/complete.html
  */
 export class StatementSplitter {
   /** The quote or comment mark of a token that continues in the next line. */

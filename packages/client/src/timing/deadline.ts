@@ -12,8 +12,8 @@ export interface DeadlineOptions {
 }
 
 /**
- * Ends when its time limit, its signal or its parent ends, whichever comes first. It must be disposed after the operation, to
- * remove its timer and its listeners.
+ * Ends when its time limit, its signal or its parent ends, whichever comes first. It must be
+ * disposed after the operation, to remove its timer and its listeners.
  */
 export class Deadline implements Disposable {
   readonly clock: Clock

@@ -1,8 +1,10 @@
 /**
- * Callbacks in the order in which they were added. Adding and removing take constant time, also for thousands.
+ * Callbacks in the order in which they were added. Adding and removing take constant time, also for
+ * thousands.
  *
- * A removed entry refers to no other entry. Otherwise one entry in the old generation of the garbage collector would keep all
- * later ones alive; the tables of a `Set` have this problem (see `SequentialIdMap` in packages/wire).
+ * A removed entry refers to no other entry. Otherwise one entry in the old generation of the
+ * garbage collector would keep all later ones alive; the tables of a `Set` have this problem (see
+ * `SequentialIdMap` in packages/wire).
  */
 export class Listeners {
   #first: Listener | undefined
@@ -68,8 +70,9 @@ interface SignalListener {
 const signalListeners = new WeakMap<AbortSignal, SignalListener>()
 
 /**
- * Calls `call` when the signal aborts; returns a function that removes the callback. All callbacks of a signal share one event
- * listener, because Node.js warns of a leak when a signal has more than ten.
+ * Calls `call` when the signal aborts; returns a function that removes the callback. All callbacks
+ * of a signal share one event listener, because Node.js warns of a leak when a signal has more than
+ * ten.
  */
 export function onAbort(signal: AbortSignal, call: () => void): () => void {
   const listener = signalListeners.get(signal) ?? listenTo(signal)

@@ -22,7 +22,8 @@ export interface CallSpan {
 
 /**
  * Creates the spans of calls to one database, as children of the active context, by
- * https://opentelemetry.io/docs/specs/semconv/database/database-spans/. Without a registered provider, there are none.
+ * https://opentelemetry.io/docs/specs/semconv/database/database-spans/. Without a registered
+ * provider, there are none.
  */
 export class CallTracer {
   readonly #database: string

@@ -1,6 +1,7 @@
 /**
- * Where every copy of @opentelemetry/api 1.x keeps the providers that the application has registered. Reading it needs no import, which
- * would fail in bundlers and test runners if the package is not installed.
+ * Where every copy of @opentelemetry/api 1.x keeps the providers that the application has
+ * registered. Reading it needs no import, which would fail in bundlers and test runners if the
+ * package is not installed.
  */
 const REGISTRY = Symbol.for('opentelemetry.js.api.1')
 

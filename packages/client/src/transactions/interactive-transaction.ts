@@ -32,8 +32,8 @@ export interface TransactionContext extends LevelContext {
 }
 
 /**
- * An open transaction on one connection. It is lost with that connection. Only COMMIT has a sequence number, by which its outcome
- * can be looked up on another node.
+ * An open transaction on one connection. It is lost with that connection. Only COMMIT has a
+ * sequence number, by which its outcome can be looked up on another node.
  */
 export class InteractiveTransaction extends TransactionLevel {
   readonly #context: TransactionContext

@@ -4,8 +4,9 @@ const current = new AsyncLocalStorage<RunningFunction>()
 let runningCount = 0
 
 /**
- * The function of a transaction while it runs. It holds the writer of a database, or the statement queue of an outer transaction.
- * A call from within the function that waits for the same would never end, so it has to be recognized.
+ * The function of a transaction while it runs. It holds the writer of a database, or the statement
+ * queue of an outer transaction. A call from within the function that waits for the same would
+ * never end, so it has to be recognized.
  */
 export class RunningFunction implements Disposable {
   readonly #owner: object

@@ -73,8 +73,8 @@ function rejected(error: Error): Promise<never> {
 }
 
 /**
- * A promise that records whether its result is used. `await` and `Promise.all` call `then`, because this is a subclass of
- * Promise.
+ * A promise that records whether its result is used. `await` and `Promise.all` call `then`, because
+ * this is a subclass of Promise.
  */
 class ObservedPromise<T> extends Promise<T> {
   isObserved = false

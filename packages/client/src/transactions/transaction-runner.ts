@@ -134,7 +134,8 @@ export class TransactionRunner {
     if (!readOnly) this.checkOutsideTransaction(database)
     using deadline = new Deadline({ clock, timeoutMs: defaults.timeoutMs, parent: scope })
     if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
-    // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks other writers.
+    // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
+    // other writers.
     if (!readOnly) await commitSessions.prepare(deadline)
     const value = { database, readOnly, ...reads.requirement(options) }
     const span = defaults.tracer.startStatement('BEGIN')

@@ -36,8 +36,9 @@ export interface ExactlyOnceRequestsOptions {
 }
 
 /**
- * Executes writes exactly once or not at all. A write is sent again with the same sequence number until it is answered, and the
- * cluster executes only one of the copies. After its deadline the outcome is looked up.
+ * Executes writes exactly once or not at all. A write is sent again with the same sequence number
+ * until it is answered, and the cluster executes only one of the copies. After its deadline the
+ * outcome is looked up.
  */
 export class ExactlyOnceRequests {
   readonly #router: Router
@@ -82,7 +83,8 @@ export class ExactlyOnceRequests {
   }
 
   /**
-   * For a request that only one connection can carry, such as a COMMIT. If that connection is lost, the outcome is looked up.
+   * For a request that only one connection can carry, such as a COMMIT. If that connection is lost,
+   * the outcome is looked up.
    *
    * @throws WriteError NOT_EXECUTED if it certainly was not executed; otherwise as `run`
    */
@@ -235,8 +237,9 @@ export class ExactlyOnceRequests {
 }
 
 /**
- * Whether this answer means that the attempt was not executed and will not be. NOT_LEADER does not mean that: a leader that loses
- * its role also answers requests with it whose log entries may still be committed.
+ * Whether this answer means that the attempt was not executed and will not be. NOT_LEADER does not
+ * mean that: a leader that loses its role also answers requests with it whose log entries may still
+ * be committed.
  */
 function isRejected(error: QuorumliteError): boolean {
   if (REJECTION_CODES.has(error.code)) return true

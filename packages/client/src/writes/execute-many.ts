@@ -14,8 +14,9 @@ import { type RowChunk, rowChunks, rowError } from '../encoding/row-chunks.ts'
 import { BULK_CHUNK_ROWS } from '../limits.ts'
 
 /**
- * Implements `Database.executeMany`. Each commit is an ordinary batch with one statement for each chunk. It therefore runs exactly
- * once through a failover, and a slow source of rows blocks no other writer.
+ * Implements `Database.executeMany`. Each commit is an ordinary batch with one statement for each
+ * chunk. It therefore runs exactly once through a failover, and a slow source of rows blocks no
+ * other writer.
  */
 export async function executeMany(
   text: string,

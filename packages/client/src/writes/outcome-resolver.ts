@@ -23,8 +23,9 @@ export interface OutcomeResolverOptions {
 }
 
 /**
- * Finds out what happened to writes whose answer was lost. The leader looks the sequence number up in the session table. If it
- * has no result, it records that the write was not executed, so that a delayed copy of the request has no effect.
+ * Finds out what happened to writes whose answer was lost. The leader looks the sequence number up
+ * in the session table. If it has no result, it records that the write was not executed, so that a
+ * delayed copy of the request has no effect.
  */
 export class OutcomeResolver {
   readonly #router: Router
@@ -60,7 +61,8 @@ export class OutcomeResolver {
   }
 
   /**
-   * For a write whose deadline has ended for `reason`. After a timeout, a late result is returned as if it had been in time.
+   * For a write whose deadline has ended for `reason`. After a timeout, a late result is returned
+   * as if it had been in time.
    *
    * @throws WriteError with the outcome; OutcomeUnknownError
    */
@@ -155,7 +157,8 @@ export class OutcomeResolver {
         return await connection.requestOutcome(body, attemptDeadline)
       } catch (error) {
         deadline.throwIfEnded(error)
-        // Any other error ends the copy of the write that was still running. The next attempt records an outcome.
+        // Any other error ends the copy of the write that was still running. The next attempt
+        // records an outcome.
         if (FORGOTTEN_CODES.has((error as QuorumliteError).code)) throw error
         this.#router.noteFailure(connection, error)
         await this.#router.pause(attempt, deadline, error)

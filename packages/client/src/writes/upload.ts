@@ -16,8 +16,9 @@ export interface UploadOptions {
 }
 
 /**
- * Uploads all bytes of the source, then calls `use` with the id of the upload, to send the request that refers to it. An upload
- * belongs to its connection: a request that is sent again on another one needs another upload.
+ * Uploads all bytes of the source, then calls `use` with the id of the upload, to send the request
+ * that refers to it. An upload belongs to its connection: a request that is sent again on another
+ * one needs another upload.
  */
 export function withUpload<T>(
   { connection, purpose, source, deadline }: UploadOptions,
@@ -29,7 +30,8 @@ export function withUpload<T>(
       await deadline.race(sendChunks(connection, id, source, deadline))
       return await use(id)
     } catch (error) {
-      // An upload that starts again frees what the node has of it. Its memory for uploads is shared by all clients.
+      // An upload that starts again frees what the node has of it. Its memory for uploads is shared
+      // by all clients.
       connection.send({ kind: 'importChunk', value: { upload: id, offset: 0, data: NO_BYTES } })
       throw error
     }
@@ -49,7 +51,8 @@ async function sendChunks(
   for await (const data of splitChunks(source.open())) {
     const value = { upload: id, offset, data }
     offset += data.length
-    // Waits until this chunk is sent: on a congested connection a later one could otherwise be sent first.
+    // Waits until this chunk is sent: on a congested connection a later one could otherwise be sent
+    // first.
     await new Promise<void>((resolve) => {
       const acknowledged = connection
         .request({ kind: 'importChunk', value }, 'done', deadline, { onSent: () => resolve() })

@@ -100,9 +100,9 @@ export interface WriteSessionsOptions {
 }
 
 /**
- * Assigns sequence numbers to writes. The first write opens a session, which is renewed, and replaced after it has expired. A
- * second one is opened while the window of the first is full: a slow write (its database is busy, or it is a large import) must
- * not delay the ones after it.
+ * Assigns sequence numbers to writes. The first write opens a session, which is renewed, and
+ * replaced after it has expired. A second one is opened while the window of the first is full: a
+ * slow write (its database is busy, or it is a large import) must not delay the ones after it.
  */
 export class WriteSessions {
   readonly #router: Router
@@ -174,7 +174,8 @@ export class WriteSessions {
   }
 
   /**
-   * Closes the sessions in the cluster. Those with unknown outcomes are left to expire, so that callers can still ask for them.
+   * Closes the sessions in the cluster. Those with unknown outcomes are left to expire, so that
+   * callers can still ask for them.
    */
   async close(deadline: Deadline): Promise<void> {
     const complete = [...this.#sessions].filter(({ isComplete }) => isComplete)

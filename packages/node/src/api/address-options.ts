@@ -4,8 +4,9 @@ import { MEMBERS_MAX, checkOption, OptionError, rule } from '@quorumlite/wire'
 /** How a node finds its cluster. Addresses are `host:port` or multiaddrs. */
 export interface AddressOptions {
   /**
-   * The nodes of the cluster, including this one: the same list on every machine, at every start. They found a cluster when all
-   * answer, each with an empty directory. If one has data, the others join it. Later the list says where members may be.
+   * The nodes of the cluster, including this one: the same list on every machine, at every start.
+   * They found a cluster when all answer, each with an empty directory. If one has data, the others
+   * join it. Later the list says where members may be.
    */
   readonly peers?: readonly string[]
   /** The number of nodes, if a name in `peers` stands for several. Default: the number of entries. */
@@ -13,8 +14,8 @@ export interface AddressOptions {
   /** Founds a cluster of one node in an empty directory, for development and tests. To add nodes, open it with `peers` instead. */
   readonly bootstrap?: boolean
   /**
-   * Default: all interfaces, at the port that the entries of `peers` share; without `peers`, a free loopback port. Port 0 chooses a
-   * free port, and the same one at later starts.
+   * Default: all interfaces, at the port that the entries of `peers` share; without `peers`, a free
+   * loopback port. Port 0 chooses a free port, and the same one at later starts.
    */
   readonly listen?: readonly string[]
   /** Where other nodes and clients reach this one. Default: its entry in `peers`, or else the addresses that it listens on. */

@@ -94,8 +94,8 @@ export interface SlowStatementEvent extends Pick<SlowStatement, 'database' | 'sq
 }
 
 /**
- * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired. On disk: it continues, and writes
- * the pages again from memory.
+ * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired.
+ * On disk: it continues, and writes the pages again from memory.
  */
 export interface DamagedEvent {
   readonly kind: 'damaged'

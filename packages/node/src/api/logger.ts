@@ -13,7 +13,8 @@ export interface LogFields {
 }
 
 /**
- * Receives the log of a node, in the thread that opened it. The methods are called like those of pino. A logger that also has
- * a method `log`, like `console`, gets one line of text instead. Exceptions and rejections are ignored.
+ * Receives the log of a node, in the thread that opened it. The methods are called like those of
+ * pino. A logger that also has a method `log`, like `console`, gets one line of text instead.
+ * Exceptions and rejections are ignored.
  */
 export type Logger = Readonly<Record<LogLevel, (fields: LogFields, message: string) => unknown>>

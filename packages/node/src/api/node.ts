@@ -10,8 +10,8 @@ export interface Node extends AsyncDisposable {
   /** Resolves with the cause if the node fails. It then answers no requests, and has to be stopped and opened again. */
   readonly failed: Promise<Error>
   /**
-   * Opens a client stream to this node within the process. The driver at its other end, which calls itself `peerId`, proves the
-   * cluster secret like any other client.
+   * Opens a client stream to this node within the process. The driver at its other end, which calls
+   * itself `peerId`, proves the cluster secret like any other client.
    */
   connect(peerId: string): Channel
   /**
@@ -23,7 +23,8 @@ export interface Node extends AsyncDisposable {
   /** May never resolve after the node has ended. */
   collectMetrics(): Promise<NodeMetrics>
   /**
-   * Prepares `stop`, so that no call of a client fails: transfers the leadership, and waits for transactions and reads.
+   * Prepares `stop`, so that no call of a client fails: transfers the leadership, and waits for
+   * transactions and reads.
    *
    * @throws QuorumliteError only with `leave`, if the node may still be a member
    */
@@ -50,8 +51,8 @@ export interface MonitoredNode extends Node {
 }
 
 /**
- * What this node has measured, as an object or in the text format of Prometheus. docs/monitoring.md lists the metrics. Needs no
- * leader.
+ * What this node has measured, as an object or in the text format of Prometheus. docs/monitoring.md
+ * lists the metrics. Needs no leader.
  *
  * @throws the cause if the node has failed; QuorumliteError CLOSED, INVALID_ARGUMENT
  */
@@ -93,7 +94,8 @@ export interface LocalDatabases {
   /**
    * Opens a connection. Each read sees what this node has published at that time.
    *
-   * @throws QuorumliteError DATABASE_NOT_FOUND; UNAVAILABLE if the database was dropped or is being replaced by a snapshot; CLOSED
+   * @throws QuorumliteError DATABASE_NOT_FOUND; UNAVAILABLE if the database was dropped or is being
+   * replaced by a snapshot; CLOSED
    */
   connect(database: string): Connection
   /** All rows of a query that takes microseconds. Undefined: the query has to be sent to the node, which has the rows or the error. */

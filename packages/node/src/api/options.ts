@@ -24,9 +24,9 @@ export interface RaftTiming {
   /** Interval of the leader's heartbeats; a multiple of `tickMs`. */
   readonly heartbeatMs: number
   /**
-   * A follower that hears from no leader campaigns after at most twice this; if heartbeats were punctual, after half of it and three
-   * heartbeats. It should be twice the longest stall of a machine. The end of the leader's process is detected much earlier, by its
-   * closed connection.
+   * A follower that hears from no leader campaigns after at most twice this; if heartbeats were
+   * punctual, after half of it and three heartbeats. It should be twice the longest stall of a
+   * machine. The end of the leader's process is detected much earlier, by its closed connection.
    */
   readonly electionTimeoutMs: number
 }
@@ -50,13 +50,15 @@ export interface NodeOptions extends AddressOptions {
   /** Shown in `status`. Default: the host name. */
   readonly name?: string
   /**
-   * The cluster secret from `quorumlite secret`, or its file, which is read again every second. During a rotation: several, separated
-   * by white space. Default: `cluster.secret` in the data directory, created at bootstrap.
+   * The cluster secret from `quorumlite secret`, or its file, which is read again every second.
+   * During a rotation: several, separated by white space. Default: `cluster.secret` in the data
+   * directory, created at bootstrap.
    */
   readonly secret?: Uint8Array | string | { readonly file: string }
   /**
-   * For a new node without the secret: a token from `quorumlite join-token`, or its file. The node exchanges it for the secret at one
-   * of `peers`, and writes the file of `secret`. Ignored when the node has a secret.
+   * For a new node without the secret: a token from `quorumlite join-token`, or its file. The node
+   * exchanges it for the secret at one of `peers`, and writes the file of `secret`. Ignored when
+   * the node has a secret.
    */
   readonly joinToken?: KeySource
   /** The node replaces its key when it starts with a higher number than before. It keeps its id, data and vote. Default: 1. */
@@ -64,17 +66,18 @@ export interface NodeOptions extends AddressOptions {
   /** `inline` runs everything in the calling thread, for tests. */
   readonly threads?: 'workers' | 'inline'
   /**
-   * Maximum number of threads for the long queries of one client in one database; `limits.readerThreadsReserve` adds some for others.
-   * Each is started when it is needed. Default: one less than the number of cores, but at
-   * least 1 and at most 16. 0: long queries run in time slices between the writes, and are interrupted after a second.
+   * Maximum number of threads for the long queries of one client in one database;
+   * `limits.readerThreadsReserve` adds some for others. Each is started when it is needed. Default:
+   * one less than the number of cores, but at least 1 and at most 16. 0: long queries run in time
+   * slices between the writes, and are interrupted after a second.
    */
   readonly readerThreads?: number
   readonly timing?: Partial<RaftTiming>
   /** Use the same on all nodes. */
   readonly limits?: LimitOptions
   /**
-   * `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503, also before `open` resolves.
-   * `/metrics` has the metrics for Prometheus. None needs a login.
+   * `host:port` for health checks over HTTP: `/live`, `/ready` and `/leader` answer 200 or 503,
+   * also before `open` resolves. `/metrics` has the metrics for Prometheus. None needs a login.
    */
   readonly health?: string
   /** Ends the wait for other nodes: `open` then rejects with ABORTED and what it has waited for. Has no effect afterwards. */
@@ -84,8 +87,8 @@ export interface NodeOptions extends AddressOptions {
   /** Called repeatedly while the node loads its pages. Afterwards it replays the log. */
   readonly onProgress?: (progress: StartProgress) => void
   /**
-   * Called for events that matter to an operator: leaders, members, snapshots, slow statements, corrupt pages and others. Its exceptions
-   * become uncaught exceptions of the process.
+   * Called for events that matter to an operator: leaders, members, snapshots, slow statements,
+   * corrupt pages and others. Its exceptions become uncaught exceptions of the process.
    */
   readonly onEvent?: NodeEventListener
   /** Gets a line for the start, the stop, each wait and each event: `console`, or a logger of pino. Default: nothing is logged. */

@@ -4,8 +4,8 @@ export interface StopOptions {
   /** How long running calls, transactions and streams may take before they are aborted. Default: 5,000 ms. */
   readonly drainMs?: number
   /**
-   * The node will not return: it hands its vote over, if another member can take it, and is removed from the cluster. Its
-   * directory cannot be opened again.
+   * The node will not return: it hands its vote over, if another member can take it, and is removed
+   * from the cluster. Its directory cannot be opened again.
    */
   readonly leave?: boolean
   /** How long that may take. A spare that takes the vote has to catch up first. Default: 60,000 ms. */

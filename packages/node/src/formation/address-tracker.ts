@@ -111,7 +111,8 @@ export class AddressTracker {
       return true
     }
     const addresses = network.peers.find(({ nodeId }) => nodeId === leader)?.addresses ?? []
-    // Calls under its own id: if this node was removed meanwhile, it must not join again as a new one.
+    // Calls under its own id: if this node was removed meanwhile, it must not join again as a new
+    // one.
     const refusal = await requestJoin(caller, side, addresses, self).then(
       (outcome) => ('failures' in outcome ? describeFailures(outcome.failures) : ''),
       (cause: Error) => cause.message,

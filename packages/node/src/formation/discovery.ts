@@ -120,7 +120,8 @@ export class Discovery {
         }),
       )
       const here = endpoints.filter((_, i) => this.#isSelf(answers[i]!))
-      // On its own machine, a name often has addresses that lead other machines elsewhere, such as 127.0.1.1.
+      // On its own machine, a name often has addresses that lead other machines elsewhere, such as
+      // 127.0.1.1.
       const isOwnName = here.length === endpoints.length && size === peers.length
       own.push(...here.map((each) => (isOwnName ? toSoleEndpoint(listed, each.resolved) : each)))
       return answers
@@ -129,7 +130,8 @@ export class Discovery {
       askEntry(listed).catch((cause: unknown) => [toCallFailure(listed, cause)]),
     )
     const results = (await Promise.all(entries)).flat()
-    // Of several entries that lead here, the earlier choice is kept, so that the recorded address does not alternate.
+    // Of several entries that lead here, the earlier choice is kept, so that the recorded address
+    // does not alternate.
     this.#own = own.find(({ address }) => address === this.#own?.address) ?? own[0] ?? this.#own
     return {
       nodes: results.filter((result) => 'self' in result),
@@ -166,7 +168,8 @@ export class Discovery {
         const call = { address: resolved, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
         return found(decodeNodeDescription(await callPeer(this.#caller, call)))
       } catch (cause) {
-        // A listed peer id is outdated after a rotation. A member has the keys of the others in its table.
+        // A listed peer id is outdated after a rotation. A member has the keys of the others in its
+        // table.
         if (
           this.#storage.identity &&
           hasPeer(resolved) &&
@@ -185,7 +188,8 @@ export class Discovery {
     const { transport, clock, random, key, onWrongProof } = this.#caller
     const credentials = [{ role: 'member', key }]
     const localPeer = transport.peerId
-    // A founder that was rolled back meanwhile would write a first checkpoint of another version than the others.
+    // A founder that was rolled back meanwhile would write a first checkpoint of another version
+    // than the others.
     const admit = ({ version }: HandshakeResult): QuorumliteError | undefined =>
       this.#storage.identity && refuseOutdatedNode(this.foundingVersion, version)
     await acceptHandshake(channel, {

@@ -1,4 +1,5 @@
-// `recover` and `restore` make a node the only voter. Run on several machines, they would result in several clusters that accept writes.
+// `recover` and `restore` make a node the only voter. Run on several machines, they would result in
+// several clusters that accept writes.
 
 import type { NodeStorage } from '@quorumlite/storage'
 import { formatAddress } from '@quorumlite/transport'
@@ -19,9 +20,11 @@ export function awaitsFirstStart(storage: NodeStorage): boolean {
 }
 
 /**
- * A node answers surveys before it makes this one. So of two that reach each other, at least one finds the other.
+ * A node answers surveys before it makes this one. So of two that reach each other, at least one
+ * finds the other.
  *
- * @throws QuorumliteError WRONG_CLUSTER, WRONG_TIMELINE if a listed node has data that this one does not replace
+ * @throws QuorumliteError WRONG_CLUSTER, WRONG_TIMELINE if a listed node has data that this one
+ * does not replace
  */
 export async function assertNoOtherCluster(
   discovery: Discovery,

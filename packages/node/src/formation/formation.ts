@@ -1,12 +1,16 @@
-// Makes a node with an empty directory a member: it founds a cluster with the listed nodes, or enters theirs.
+// Makes a node with an empty directory a member: it founds a cluster with the listed nodes, or
+// enters theirs.
 //
 // One list never results in two clusters, whichever nodes crash or lose their disks:
 //
-// 1. A node writes an identity only in the phase `claiming`, and only from answers to questions that it has sent in that phase.
-// 2. A node founds a cluster only if two surveys find the same directories, all empty and none claiming. It claims between them.
+// 1. A node writes an identity only in the phase `claiming`, and only from answers to questions
+//    that it has sent in that phase.
+// 2. A node founds a cluster only if two surveys find the same directories, all empty and none
+//    claiming. It claims between them.
 //
-// A directory never becomes empty again: a wiped one has a new id. So at the moment of the founder's claim no listed node had a
-// cluster, and all earlier claims have failed. A later founder sees this claim, or a member. The identity is the only durable step.
+// A directory never becomes empty again: a wiped one has a new id. So at the moment of the
+// founder's claim no listed node had a cluster, and all earlier claims have failed. A later founder
+// sees this claim, or a member. The identity is the only durable step.
 
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { REDIAL_BACKOFF_RATIO } from '@quorumlite/transport'

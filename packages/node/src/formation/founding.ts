@@ -47,8 +47,9 @@ export function toFounderIdentity(
 }
 
 /**
- * Writes the checkpoint at index 1, with the first configuration, if this node is a founder and lacks it. The identity is written
- * before: otherwise a crash could leave the checkpoint of one cluster in a directory that then joins another.
+ * Writes the checkpoint at index 1, with the first configuration, if this node is a founder and
+ * lacks it. The identity is written before: otherwise a crash could leave the checkpoint of one
+ * cluster in a directory that then joins another.
  */
 export async function ensureFirstCheckpoint(
   storage: NodeStorage,

@@ -15,7 +15,8 @@ export type JoinOutcome =
   | { readonly failures: readonly CallFailure[] }
 
 /**
- * Asks the leader to add this node, or to update its record. Tries each address once, and those of the leader if an answer names them.
+ * Asks the leader to add this node, or to update its record. Tries each address once, and those of
+ * the leader if an answer names them.
  *
  * @throws QuorumliteError if the leader rejects the request for good
  */

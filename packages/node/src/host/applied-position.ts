@@ -7,8 +7,9 @@ const TIMELINE_ID_BYTES = 16
 const CHANGED = -1n
 
 /**
- * The log position that this node has applied, in memory that readers of other threads share. It is updated before anything is
- * published: a reader that reads pages first, and the position afterwards, has seen nothing newer than the position.
+ * The log position that this node has applied, in memory that readers of other threads share. It is
+ * updated before anything is published: a reader that reads pages first, and the position
+ * afterwards, has seen nothing newer than the position.
  */
 export class AppliedPosition {
   /** Passed to the other thread. */

@@ -1,4 +1,5 @@
-// Workers, WebAssembly and LevelDB are loaded from the files of the installed packages, which a bundle of a service does not have.
+// Workers, WebAssembly and LevelDB are loaded from the files of the installed packages, which a
+// bundle of a service does not have.
 
 /** Never called. A bundler that includes this package cannot resolve the import, and fails with its text. */
 export function refuseBundling(): Promise<unknown> {

@@ -28,8 +28,8 @@ const TEXTS_MAX = 1_024
 const SLEEP = new Int32Array(new SharedArrayBuffer(4))
 
 /**
- * Opens the databases of the SQL worker at the other end of `port` in this thread. Without a position in `applied` there are no
- * point reads. @throws QuorumliteError UNAVAILABLE
+ * Opens the databases of the SQL worker at the other end of `port` in this thread. Without a
+ * position in `applied` there are no point reads. @throws QuorumliteError UNAVAILABLE
  */
 export async function openSharedMemoryDatabases(
   port: MessagePort,

@@ -62,7 +62,8 @@ export function startReplicaWorker({
   const fail = (cause: unknown): void =>
     host.post({ kind: 'failed', failure: errorToFailure(cause) })
 
-  // An uncaught exception is a bug of this package. It ends the node, but not the process of the application.
+  // An uncaught exception is a bug of this package. It ends the node, but not the process of the
+  // application.
   process.on('uncaughtException', (cause) => {
     fail(cause)
     void started.then((server) => server?.stop())

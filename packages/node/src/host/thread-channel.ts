@@ -41,8 +41,8 @@ export const THREAD_FRAME_PACKING: PortCodecs<ThreadFrame, ThreadFrame> = {
 const HIGH_WATER_BYTES = 4 << 20
 
 /**
- * Creates a channel between two threads of one process. The driver of an application uses it to reach the embedded node, with the same
- * frames as over the network.
+ * Creates a channel between two threads of one process. The driver of an application uses it to
+ * reach the embedded node, with the same frames as over the network.
  */
 export function createThreadChannel(
   port: Port<ThreadFrame, ThreadFrame>,

@@ -20,8 +20,8 @@ import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
 type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent' | 'onHealth' | 'signal'>
 
 /**
- * Opens a node in two worker threads, one for the replica and one for SQL. So neither a busy application nor a long query delays
- * heartbeats.
+ * Opens a node in two worker threads, one for the replica and one for SQL. So neither a busy
+ * application nor a long query delays heartbeats.
  */
 export async function openWorkerNode(
   options: ResolvedNodeOptions,
@@ -184,8 +184,9 @@ const RESOURCE_LIMITS = {
   /** SQLite's recursion on deeply nested SQL needs up to a megabyte of stack. */
   stackSizeMb: 32,
   /**
-   * V8 collects the whole heap as soon as less than the young generation is left of its limit, and buffers count towards that. With
-   * its default semi-spaces of 16 MiB, a busy follower did so every second, which took a tenth of its time.
+   * V8 collects the whole heap as soon as less than the young generation is left of its limit, and
+   * buffers count towards that. With its default semi-spaces of 16 MiB, a busy follower did so
+   * every second, which took a tenth of its time.
    */
   maxYoungGenerationSizeMb: 24,
 }

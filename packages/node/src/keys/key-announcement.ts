@@ -5,8 +5,9 @@ import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { receiveFrame } from '../replica/raft/peer-request.ts'
 
 /**
- * When a dial between two members fails because of an unexpected key, they send each other the signed history of their own keys.
- * That needs no leader, so it works also for a member that was down while all others rotated theirs.
+ * When a dial between two members fails because of an unexpected key, they send each other the
+ * signed history of their own keys. That needs no leader, so it works also for a member that was
+ * down while all others rotated theirs.
  */
 export async function announceKeys(
   caller: Caller,

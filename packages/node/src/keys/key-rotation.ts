@@ -4,7 +4,8 @@
 // 2. The identity in the storage gets its peer id, and the signature of the old key.
 // 3. The new key overwrites the old one.
 //
-// Step 2 decides: after a crash before it the node still has its old key, and after it the next start makes step 3.
+// Step 2 decides: after a crash before it the node still has its old key, and after it the next
+// start makes step 3.
 
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { signSuccession, type Identity } from '@quorumlite/transport'

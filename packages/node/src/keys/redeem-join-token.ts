@@ -24,7 +24,8 @@ const RETRY_MS = 500
 /**
  * Exchanges a join token for the cluster secrets. Waits for a leader without a time limit.
  *
- * @throws QuorumliteError AUTHENTICATION_FAILED, ABORTED; the error of an address if waiting helps with none of them
+ * @throws QuorumliteError AUTHENTICATION_FAILED, ABORTED; the error of an address if waiting helps
+ * with none of them
  */
 export async function redeemJoinToken(options: RedeemOptions): Promise<readonly Uint8Array[]> {
   const { peers, resolve, clock, signal, onWaiting } = options

@@ -12,8 +12,9 @@ import type { StreamListener } from '../server/stream-listener.ts'
 const POLL_MS = 10
 const RETRY_MS = 100
 /**
- * A former leader stays while its successor begins: it redirects clients, and counts for the majority of the first commits. If
- * both share a machine, its shutdown would also take the processors while all writes wait.
+ * A former leader stays while its successor begins: it redirects clients, and counts for the
+ * majority of the first commits. If both share a machine, its shutdown would also take the
+ * processors while all writes wait.
  */
 const HANDOVER_MS = 100
 /** For clients to read their last responses. */

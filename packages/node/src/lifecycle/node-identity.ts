@@ -18,7 +18,8 @@ export async function adoptTimeline(storage: NodeStorage): Promise<void> {
   const state = decodeReplicatedState(checkpoint.state)
   const timeline = timelineOf(state)
   if (timeline === identity.timeline) return
-  // A founder that starts only now has to join, instead of writing the first checkpoint of the old timeline.
+  // A founder that starts only now has to join, instead of writing the first checkpoint of the old
+  // timeline.
   await storage.writeIdentity({ ...identity, timeline, members: state.members, founders: [] })
 }
 

@@ -32,17 +32,19 @@ export interface VerifiedDatabase {
   /** According to the checkpoint. */
   readonly checksum: string
   /**
-   * Whether the pages match the checksum. `replay`: a checkpoint was interrupted, so some pages may be newer than the tables. Only a
-   * start, which replays the log, can verify them.
+   * Whether the pages match the checksum. `replay`: a checkpoint was interrupted, so some pages may
+   * be newer than the tables. Only a start, which replays the log, can verify them.
    */
   readonly content: 'matches' | 'differs' | 'replay'
 }
 
 /**
- * Checks the data directory of a node that is not running: all files and rows, each page against its hash, the whole log, and each
- * database against its checksum. Changes nothing. Needs memory for the largest database, and disk space for a copy of LevelDB's log.
+ * Checks the data directory of a node that is not running: all files and rows, each page against
+ * its hash, the whole log, and each database against its checksum. Changes nothing. Needs memory
+ * for the largest database, and disk space for a copy of LevelDB's log.
  *
- * @throws QuorumliteError STORAGE_LOCKED if a process has it open, INVALID_ARGUMENT if there is no node
+ * @throws QuorumliteError STORAGE_LOCKED if a process has it open, INVALID_ARGUMENT if there is no
+ * node
  * @example
  * const { sound, findings } = await verifyDirectory('data/node-1')
  * for (const { message, hint } of findings) console.error(message, hint)

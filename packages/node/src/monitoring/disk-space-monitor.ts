@@ -18,8 +18,9 @@ export interface DiskSpaceMonitorOptions {
 const RECOVERED_RATIO = 1.1
 
 /**
- * Monitors the free space of the node's disk. A write for which there is no space ends the node. So the leader refuses writes while
- * there is still space for entries in flight, a checkpoint and compaction.
+ * Monitors the free space of the node's disk. A write for which there is no space ends the node. So
+ * the leader refuses writes while there is still space for entries in flight, a checkpoint and
+ * compaction.
  */
 export class DiskSpaceMonitor {
   readonly #options: DiskSpaceMonitorOptions
@@ -57,7 +58,8 @@ export class DiskSpaceMonitor {
   }
 
   async #check(readFreeBytes: ReadFreeBytes): Promise<void> {
-    // If the file system does not answer, writes are accepted. The next one shows whether the disk works.
+    // If the file system does not answer, writes are accepted. The next one shows whether the disk
+    // works.
     const freeBytes = await readFreeBytes().catch(() => undefined)
     if (this.#isStopped) return
     const { clock, limits, onChange } = this.#options

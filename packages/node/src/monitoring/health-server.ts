@@ -16,7 +16,8 @@ export interface HealthServer {
 }
 
 /**
- * Answers `/live`, `/ready` and `/leader` over HTTP with status 200 or 503, and the health as JSON; and `/metrics` for Prometheus.
+ * Answers `/live`, `/ready` and `/leader` over HTTP with status 200 or 503, and the health as JSON;
+ * and `/metrics` for Prometheus.
  *
  * @throws QuorumliteError INVALID_ARGUMENT; LISTEN_FAILED if the address cannot be listened on
  */

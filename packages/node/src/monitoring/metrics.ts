@@ -12,10 +12,11 @@ const BOUNDS_MS = [
 ]
 
 /**
- * The metrics of one node. Components register theirs when they are built; docs/monitoring.md has a row for each. Names follow the
- * conventions of Prometheus, and get the prefix `quorumlite_`.
+ * The metrics of one node. Components register theirs when they are built; docs/monitoring.md has a
+ * row for each. Names follow the conventions of Prometheus, and get the prefix `quorumlite_`.
  *
- * `/metrics` needs no login. So labels have values from fixed sets, and never names of databases or principals, or SQL.
+ * `/metrics` needs no login. So labels have values from fixed sets, and never names of databases or
+ * principals, or SQL.
  */
 export class MetricRegistry {
   /** False: `collect` returns nothing, and requests need not be measured. */
@@ -73,8 +74,8 @@ export class MetricFamily<Series extends Counter | Histogram> {
   }
 
   /**
-   * The series with these labels. Prometheus sees the first increase only if the series existed before, so call this early.
-   * Beyond `SERIES_MAX`, all values of labels become `other`.
+   * The series with these labels. Prometheus sees the first increase only if the series existed
+   * before, so call this early. Beyond `SERIES_MAX`, all values of labels become `other`.
    */
   with(labels: MetricLabels = {}): Series {
     if (this.#series.size >= SERIES_MAX && !this.#series.has(keyOf(labels))) {

@@ -17,8 +17,9 @@ interface RateWindow {
 }
 
 /**
- * Writes the life and the events of a node to the logger of the application. If one kind of event is too frequent, only the last
- * one of each window follows the first few, so that the log still ends with the current state. Audit events are all written.
+ * Writes the life and the events of a node to the logger of the application. If one kind of event
+ * is too frequent, only the last one of each window follows the first few, so that the log still
+ * ends with the current state. Audit events are all written.
  */
 export class NodeLog {
   readonly #clock: Clock
@@ -108,7 +109,8 @@ export class NodeLog {
   #write(level: LogLevel, fields: LogFields, message: string): void {
     const logger = this.#logger
     if (!logger) return
-    // Messages quote names that clients have chosen, which must not forge lines or control a terminal.
+    // Messages quote names that clients have chosen, which must not forge lines or control a
+    // terminal.
     const line = message.replaceAll(/\p{Cc}+/gu, ' ')
     const node = this.#nodeId
     const args =

@@ -18,8 +18,8 @@ import { LogReplay } from './log-replay.ts'
 const TIMELINES_CLUSTER_VERSION = 2
 
 /**
- * Makes a stopped member the only voter of a new timeline, with the content of its whole log. One atomic write switches to it; the
- * next start updates the identity. Returns the first state.
+ * Makes a stopped member the only voter of a new timeline, with the content of its whole log. One
+ * atomic write switches to it; the next start updates the identity. Returns the first state.
  *
  * @throws QuorumliteError STORAGE_DAMAGED, DISK_FULL, ABORTED; the node is on its old timeline then
  */
@@ -31,7 +31,8 @@ export async function beginTimeline(
 ): Promise<StateMachine> {
   const group = storage.group(FIRST_GROUP)
   const replay = new LogReplay(group)
-  // A repeated run must not raise the number, or this node would replace one that was recovered separately and serves.
+  // A repeated run must not raise the number, or this node would replace one that was recovered
+  // separately and serves.
   if (awaitsFirstStart(storage)) return replay.state
   const state = toNextTimeline(replay.state, storage, random)
   await installState(
@@ -69,7 +70,8 @@ function toNextTimeline(last: StateMachine, storage: NodeStorage, random: Random
       removedNodes: formerNodes.filter((id) => id !== nodeId),
     }),
   )
-  // The node keeps its id, so that old members reach it and learn of the recovery. Its own log may have removed it.
+  // The node keeps its id, so that old members reach it and learn of the recovery. Its own log may
+  // have removed it.
   setOnlyVoter(state, { ...last.members.get(nodeId), nodeId, peerId, storageId: storage.storageId })
   return state
 }

@@ -33,8 +33,8 @@ export function setOnlyVoter(
 }
 
 /**
- * Replaces checkpoint, pages and log of a stopped node, as a snapshot does: with one atomic write at the end. `fill` puts the
- * verified content of a database into an empty store.
+ * Replaces checkpoint, pages and log of a stopped node, as a snapshot does: with one atomic write
+ * at the end. `fill` puts the verified content of a database into an empty store.
  */
 export async function installState(
   storage: GroupStorage,

@@ -19,8 +19,9 @@ interface History {
 const READ_BYTES = 8 << 20
 
 /**
- * Applies the whole log of a stopped node, without writing to its disk. Entries after the commit index count too: a node learns of
- * a commit only after the client does. Databases are built one at a time, so that they need not fit into memory together.
+ * Applies the whole log of a stopped node, without writing to its disk. Entries after the commit
+ * index count too: a node learns of a commit only after the client does. Databases are built one at
+ * a time, so that they need not fit into memory together.
  */
 export class LogReplay {
   /** After the last entry. Its configuration has only the voters. */
@@ -45,7 +46,8 @@ export class LogReplay {
     const { base, commits } = this.#histories.get(id)!
     try {
       await this.#loadBase(base, store)
-      // An unfinished checkpoint leaves pages that are ahead of their commits, so only the result has a known checksum.
+      // An unfinished checkpoint leaves pages that are ahead of their commits, so only the result
+      // has a known checksum.
       for (const { index, fragments } of commits) {
         for (const fragment of fragments) store.stageFragment(this.#pagesAt(fragment))
         if (fragments.length > 0) store.applyStaged(this.#pagesAt(index), { verify: false })
@@ -67,7 +69,8 @@ export class LogReplay {
     } else if (result.kind === 'created') {
       this.#histories.set(result.database.id, { base: { page1: result.page1 }, commits: [] })
     } else if (result.kind === 'copied') {
-      // An unfinished checkpoint has written the whole copy, and may have overwritten pages of its source.
+      // An unfinished checkpoint has written the whole copy, and may have overwritten pages of its
+      // source.
       if (index <= (this.#storage.checkpointTarget ?? 0)) return this.#beginOnDisk(result.database)
       const { base, commits } = this.#histories.get(result.source.id)!
       this.#histories.set(result.database.id, { base, commits: [...commits] })

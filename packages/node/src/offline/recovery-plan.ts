@@ -42,7 +42,8 @@ export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivo
   const { state } = new LogReplay(group)
   // A founder that has received no entry, such as a spare.
   if (state.appliedIndex === 1) return undefined
-  // The log of a spare may end before its demotion. After a recovery, the identity is outdated until the next start.
+  // The log of a spare may end before its demotion. After a recovery, the identity is outdated
+  // until the next start.
   const isSpare =
     timeline === timelineOf(state) && members.some((each) => each.nodeId === nodeId && each.spare)
   const nameOf = (id: number): string => state.members.get(id)?.name ?? ''

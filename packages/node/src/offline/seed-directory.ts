@@ -61,7 +61,8 @@ async function found(
   const id = systemRandom.bytes(CLUSTER_ID_BYTES)
   const state = new StateMachine(id, id)
   state.clusterVersion = CLUSTER_VERSION
-  // Principals and sessions have log indexes as their ids. New ones must differ from those of the original cluster.
+  // Principals and sessions have log indexes as their ids. New ones must differ from those of the
+  // original cluster.
   state.appliedIndex = seed.appliedIndex + TIMELINE_GAP
   state.appliedTerm = FOUNDING_TERM
   const nextId = (seed.databases.at(-1)?.id ?? 0) + 1

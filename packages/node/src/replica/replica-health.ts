@@ -81,8 +81,8 @@ export class ReplicaHealth {
   }
 
   /**
-   * The old id of this machine, while it still counts as a voter. Rolling replacements go on when a node is ready, and the loss of
-   * the next disk would then leave no majority.
+   * The old id of this machine, while it still counts as a voter. Rolling replacements go on when a
+   * node is ready, and the loss of the next disk would then leave no majority.
    */
   #findPredecessor(): Member | undefined {
     const { raft, spare, network } = this.#options
@@ -114,7 +114,8 @@ export class ReplicaHealth {
       }
     }
     if (voters.includes(raft.id)) return 'no leader is known yet'
-    // A standby may not know the voters yet. It sends them nothing, so it may not notice that their connections are dead.
+    // A standby may not know the voters yet. It sends them nothing, so it may not notice that their
+    // connections are dead.
     return `no leader is known yet. If this lasts, the majority may be down. ${NO_MAJORITY_REMEDY}`
   }
 }

@@ -21,8 +21,9 @@ export const FIRST_GROUP = 1
 export const FOUNDING_TERM = 1
 
 /**
- * A new timeline raises log index, term and id counters by this much, past all that the lost nodes may have used. A session has
- * the id of a log index, so an old client cannot receive the results of a new one.
+ * A new timeline raises log index, term and id counters by this much, past all that the lost nodes
+ * may have used. A session has the id of a log index, so an old client cannot receive the results
+ * of a new one.
  */
 export const TIMELINE_GAP: number = 2 ** 32
 
@@ -56,8 +57,8 @@ export interface Replica {
   /** Starts a turn of the Ready loop. */
   wake(): void
   /**
-   * Starts elections, checkpoints and repairs, and resolves when this node has published all entries that are committed now.
-   * Requests of peers have to be accepted by then.
+   * Starts elections, checkpoints and repairs, and resolves when this node has published all
+   * entries that are committed now. Requests of peers have to be accepted by then.
    * @throws the cause if the replica fails before that
    */
   start(): Promise<void>

@@ -172,7 +172,8 @@ export class ClientConnection {
     if (spareRefusal) throw spareRefusal
     const refusal = authorize(principal, body, state.sessions)
     const isAct = isAdministrative(body)
-    // A follower may lack a grant. A new leader may lack a revocation, and would hold the request and run it after that.
+    // A follower may lack a grant. A new leader may lack a revocation, and would hold the request
+    // and run it after that.
     const mustCatchUp =
       !isCurrent &&
       principal !== SECRET_HOLDER &&

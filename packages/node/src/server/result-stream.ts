@@ -156,8 +156,9 @@ export class ResultStream {
   }
 
   /**
-   * The position is that of the applied state. The result may be older, if commits wait for the installation of a snapshot or for
-   * an evicted database, but never newer: a client that reads this position elsewhere sees at least the same.
+   * The position is that of the applied state. The result may be older, if commits wait for the
+   * installation of a snapshot or for an evicted database, but never newer: a client that reads
+   * this position elsewhere sees at least the same.
    */
   #getOrigin(): ResultOrigin {
     const { reads, state, nodeId } = this.#replica

@@ -34,8 +34,9 @@ export const STEPS_PER_TRANSACTION_MAX = 4
 const ENDED_MAX = 256
 
 /**
- * Interactive transactions of one client stream. They are rolled back when it closes, and other streams cannot use them: ids are
- * counted from 1 on each node, so that a client's id may also be in use at another leader.
+ * Interactive transactions of one client stream. They are rolled back when it closes, and other
+ * streams cannot use them: ids are counted from 1 on each node, so that a client's id may also be
+ * in use at another leader.
  */
 export class TransactionHandler {
   readonly #replica: Replica
@@ -139,7 +140,8 @@ export class TransactionHandler {
         else if (report.kind === 'refused') responder.fail(failureToError(report.failure))
       },
     )
-    // A client that has stopped waiting must not get the writer: it would hold it until the idle limit.
+    // A client that has stopped waiting must not get the writer: it would hold it until the idle
+    // limit.
     const timer = clock.setTimer(timeoutMs || limits.requestTimeoutMs, () => {
       timedOut = true
       sql.cancel(requestId)
@@ -176,7 +178,8 @@ export class TransactionHandler {
         }
         if (report.kind !== 'refused') return
         const error = failureToError(report.failure)
-        // If the SQL worker ended the transaction before this step arrived, only its earlier report has the reason.
+        // If the SQL worker ended the transaction before this step arrived, only its earlier report
+        // has the reason.
         const ended = error.code === 'TRANSACTION_LOST' ? this.#ended.get(transaction) : undefined
         responder.fail(ended ?? error)
       },
@@ -190,10 +193,12 @@ export class TransactionHandler {
     if (open?.readOnly) return this.#rollback(transaction, responder)
     checkRequestKey(request)
     const ended = this.#ended.get(transaction)
-    // It was rolled back before its first COMMIT arrived: no copy of the request can have succeeded.
+    // It was rolled back before its first COMMIT arrived: no copy of the request can have
+    // succeeded.
     if (ended) throw ended
-    // A transaction that is not open on this stream may be committing, or committed. If it is neither, this records that the
-    // request was not executed: another copy may still arrive on the stream of the transaction.
+    // A transaction that is not open on this stream may be committing, or committed. If it is
+    // neither, this records that the request was not executed: another copy may still arrive on the
+    // stream of the transaction.
     const operation: WriteOperation = open
       ? { kind: 'commit', transaction, database: open.database }
       : { kind: 'outcome' }

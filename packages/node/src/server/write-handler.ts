@@ -178,8 +178,9 @@ export function respondWith(replica: Replica, responder: Responder): Respond {
         kind: 'writeResult',
         value: { position: replica.reads.positionAt(index), result, count },
       })
-    // The write is committed, and need not wait until the SQL worker has published it. But a service reads the databases of its
-    // own node directly (`db.local`), and expects to find its writes there.
+    // The write is committed, and need not wait until the SQL worker has published it. But a
+    // service reads the databases of its own node directly (`db.local`), and expects to find its
+    // writes there.
     if (!target.isInProcess) return send()
     replica.published.whenPublished(index, send, { deadlineMs: Infinity, expire: send })
   }

@@ -1,4 +1,5 @@
-// The file of one database in a backup: written from the page records of a node, and read again. Both directions are verified.
+// The file of one database in a backup: written from the page records of a node, and read again.
+// Both directions are verified.
 
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -18,8 +19,9 @@ import { toBackupError, type BackupDatabase } from './manifest.ts'
 const BATCH_PAGES = 256
 
 /**
- * The file format versions of the header: https://sqlite.org/fileformat2.html#file_format_version_numbers. Nodes use WAL mode.
- * Files are in rollback-journal mode, so that they can be opened on a read-only medium.
+ * The file format versions of the header:
+ * https://sqlite.org/fileformat2.html#file_format_version_numbers. Nodes use WAL mode. Files are in
+ * rollback-journal mode, so that they can be opened on a read-only medium.
  */
 const MODE_RANGE = [18, 20] as const
 const ROLLBACK_MODE = 1

@@ -31,11 +31,13 @@ export const PARTIAL_PREFIX = '.quorumlite-partial-'
 const TIMEOUT_MS = 60_000
 
 /**
- * Writes all databases as of one log position to a new directory, as SQLite files with a manifest. The backup contains every write
- * that was acknowledged before the call. Writers are not blocked. The directory appears when all of it is verified and durable.
+ * Writes all databases as of one log position to a new directory, as SQLite files with a manifest.
+ * The backup contains every write that was acknowledged before the call. Writers are not blocked.
+ * The directory appears when all of it is verified and durable.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if the directory exists or cannot be written; DISK_FULL; DIVERGED if the node has corrupt
- *   pages; PERMISSION_DENIED without the role `admin` for all databases; the errors of `Database.export`
+ * @throws QuorumliteError INVALID_ARGUMENT if the directory exists or cannot be written; DISK_FULL;
+ *   DIVERGED if the node has corrupt pages; PERMISSION_DENIED without the role `admin` for all
+ *   databases; the errors of `Database.export`
  * @example
  * const { position, databases } = await backup(client, 'backups/monday')
  */

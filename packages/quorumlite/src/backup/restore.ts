@@ -34,10 +34,12 @@ export async function verifyBackup(
 }
 
 /**
- * Verifies a backup, and writes the data directory of the first node of a new cluster. Start that node as usual; nodes with empty
- * directories join it. Needs memory for the largest database. After a crash it can be called again.
+ * Verifies a backup, and writes the data directory of the first node of a new cluster. Start that
+ * node as usual; nodes with empty directories join it. Needs memory for the largest database. After
+ * a crash it can be called again.
  *
- * @throws QuorumliteError as `verifyBackup`, before anything is written; INVALID_ARGUMENT, DISK_FULL
+ * @throws QuorumliteError as `verifyBackup`, before anything is written; INVALID_ARGUMENT,
+ * DISK_FULL
  * @example
  * await restoreCluster('backups/monday', { dataDir: './data' })
  * await using ql = await open({ dataDir: './data', peers, secret })
@@ -64,10 +66,11 @@ export async function restoreCluster(
 }
 
 /**
- * Verifies one database of a backup, and adds it to a running cluster, with its own size limit. It appears completely or not at all.
- * Like any import, it can have at most 256 MiB.
+ * Verifies one database of a backup, and adds it to a running cluster, with its own size limit. It
+ * appears completely or not at all. Like any import, it can have at most 256 MiB.
  *
- * @throws QuorumliteError as `verifyBackup`; DATABASE_NOT_FOUND, DATABASE_EXISTS; the errors of `Client.importDatabase`
+ * @throws QuorumliteError as `verifyBackup`; DATABASE_NOT_FOUND, DATABASE_EXISTS; the errors of
+ * `Client.importDatabase`
  * @example
  * await restoreDatabase(client, 'backups/monday', { database: 'shop', as: 'shop-monday' })
  */

@@ -27,8 +27,9 @@ const NAME = /^\d{4}-\d\d-\d\dT\d{6}Z$/
 const NAME_CHARS = '2026-11-02T140000Z'.length
 
 /**
- * Writes backups into subdirectories of `parent`, until `signal` aborts. The first one is due `everyMs` after the newest that is
- * there, so that restarts neither skip backups nor displace old ones. Use one schedule for each directory.
+ * Writes backups into subdirectories of `parent`, until `signal` aborts. The first one is due
+ * `everyMs` after the newest that is there, so that restarts neither skip backups nor displace old
+ * ones. Use one schedule for each directory.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, at the start
  * @example
@@ -80,8 +81,8 @@ async function listBackups(
 }
 
 /**
- * A backup replaces only those whose writes it contains: not those of another cluster, from before a recovery, or from a node that
- * was ahead of a stale one.
+ * A backup replaces only those whose writes it contains: not those of another cluster, from before
+ * a recovery, or from a node that was ahead of a stale one.
  */
 async function deleteOld(
   parent: string,

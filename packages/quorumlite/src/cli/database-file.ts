@@ -21,10 +21,11 @@ export interface ExportedFile {
 }
 
 /**
- * Exports a database to a file with mode 0600. It is written as `FILE.tmp`, and renamed when it is complete and on disk. After an error the
- * temporary file is removed.
+ * Exports a database to a file with mode 0600. It is written as `FILE.tmp`, and renamed when it is
+ * complete and on disk. After an error the temporary file is removed.
  *
- * @throws QuorumliteError DISK_FULL; INVALID_ARGUMENT if the file cannot be written; the errors of `Database.export`
+ * @throws QuorumliteError DISK_FULL; INVALID_ARGUMENT if the file cannot be written; the errors of
+ * `Database.export`
  */
 export async function exportToFile(
   database: Database,

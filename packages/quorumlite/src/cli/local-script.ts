@@ -15,8 +15,9 @@ const ALLOWED_VALUES: ReadonlyMap<string, readonly string[]> = new Map([
 ])
 
 /**
- * Runs the statements of a script on an unrestricted connection, which dumps of virtual tables need. A pragma is honoured or refused,
- * and `foreign_keys` follows the rules of requests (docs/pragmas.md).
+ * Runs the statements of a script on an unrestricted connection, which dumps of virtual tables
+ * need. A pragma is honoured or refused, and `foreign_keys` follows the rules of requests
+ * (docs/pragmas.md).
  */
 export class LocalScript {
   readonly #connection: Connection

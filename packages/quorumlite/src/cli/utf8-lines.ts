@@ -2,7 +2,8 @@ import { isUtf8 } from 'node:buffer'
 import { QuorumliteError } from '@quorumlite/wire'
 
 /**
- * Decodes whole lines of a script. Node's decoders would replace invalid bytes, and so change the data.
+ * Decodes whole lines of a script. Node's decoders would replace invalid bytes, and so change the
+ * data.
  *
  * @throws QuorumliteError INVALID_ARGUMENT with the number of the first line that is not UTF-8
  */

@@ -37,11 +37,13 @@ const CREATE_TABLE = `create table if not exists quorumlite_migrations (
 )`
 
 /**
- * Applies the migrations that the database does not have yet, each as one transaction. All processes of a service may call it at
- * once: each migration runs once, and each call resolves when all are applied. After any error it can be called again.
+ * Applies the migrations that the database does not have yet, each as one transaction. All
+ * processes of a service may call it at once: each migration runs once, and each call resolves when
+ * all are applied. After any error it can be called again.
  *
- * @throws QuorumliteError INVALID_MIGRATIONS if numbers are missing or repeated, or an applied migration was changed; the error of
- *   a failed statement, with file and line; the errors of any write
+ * @throws QuorumliteError INVALID_MIGRATIONS if numbers are missing or repeated, or an applied
+ *   migration was changed; the error of a failed statement, with file and line; the errors of any
+ *   write
  * @example
  * await migrate(db, new URL('./migrations', import.meta.url))
  * await migrate(db, [{ name: '001-jobs', sql: 'create table job (id integer primary key)' }])
@@ -73,8 +75,9 @@ export async function migrate(
 }
 
 /**
- * Runs `migrate` on a copy of the database, and drops the copy. It fails as the migrations would on the current data, and takes
- * as long. If the process is killed, a database named `dry-run-…` remains.
+ * Runs `migrate` on a copy of the database, and drops the copy. It fails as the migrations would on
+ * the current data, and takes as long. If the process is killed, a database named `dry-run-…`
+ * remains.
  *
  * @throws QuorumliteError as `migrate` and `copyDatabase`
  * @example

@@ -64,9 +64,11 @@ export class MemoryMachine {
   }
 
   /**
-   * The first start resolves when the node is ready. Later ones do not wait for a leader, since the other nodes may be down.
+   * The first start resolves when the node is ready. Later ones do not wait for a leader, since the
+   * other nodes may be down.
    *
-   * @throws QuorumliteError INVALID_ARGUMENT if the node is running, CLOSED if it is killed meanwhile; the errors of `open`
+   * @throws QuorumliteError INVALID_ARGUMENT if the node is running, CLOSED if it is killed
+   * meanwhile; the errors of `open`
    */
   async start(): Promise<Quorumlite> {
     const [peerId, clientId] = this.peerIds

@@ -37,7 +37,8 @@ const OPTIONS_RULE = rule.object<TestClusterOptions>({
 })
 
 /**
- * Starts real nodes with simulated disks and a simulated network, in the calling thread and in real time. Resolves when all are ready.
+ * Starts real nodes with simulated disks and a simulated network, in the calling thread and in real
+ * time. Resolves when all are ready.
  *
  * @throws QuorumliteError INVALID_ARGUMENT; the errors of `migrate`
  * @example

@@ -32,8 +32,8 @@ export interface TestDatabase extends EmbeddedDatabase, AsyncDisposable {
 }
 
 /**
- * Creates an empty database that needs no directory, port or thread. It is a real node with the real driver, so it accepts and
- * refuses the same SQL, with the same errors.
+ * Creates an empty database that needs no directory, port or thread. It is a real node with the
+ * real driver, so it accepts and refuses the same SQL, with the same errors.
  *
  * @throws QuorumliteError INVALID_ARGUMENT; the errors of `migrate`
  * @example

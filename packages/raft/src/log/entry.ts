@@ -1,5 +1,5 @@
-// Types of the values that are stored and sent: identifiers, log entries, hard state, configuration and snapshot.
-// Indexes, terms and ids are safe integers; zero means "none".
+// Types of the values that are stored and sent: identifiers, log entries, hard state, configuration
+// and snapshot. Indexes, terms and ids are safe integers; zero means "none".
 
 /** Id of a member: a safe integer from 1. Never reused, not even by the same machine after it lost its disk. */
 export type NodeId = number
@@ -57,7 +57,8 @@ export interface SnapshotMetadata {
 }
 
 /**
- * A snapshot. `data` is not read by this package; a caller that transfers the state by other means leaves it out.
+ * A snapshot. `data` is not read by this package; a caller that transfers the state by other means
+ * leaves it out.
  */
 export interface Snapshot {
   readonly metadata: SnapshotMetadata
@@ -68,8 +69,8 @@ export interface Snapshot {
 const ENTRY_OVERHEAD_BYTES = 24
 
 /**
- * Size of an entry for all limits but `maxUncommittedBytes`. It includes an overhead, so that the number of empty entries
- * is limited too.
+ * Size of an entry for all limits but `maxUncommittedBytes`. It includes an overhead, so that the
+ * number of empty entries is limited too.
  */
 export function entryBytes(entry: Entry): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES

@@ -1,4 +1,5 @@
-// The log: durable entries in storage, the others in `Unstable`. Always applied <= applying <= committed <= last index.
+// The log: durable entries in storage, the others in `Unstable`. Always applied <= applying <=
+// committed <= last index.
 
 import { assert } from '../assert.ts'
 import {
@@ -154,14 +155,16 @@ export class RaftLog {
     if (conflict !== 0) {
       this.append(conflict === index + 1 ? entries : entries.slice(conflict - index - 1))
     }
-    // Not min(commit, lastIndex()): entries after the new ones may be of an earlier leader (Raft, figure 2).
+    // Not min(commit, lastIndex()): entries after the new ones may be of an earlier leader (Raft,
+    // figure 2).
     this.commitTo(Math.min(commit, index + entries.length))
     return conflict !== 0 || this.committed > committed ? 'news' : 'known'
   }
 
   /**
-   * The last index up to `index` whose term is not above `term`: the last place where two logs may match. Probing then takes
-   * one round trip for each term, not for each entry. Stops at the first index of the log.
+   * The last index up to `index` whose term is not above `term`: the last place where two logs may
+   * match. Probing then takes one round trip for each term, not for each entry. Stops at the first
+   * index of the log.
    */
   findConflictByTerm(index: Index, term: Term): Index {
     let at = index
@@ -235,8 +238,9 @@ export class RaftLog {
   }
 
   /**
-   * The last committed entry that may be applied now. Entries have to be durable on this node first, and so has the commit
-   * index of a configuration change: a node that forgot such a change would count on votes of removed members.
+   * The last committed entry that may be applied now. Entries have to be durable on this node
+   * first, and so has the commit index of a configuration change: a node that forgot such a change
+   * would count on votes of removed members.
    */
   maxAppliable(): Index {
     const isForgettable = this.committedConfChange > this.durableCommit

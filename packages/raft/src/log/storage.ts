@@ -1,5 +1,5 @@
-// The durable log as this package reads it. Reads are synchronous, because a step must not be interrupted. The caller
-// writes (see README.md, duties of the caller).
+// The durable log as this package reads it. Reads are synchronous, because a step must not be
+// interrupted. The caller writes (see README.md, duties of the caller).
 
 import type { ConfState, Entry, HardState, Index, Snapshot, Term } from './entry.ts'
 
@@ -9,15 +9,16 @@ export interface RaftStorage {
   initialState(): { readonly hardState: HardState; readonly confState: ConfState }
 
   /**
-   * Entries `lo <= index < hi`, as many as fit in `maxBytes` (measured with `entryBytes`), but at least one.
+   * Entries `lo <= index < hi`, as many as fit in `maxBytes` (measured with `entryBytes`), but at
+   * least one.
    * @throws CompactedError if `lo < firstIndex()`
    * @throws UnavailableError if `hi > lastIndex() + 1`
    */
   entries(lo: Index, hi: Index, maxBytes: number): readonly Entry[]
 
   /**
-   * Term of the entry at `index`, for `firstIndex() - 1 <= index <= lastIndex()`: the term of the entry just before
-   * the first must be kept when the log is compacted (it is the snapshot's).
+   * Term of the entry at `index`, for `firstIndex() - 1 <= index <= lastIndex()`: the term of the
+   * entry just before the first must be kept when the log is compacted (it is the snapshot's).
    * @throws CompactedError below that range
    * @throws UnavailableError above it
    */
@@ -30,8 +31,9 @@ export interface RaftStorage {
   firstIndex(): Index
 
   /**
-   * The snapshot to send to a peer that needs entries already compacted, or that joins with nothing at all. Its index
-   * must be at least 1 and at least `firstIndex() - 1`, and its configuration the one at exactly that index.
+   * The snapshot to send to a peer that needs entries already compacted, or that joins with nothing
+   * at all. Its index must be at least 1 and at least `firstIndex() - 1`, and its configuration the
+   * one at exactly that index.
    * @throws SnapshotTemporarilyUnavailableError if it is still being created: Raft asks again later
    */
   snapshot(): Snapshot

@@ -1,5 +1,5 @@
-// The end of the log that is not known to be durable: entries and at most one snapshot that are not written, or whose
-// write is not acknowledged.
+// The end of the log that is not known to be durable: entries and at most one snapshot that are not
+// written, or whose write is not acknowledged.
 
 import { assert } from '../assert.ts'
 import { type Entry, type Index, NO_ENTRIES, type Snapshot, type Term } from './entry.ts'

@@ -47,9 +47,10 @@ export function singleConfChange(
 }
 
 /**
- * Encodes a change for the data of an entry. Leaving a joint configuration is encoded as no bytes, so that no size limit
- * can prevent it. Otherwise: a byte of format (1), a byte of transition, the number of changes, per change a
- * byte of type and the node id, then the context to the end. Numbers are LEB128.
+ * Encodes a change for the data of an entry. Leaving a joint configuration is encoded as no bytes,
+ * so that no size limit can prevent it. Otherwise: a byte of format (1), a byte of transition, the
+ * number of changes, per change a byte of type and the node id, then the context to the end.
+ * Numbers are LEB128.
  */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   const { transition, changes, context } = change

@@ -1,4 +1,5 @@
-// The unacknowledged appends to one peer: a ring buffer of (last index, bytes), limited in number and bytes.
+// The unacknowledged appends to one peer: a ring buffer of (last index, bytes), limited in number
+// and bytes.
 
 import { assert } from '../assert.ts'
 import type { Index } from '../log/entry.ts'

@@ -1,6 +1,6 @@
-// Configuration changes as pure functions from one ConfState to the next (Ongaro's dissertation, 4.3). Node ids are
-// sorted. A function returns the reason if it refuses a change. The result is the same on every node, so that every change
-// in the log can be applied, if only as a no-op.
+// Configuration changes as pure functions from one ConfState to the next (Ongaro's dissertation,
+// 4.3). Node ids are sorted. A function returns the reason if it refuses a change. The result is
+// the same on every node, so that every change in the log can be applied, if only as a no-op.
 
 import { assert } from '../assert.ts'
 import {

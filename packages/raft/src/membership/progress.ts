@@ -103,7 +103,8 @@ export class Progress {
         this.next += count
         this.inflights.add(this.next - 1, bytes)
       }
-      // An append that fills the window, or is sent while it is full, is a probe: nothing follows until a response.
+      // An append that fills the window, or is sent while it is full, is a probe: nothing follows
+      // until a response.
       this.paused = this.inflights.isFull()
     } else if (count > 0) {
       this.paused = true
@@ -127,8 +128,8 @@ export class Progress {
   }
 
   /**
-   * The member rejected the append after `rejected`; `hint` is the last index that may match. Returns false for an outdated
-   * rejection.
+   * The member rejected the append after `rejected`; `hint` is the last index that may match.
+   * Returns false for an outdated rejection.
    */
   maybeDecrease(rejected: Index, hint: Index): boolean {
     if (this.state === 'replicate') {

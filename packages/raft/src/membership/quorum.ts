@@ -1,5 +1,5 @@
-// Majorities of simple and joint configurations as pure functions. A joint configuration needs both majorities (Ongaro's
-// dissertation, 4.3). An empty set of voters agrees to everything.
+// Majorities of simple and joint configurations as pure functions. A joint configuration needs both
+// majorities (Ongaro's dissertation, 4.3). An empty set of voters agrees to everything.
 
 import type { ConfState, Index, NodeId } from '../log/entry.ts'
 

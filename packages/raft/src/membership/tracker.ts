@@ -119,7 +119,8 @@ export class Tracker {
   #createProgress(id: NodeId, isLearner: boolean, next: Index, tick: number): Progress {
     const { maxInflightMessages, maxInflightBytes } = this.#limits
     const progress = new Progress(id, isLearner, next, tick, maxInflightMessages, maxInflightBytes)
-    // A new member counts as active: the leader must not lose its quorum before that member could respond.
+    // A new member counts as active: the leader must not lose its quorum before that member could
+    // respond.
     progress.hasResponded = true
     return progress
   }

@@ -17,7 +17,8 @@ export function campaign(raft: Raft, reason: CampaignReason): CampaignOutcome {
   if (!raft.isPromotable()) {
     return 'notPromotable'
   }
-  // The applied configuration decides who votes. With an unapplied change, the wrong quorum might be asked.
+  // The applied configuration decides who votes. With an unapplied change, the wrong quorum might
+  // be asked.
   if (raft.log.hasUnappliedConfChange()) {
     if (reason === 'transfer') {
       raft.deferredCampaignTerm = raft.term
@@ -44,7 +45,8 @@ export function resumeDeferredCampaign(raft: Raft): void {
 function becomePreCandidate(raft: Raft): void {
   raft.dropReads()
   raft.role = 'preCandidate'
-  // Otherwise two nodes without contact to the leader would reject each other because of leader stickiness.
+  // Otherwise two nodes without contact to the leader would reject each other because of leader
+  // stickiness.
   raft.leader = NO_NODE
   raft.electionElapsed = 0
   raft.tracker.resetVotes()
@@ -57,8 +59,8 @@ function becomeCandidate(raft: Raft, reason: CampaignReason): void {
   raft.reset(raft.term + 1)
   raft.role = 'candidate'
   raft.vote = raft.id
-  // The requests are sent when term and log are durable. Otherwise this node could crash, campaign again in the same term
-  // with a shorter log, and be elected by votes for the longer one.
+  // The requests are sent when term and log are durable. Otherwise this node could crash, campaign
+  // again in the same term with a shorter log, and be elected by votes for the longer one.
   requestVotes(raft, (id) => {
     const message = raft.sendAfterAppend(MessageType.vote, id)
     message.context = reason === 'transfer' ? CAMPAIGN_TRANSFER : 0
@@ -111,8 +113,8 @@ function countVote(raft: Raft, from: number, granted: boolean): void {
   } else if (result === 'won' && raft.role === 'preCandidate') {
     becomeCandidate(raft, 'timeout')
   } else if (result === 'won' && raft.tracker.hasVoted(raft.id)) {
-    // Waits until its own vote is durable. A leader without a durable term could crash, be elected again in the same term,
-    // and assign the same index and term to another entry.
+    // Waits until its own vote is durable. A leader without a durable term could crash, be elected
+    // again in the same term, and assign the same index and term to another entry.
     becomeLeader(raft)
   }
 }

@@ -32,9 +32,9 @@ export function stepTimeoutNow(raft: Raft, message: Message): StepOutcome {
 }
 
 /**
- * Handles a message of the current leader; a candidate becomes its follower. Only new information resets the election
- * timeout: a heartbeat round, entries, a commit index or a snapshot. A message that the network repeats minutes later does
- * not prove that the leader is alive.
+ * Handles a message of the current leader; a candidate becomes its follower. Only new information
+ * resets the election timeout: a heartbeat round, entries, a commit index or a snapshot. A message
+ * that the network repeats minutes later does not prove that the leader is alive.
  */
 export function stepLeaderMessage(raft: Raft, message: Message): StepOutcome {
   if (raft.role !== 'follower') {
@@ -58,8 +58,8 @@ export function stepLeaderMessage(raft: Raft, message: Message): StepOutcome {
 function handleAppend(raft: Raft, message: Message): StepOutcome {
   const { log } = raft
   if (raft.tracker.conf.voters.length === 0) {
-    // The initial configuration of the cluster is in no entry. A node without it would compute a wrong configuration from
-    // the configuration changes in the log.
+    // The initial configuration of the cluster is in no entry. A node without it would compute a
+    // wrong configuration from the configuration changes in the log.
     reject(raft, message, 0).context = NEEDS_SNAPSHOT
     return 'accepted'
   }
@@ -117,7 +117,8 @@ function acknowledge(raft: Raft, message: Message, index: number): void {
 function handleHeartbeat(raft: Raft, message: Message): StepOutcome {
   const { log } = raft
   if (message.commit > log.lastIndex()) {
-    // The leader sends at most the index that this node has acknowledged: those entries were lost (etcd #10166).
+    // The leader sends at most the index that this node has acknowledged: those entries were lost
+    // (etcd #10166).
     return 'diverged'
   }
   log.commitTo(message.commit)
@@ -144,8 +145,8 @@ function handleSnapshot(raft: Raft, message: Message): StepOutcome {
 }
 
 /**
- * Replaces the log by a newer snapshot. Its configuration need not contain this node: the change that adds it may be in a
- * later entry.
+ * Replaces the log by a newer snapshot. Its configuration need not contain this node: the change
+ * that adds it may be in a later entry.
  */
 function restore(raft: Raft, snapshot: Snapshot): StepOutcome {
   const { log } = raft

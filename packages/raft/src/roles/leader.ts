@@ -32,7 +32,8 @@ export function becomeLeader(raft: Raft): void {
   assert(own !== undefined, 'a leader is a member')
   own.becomeReplicate()
   own.maybeUpdate(raft.log.stableIndex())
-  // The unapplied entries may have a configuration change. No other is proposed before all of them are applied.
+  // The unapplied entries may have a configuration change. No other is proposed before all of them
+  // are applied.
   raft.pendingConfIndex = raft.log.lastIndex()
   // Entries of older terms commit only together with one of this term (Raft, 5.4.2).
   append(raft, EntryType.normal, [NO_BYTES])
@@ -154,7 +155,8 @@ export function proposeEntries(
     bytes += data.length
   }
   const waiting = raft.uncommittedBytes
-  // A proposal above the limit is accepted if no other is uncommitted. Empty ones are always accepted.
+  // A proposal above the limit is accepted if no other is uncommitted. Empty ones are always
+  // accepted.
   if (waiting > 0 && bytes > 0 && waiting + bytes > raft.config.maxUncommittedBytes) {
     return new ProposalDroppedError('uncommittedLimit')
   }

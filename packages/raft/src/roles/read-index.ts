@@ -1,9 +1,10 @@
-// Linearizable reads (Ongaro's dissertation, 6.4). A read may run at the leader's commit index once a quorum has
-// answered a heartbeat that was sent after the read came in.
+// Linearizable reads (Ongaro's dissertation, 6.4). A read may run at the leader's commit index once
+// a quorum has answered a heartbeat that was sent after the read came in.
 //
-// Heartbeats are numbered in rounds. All reads that wait when a Ready is taken share one round. The acknowledgement of a
-// quorum confirms its round and all earlier ones. Round numbers are unique in a term, and responses of older terms are
-// ignored, so that a delayed response cannot confirm a later read.
+// Heartbeats are numbered in rounds. All reads that wait when a Ready is taken share one round. The
+// acknowledgement of a quorum confirms its round and all earlier ones. Round numbers are unique in
+// a term, and responses of older terms are ignored, so that a delayed response cannot confirm a
+// later read.
 
 import type { Index, NodeId } from '../log/entry.ts'
 
@@ -78,8 +79,9 @@ export class LeaderReads {
 }
 
 /**
- * The reads that a follower forwards. All reads that wait when a Ready is taken are sent as one request, with the context
- * of the last one. A response also answers all earlier requests, because its index is more recent.
+ * The reads that a follower forwards. All reads that wait when a Ready is taken are sent as one
+ * request, with the context of the last one. A response also answers all earlier requests, because
+ * its index is more recent.
  */
 export class ForwardedReads {
   #waiting: number[] = []

@@ -1,4 +1,5 @@
-// Applies committed configuration changes. A change takes effect when it is applied, on every node at the same log index.
+// Applies committed configuration changes. A change takes effect when it is applied, on every node
+// at the same log index.
 
 import type { ConfChange } from '../membership/conf-change.ts'
 import type { Raft } from '../raft.ts'
@@ -11,8 +12,8 @@ import { catchUp, maybeCommit, stepDownIfKnown } from './replication.ts'
  */
 export function applyConfChange(raft: Raft, change: ConfChange | undefined): ConfState {
   if (raft.log.unstable.snapshot !== undefined) {
-    // A snapshot is being written. This change was returned before it and belongs to the state machine that the snapshot
-    // replaces, while the tracker has the configuration of the snapshot.
+    // A snapshot is being written. This change was returned before it and belongs to the state
+    // machine that the snapshot replaces, while the tracker has the configuration of the snapshot.
     raft.replacedConf = changed(raft.replacedConf, change)
     return raft.replacedConf
   }

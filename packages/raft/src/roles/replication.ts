@@ -9,7 +9,8 @@ import type { StepOutcome } from '../outcomes.ts'
 import type { Progress } from '../membership/progress.ts'
 
 /**
- * Sends missing entries to every peer. Called once per Ready, so that each peer gets one append for all proposals.
+ * Sends missing entries to every peer. Called once per Ready, so that each peer gets one append for
+ * all proposals.
  */
 export function sendDueAppends(raft: Raft): void {
   raft.appendsDue = false
@@ -63,7 +64,8 @@ function sendAppend(raft: Raft, progress: Progress, evenIfEmpty: boolean): boole
   if (previousTerm < 0) {
     return sendSnapshot(raft, progress)
   }
-  // An empty append is sent even if the window is full, to find out whether the appends in flight were lost.
+  // An empty append is sent even if the window is full, to find out whether the appends in flight
+  // were lost.
   const isProbe = progress.state !== 'replicate' || !progress.inflights.isFull()
   const entries = isProbe
     ? log.entriesFrom(progress.next, raft.config.maxBytesPerMessage)
@@ -136,7 +138,8 @@ export function handleAppendResponse(
   if (progress.state === 'replicate') {
     progress.inflights.freeThrough(message.index)
   } else if (progress.state === 'probe' || progress.match + 1 >= raft.log.firstIndex()) {
-    // Leaves the snapshot state when the log has the entry after the match, whichever snapshot the peer installed.
+    // Leaves the snapshot state when the log has the entry after the match, whichever snapshot the
+    // peer installed.
     progress.becomeReplicate()
   }
   if (!maybeCommit(raft)) {
@@ -155,7 +158,8 @@ function handleRejection(raft: Raft, progress: Progress, message: Message): Step
     sendSnapshot(raft, progress)
     return 'accepted'
   }
-  // Below the hint the peer's log may agree, but only where our term is not above its: skip whole terms.
+  // Below the hint the peer's log may agree, but only where our term is not above its: skip whole
+  // terms.
   const hint =
     message.logTerm > 0
       ? raft.log.findConflictByTerm(message.rejectHint, message.logTerm)
@@ -178,8 +182,8 @@ export function handleHeartbeatResponse(raft: Raft, progress: Progress): void {
   }
   progress.lastProbeTick = raft.ticks
   progress.paused = false
-  // Messages may have been lost, or the peer is probed after reportUnreachable(). The response to an append tells, and has
-  // the commit index of the peer.
+  // Messages may have been lost, or the peer is probed after reportUnreachable(). The response to
+  // an append tells, and has the commit index of the peer.
   if (
     progress.match < raft.log.lastIndex() ||
     progress.state === 'probe' ||
@@ -214,8 +218,9 @@ export function maybeFinishTransfer(raft: Raft, progress: Progress): void {
 }
 
 /**
- * A leader that is no longer a voter steps down when a quorum of the voters knows the commit index of the change. Before
- * that, there might be no electable voter. The informed voter with the most complete log campaigns.
+ * A leader that is no longer a voter steps down when a quorum of the voters knows the commit index
+ * of the change. Before that, there might be no electable voter. The informed voter with the most
+ * complete log campaigns.
  */
 export function stepDownIfKnown(raft: Raft): void {
   if (raft.stepDownCommit === 0 || raft.tracker.knownCommit() < raft.stepDownCommit) {

@@ -1,4 +1,5 @@
-// Handles a message from a peer: validates it, compares its term, and passes it to the current role.
+// Handles a message from a peer: validates it, compares its term, and passes it to the current
+// role.
 
 import { stepCandidate } from './candidate.ts'
 import type { Raft } from '../raft.ts'
@@ -42,8 +43,8 @@ export function step(raft: Raft, message: Message): StepOutcome {
       const { electionElapsed } = raft
       raft.becomeFollower(message.term, isFromLeader(message) ? message.from : NO_NODE)
       if (isCampaign) {
-        // Only a granted vote resets the election timeout (Raft, 5.2). Otherwise an unelectable candidate could prevent the
-        // campaigns of others forever.
+        // Only a granted vote resets the election timeout (Raft, 5.2). Otherwise an unelectable
+        // candidate could prevent the campaigns of others forever.
         raft.electionElapsed = electionElapsed
       }
     }
@@ -78,15 +79,17 @@ function bindsToTerm(message: Message): boolean {
 }
 
 /**
- * Responds to messages of an older term, so that the sender learns the current one (Ongaro's dissertation, 9.6). Campaigns
- * may be ignored because of leader stickiness, so a node may otherwise stay in a term above the leader's. Does not depend
- * on the options of this node, because the other nodes may have different ones.
+ * Responds to messages of an older term, so that the sender learns the current one (Ongaro's
+ * dissertation, 9.6). Campaigns may be ignored because of leader stickiness, so a node may
+ * otherwise stay in a term above the leader's. Does not depend on the options of this node, because
+ * the other nodes may have different ones.
  */
 function stepOlderTerm(raft: Raft, message: Message): StepOutcome {
   if (isFromLeader(message)) {
     raft.sendAfterAppend(MessageType.appendResponse, message.from)
   } else if (message.type === MessageType.vote) {
-    // Without pre-vote, the only electable node might otherwise never reach the term of an unelectable candidate.
+    // Without pre-vote, the only electable node might otherwise never reach the term of an
+    // unelectable candidate.
     const response = raft.sendAfterAppend(MessageType.voteResponse, message.from)
     response.reject = true
     raft.attachCommit(response)

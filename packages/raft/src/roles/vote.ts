@@ -6,8 +6,9 @@ import { type Message, MessageType } from '../message.ts'
 import type { StepOutcome } from '../outcomes.ts'
 
 /**
- * Responds to a vote or pre-vote of the current or a later term. Neither this node nor the candidate has to be a member of
- * the known configuration: this node may have missed the change that added them. The candidate checks who is a voter.
+ * Responds to a vote or pre-vote of the current or a later term. Neither this node nor the
+ * candidate has to be a member of the known configuration: this node may have missed the change
+ * that added them. The candidate checks who is a voter.
  */
 export function handleVoteRequest(raft: Raft, message: Message): StepOutcome {
   raft.learnCommit(message)
@@ -18,7 +19,8 @@ export function handleVoteRequest(raft: Raft, message: Message): StepOutcome {
     (isPreVote && message.term > raft.term)
   const isGranted = mayVote && raft.log.isUpToDate(message.index, message.logTerm)
   if (isPreVote) {
-    // A grant has the requested term, a rejection the term of the voter: the candidate may be in an older one.
+    // A grant has the requested term, a rejection the term of the voter: the candidate may be in an
+    // older one.
     const term = isGranted ? message.term : raft.term
     const response = raft.send(MessageType.preVoteResponse, message.from, term)
     response.reject = !isGranted

@@ -22,14 +22,15 @@ const MEMORY_BYTES_MAX = 128 * 1024 * 1024
 const KNOWN_TEXTS_MAX = 1024
 
 /**
- * Runs reads that end within microseconds in this thread, which saves two messages to the SQL worker.
- * A read sees at least the published index, and at most the applied index.
+ * Runs reads that end within microseconds in this thread, which saves two messages to the SQL
+ * worker. A read sees at least the published index, and at most the applied index.
  *
  * That holds because all reports are ordered: when an index is known to be published, so are all
- * changes of databases before it. A store whose closing was not reported yet cannot be read, or has a
- * later state than that index.
+ * changes of databases before it. A store whose closing was not reported yet cannot be read, or has
+ * a later state than that index.
  *
- * Only texts that the SQL worker has answered are compiled here, and the step limit bounds their compilation as well.
+ * Only texts that the SQL worker has answered are compiled here, and the step limit bounds their
+ * compilation as well.
  */
 export class PointReads {
   readonly #env: PointReadsOptions

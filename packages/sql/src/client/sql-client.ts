@@ -82,8 +82,8 @@ export class SqlClient {
   }
 
   /**
-   * Runs a write. `respond` gets it back with the outcome, and all writes that ran in the same transaction with it: `writes` has
-   * one for the report and one for each of its `others`.
+   * Runs a write. `respond` gets it back with the outcome, and all writes that ran in the same
+   * transaction with it: `writes` has one for the report and one for each of its `others`.
    */
   execute<Write>(
     command: WriteCommand,

@@ -3,8 +3,9 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 import type { MemoryFigures } from '../protocol/replication-messages.ts'
 
 /**
- * Databases may not grow into this fraction of the memory. Running transactions, versions that readers
- * keep, and commits of a leader whose memory is less fragmented need it: followers cannot reject them.
+ * Databases may not grow into this fraction of the memory. Running transactions, versions that
+ * readers keep, and commits of a leader whose memory is less fragmented need it: followers cannot
+ * reject them.
  */
 const RESERVE_RATIO = 1 / 8
 /** Memory is low when less than this fraction is left for growth. */

@@ -11,7 +11,8 @@ export function reportSlowStatements(
 ): void {
   if (slowStatementMs === Infinity) return
   engine.timeStatements(({ store, sql, parameterCount, durationMs }) => {
-    // The name of a store begins with the id of its database. Other stores have files that are being checked.
+    // The name of a store begins with the id of its database. Other stores have files that are
+    // being checked.
     const database = Number.parseInt(store)
     if (durationMs < slowStatementMs || Number.isNaN(database)) return
     const text = { sql: sql.slice(0, SQL_LENGTH_MAX), isTruncated: sql.length > SQL_LENGTH_MAX }

@@ -27,8 +27,8 @@ export function prepareOne(connection: Connection, sql: string): Statement | und
 }
 
 /**
- * As `prepareOne`, but also undefined for a refused statement. It may be transaction control or a setting, which only
- * `StatementRunner` can run.
+ * As `prepareOne`, but also undefined for a refused statement. It may be transaction control or a
+ * setting, which only `StatementRunner` can run.
  */
 export function prepareOrdinary(
   connection: Connection,

@@ -14,10 +14,11 @@ import { prepareOrdinary, runPrepared } from './statement-execution.ts'
 const BLOCK = 'quorumlite_block'
 
 /**
- * Runs the SQL texts of one transaction, which the caller begins and ends. Gives settings and transaction control their meaning
- * within it (docs/pragmas.md):
+ * Runs the SQL texts of one transaction, which the caller begins and ends. Gives settings and
+ * transaction control their meaning within it (docs/pragmas.md):
  * - A setting holds from its PRAGMA to the end of the transaction.
- * - BEGIN opens a block, which COMMIT or ROLLBACK closes in the same request. It is a savepoint, so it commits nothing.
+ * - BEGIN opens a block, which COMMIT or ROLLBACK closes in the same request. It is a savepoint, so
+ *   it commits nothing.
  * - SAVEPOINT, RELEASE and ROLLBACK TO are allowed in a block and in an interactive transaction.
  *
  * All methods throw errors that `toStatementFailure` converts.
@@ -104,8 +105,9 @@ export class StatementRunner {
     if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') {
       return runPrepared(connection, statement, text, budget)
     }
-    // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which SQLite ignores in a transaction.
-    // Dropping the other tables must not delete the rows of their children.
+    // Drizzle turns foreign keys on after the first of several tables that it rebuilds, which
+    // SQLite ignores in a transaction. Dropping the other tables must not delete the rows of their
+    // children.
     connection.set('foreign_keys', false)
     try {
       return runPrepared(connection, statement, text, budget)

@@ -10,14 +10,15 @@ const SIMPLIFY =
   'Simplify its schema and CHECK constraints, or create the schema here and copy the rows.'
 
 /**
- * Errors that the program which wrote the file may not have had. Others, such as a view of a table that was dropped, are the same
- * everywhere, and must not prevent the restore of a backup.
+ * Errors that the program which wrote the file may not have had. Others, such as a view of a table
+ * that was dropped, are the same everywhere, and must not prevent the restore of a backup.
  */
 const NOT_AVAILABLE =
   /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)/
 
 /**
- * Checks that a database is intact, and that its schema works here. Changes the time limit of the engine.
+ * Checks that a database is intact, and that its schema works here. Changes the time limit of the
+ * engine.
  * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, MEMORY_LOW
  */
 export function checkContent(

@@ -30,8 +30,8 @@ import type {
  * Commands of the replica to the SQL worker. The replica owns the log, sessions, and sequence
  * numbers; the SQL worker owns pages, connections, and writer queues.
  *
- * Commands and reports arrive in the order in which they were sent. A report repeats the `requestId`
- * of the command that it answers. Databases are named by their ids.
+ * Commands and reports arrive in the order in which they were sent. A report repeats the
+ * `requestId` of the command that it answers. Databases are named by their ids.
  */
 export type SqlCommand =
   | RequestCommand

@@ -1,8 +1,8 @@
 import type { Failure, MemoryStatus } from '@quorumlite/wire'
 import type { PageBatch } from './page-batch.ts'
 
-// Committed entries are applied, in log order. On the leader the SQL worker has executed them before,
-// as speculative commits.
+// Committed entries are applied, in log order. On the leader the SQL worker has executed them
+// before, as speculative commits.
 
 export type ReplicationCommand =
   | PublishCommitCommand
@@ -33,8 +33,8 @@ export interface ApplyCommitCommand {
   readonly verify: boolean
 }
 /**
- * Stages a fragment of a commit of another node. Readers do not see it. No other commit of the database
- * is applied before `applyStagedCommit` or `discardStagedCommit`.
+ * Stages a fragment of a commit of another node. Readers do not see it. No other commit of the
+ * database is applied before `applyStagedCommit` or `discardStagedCommit`.
  */
 export interface StageFragmentCommand {
   readonly kind: 'stageFragment'
@@ -68,8 +68,8 @@ export interface MarkAppliedCommand {
   readonly index: number
 }
 /**
- * Aborts the speculative commits and the open write transaction of a database. Queued requests run in
- * the new epoch. The replica ignores results of older epochs.
+ * Aborts the speculative commits and the open write transaction of a database. Queued requests run
+ * in the new epoch. The replica ignores results of older epochs.
  */
 export interface AbortSpeculationCommand {
   readonly kind: 'abortSpeculation'
@@ -77,8 +77,9 @@ export interface AbortSpeculationCommand {
   readonly epoch: number
 }
 /**
- * With `term` > 0 this node leads, and writer queues run. With 0 it does not: queued requests fail with
- * NOT_LEADER, open write transactions with TRANSACTION_LOST, and all speculative commits are aborted.
+ * With `term` > 0 this node leads, and writer queues run. With 0 it does not: queued requests fail
+ * with NOT_LEADER, open write transactions with TRANSACTION_LOST, and all speculative commits are
+ * aborted.
  */
 export interface SetLeadershipCommand {
   readonly kind: 'setLeadership'
@@ -126,8 +127,9 @@ export interface CreateDatabaseCommand {
   readonly page1?: Uint8Array
 }
 /**
- * Copies the committed content of `source`. During recovery (`verify` is false) restored pages may be
- * ahead of the log, and `source` may have changed: if the copy itself has restored pages, it gets those.
+ * Copies the committed content of `source`. During recovery (`verify` is false) restored pages may
+ * be ahead of the log, and `source` may have changed: if the copy itself has restored pages, it
+ * gets those.
  */
 export interface CopyDatabaseCommand {
   readonly kind: 'copyDatabase'

@@ -151,16 +151,16 @@ export interface GrantCreditCommand {
   readonly count: number
 }
 /**
- * Cancels a request that waits, or a read that runs: it is refused with ABORTED. Has no effect on writes
- * that have run. No answer of its own.
+ * Cancels a request that waits, or a read that runs: it is refused with ABORTED. Has no effect on
+ * writes that have run. No answer of its own.
  */
 export interface CancelCommand {
   readonly kind: 'cancel'
   readonly requestId: number
 }
 /**
- * After a result above `KEPT_RESULT_BYTES_MAX`, the writer runs nothing more of that stream until this command, or until
- * speculative commits are aborted. No answer.
+ * After a result above `KEPT_RESULT_BYTES_MAX`, the writer runs nothing more of that stream until
+ * this command, or until speculative commits are aborted. No answer.
  */
 export interface ResumeStreamCommand {
   readonly kind: 'resumeStream'

@@ -154,9 +154,9 @@ export class PointReader {
 }
 
 /**
- * True if every instruction of the statement's program takes little time, so that a step limit bounds
- * its run time. Programs that call functions, sort, count tables, or use virtual tables do not
- * qualify. https://sqlite.org/opcode.html
+ * True if every instruction of the statement's program takes little time, so that a step limit
+ * bounds its run time. Programs that call functions, sort, count tables, or use virtual tables do
+ * not qualify. https://sqlite.org/opcode.html
  */
 function hasBoundedSteps(connection: Connection, statement: Statement): boolean {
   const { statement: explain } = connection.prepare(`EXPLAIN ${statement.sql}`)

@@ -191,7 +191,8 @@ export class QueryRunner {
 
 /**
  * The integrity check of an FTS5 index uses the cache of its connection, and reports corruption if
- * another connection has written since (a bug of SQLite, seen in 3.53.2). It needs a new connection.
+ * another connection has written since (a bug of SQLite, seen in 3.53.2). It needs a new
+ * connection.
  */
 const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
 

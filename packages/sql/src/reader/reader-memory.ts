@@ -5,8 +5,8 @@ const GUARANTEED_BYTES_MIN = 20 << 20
 const GUARANTEED_RATIO = 1 / 8
 
 /**
- * Counts by how much the memory of each reader thread has grown. All threads share one limit, but each is guaranteed a small part
- * of it: the queries of one client must not make all others fail.
+ * Counts by how much the memory of each reader thread has grown. All threads share one limit, but
+ * each is guaranteed a small part of it: the queries of one client must not make all others fail.
  */
 export class ReaderMemory {
   readonly buffer: SharedArrayBuffer

@@ -39,7 +39,8 @@ export class ReaderService {
   constructor({ port, engine, clock, limits, onRun }: ReaderServiceOptions) {
     const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
       onRun(NO_REQUEST)
-      // Ends the thread after its reports were sent: the read that caused the trap must get its final error.
+      // Ends the thread after its reports were sent: the read that caused the trap must get its
+      // final error.
       if (!engine.closed) return
       scheduler.stop()
       clock.setImmediate(() => rethrow(new Error('its engine has failed')))

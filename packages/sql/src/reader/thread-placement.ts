@@ -1,6 +1,6 @@
-// A running statement cannot be paused, so only the operating system can share the time between long reads: they need different
-// threads. Each scope may use more threads than those within it. So no stream, database or principal can occupy all threads that
-// the others may use.
+// A running statement cannot be paused, so only the operating system can share the time between
+// long reads: they need different threads. Each scope may use more threads than those within it. So
+// no stream, database or principal can occupy all threads that the others may use.
 
 import type { FromStream } from '../protocol/request-messages.ts'
 

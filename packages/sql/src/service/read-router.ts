@@ -43,8 +43,9 @@ export class ReadRouter {
   }
 
   /**
-   * Runs a short query at once: sending it to another thread would take longer. A query that turns out
-   * to be long starts again in a reader thread. Both see all commits published before the command.
+   * Runs a short query at once: sending it to another thread would take longer. A query that turns
+   * out to be long starts again in a reader thread. Both see all commits published before the
+   * command.
    */
   query(command: QueryCommand, { readers, store }: Database): void {
     const { requestId, statement: encoded, credit = Infinity } = command

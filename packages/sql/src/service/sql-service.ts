@@ -36,9 +36,9 @@ import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
 
 /**
- * Runs the commands of the replica in their order, and reports results. It works the same in a worker
- * thread and in the thread of its caller. It never waits: work that cannot be done yet is kept until
- * a command, a timer, or a later time slice continues it.
+ * Runs the commands of the replica in their order, and reports results. It works the same in a
+ * worker thread and in the thread of its caller. It never waits: work that cannot be done yet is
+ * kept until a command, a timer, or a later time slice continues it.
  */
 export class SqlService {
   readonly #port: Port<SqlReport, SqlCommand>

@@ -49,8 +49,8 @@ export function createNodeEngine(
 }
 
 /**
- * Runs the SQL service. If its engine fails, starts another one with a new engine and new memory, on the same ports. The replica
- * fills it with databases as it does after corruption.
+ * Runs the SQL service. If its engine fails, starts another one with a new engine and new memory,
+ * on the same ports. The replica fills it with databases as it does after corruption.
  */
 export class SqlSupervisor {
   readonly #options: StartSqlOptions

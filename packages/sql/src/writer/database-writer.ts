@@ -241,7 +241,8 @@ export class DatabaseWriter implements TransactionHost {
       written = memory.retry(() => this.#speculation.take(limits.fragmentBytesMax))
     } catch (error) {
       if (!isTrap(error)) throw error
-      // The engine has ended, so this node cannot record the failure. The driver has the next leader do so.
+      // The engine has ended, so this node cannot record the failure. The driver has the next
+      // leader do so.
       for (const task of [{ requestId }, ...others])
         this.#refuse(task, toStatementFailure(error, {}))
       return

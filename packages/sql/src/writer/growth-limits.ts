@@ -12,9 +12,9 @@ import { heapCapacity, type HeapCapacity } from '../execution/heap-usage.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /**
- * Limits how far one database may grow, and how much one transaction may write: by the size limit of
- * the database, the size of a commit, and the memory of the node. While memory is low no database
- * grows, but rows can be changed and deleted.
+ * Limits how far one database may grow, and how much one transaction may write: by the size limit
+ * of the database, the size of a commit, and the memory of the node. While memory is low no
+ * database grows, but rows can be changed and deleted.
  */
 export class GrowthLimits implements CapacityErrors {
   readonly #services: WriterServices
@@ -69,8 +69,8 @@ export class GrowthLimits implements CapacityErrors {
   }
 
   /**
-   * SQLite reports all limits by one code. A transaction adds at most as many pages as it writes: if
-   * the database could have grown by more, the transaction itself was too large.
+   * SQLite reports all limits by one code. A transaction adds at most as many pages as it writes:
+   * if the database could have grown by more, the transaction itself was too large.
    */
   fullError(): QuorumliteError {
     const { limits, sizeLimits } = this.#services

@@ -9,8 +9,9 @@ const PAUSE_MS_MAX = 5_000
 const SHARED_MS = 60_000
 
 /**
- * All databases share one thread for writes. After a slow write, the writes of its principal wait for the same time, so that the
- * others get half of the thread. Holders of the cluster secret (0) are not paused, nor is a principal that has the node to itself.
+ * All databases share one thread for writes. After a slow write, the writes of its principal wait
+ * for the same time, so that the others get half of the thread. Holders of the cluster secret (0)
+ * are not paused, nor is a principal that has the node to itself.
  */
 export class PausedPrincipals {
   readonly #clock: Clock

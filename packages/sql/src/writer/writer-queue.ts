@@ -127,8 +127,9 @@ export class WriterQueue {
   }
 
   /**
-   * After `endTurn`, the principal and the stream that caused the pause go behind the others. After a long task, all short ones go first: they wait
-   * for one long task, however many clients send such. Tasks that arrive later queue behind the long ones, which cannot starve.
+   * After `endTurn`, the principal and the stream that caused the pause go behind the others. After
+   * a long task, all short ones go first: they wait for one long task, however many clients send
+   * such. Tasks that arrive later queue behind the long ones, which cannot starve.
    */
   startTurn(): void {
     if (!this.first) this.#largeStartedAtMs = undefined

@@ -1,13 +1,14 @@
-// Settings of every connection: polls for interrupts, and limits that prevent SQL from crashing the engine.
-// https://sqlite.org/limits.html
+// Settings of every connection: polls for interrupts, and limits that prevent SQL from crashing the
+// engine. https://sqlite.org/limits.html
 import type { Exports, Pointer } from '../module/abi.ts'
 
 /** Steps of SQLite's virtual machine between polls: a few tens of microseconds. Polling takes about 2 % of the time. */
 export const POLL_EVERY_STEPS = 1000
 
 /**
- * LIKE and GLOB recurse for each wildcard without a depth limit: a pattern of 12,000 bytes of `%a%a...` overflows the stack of
- * a main thread, which closes the engine. (SQLite's default: 50,000.)
+ * LIKE and GLOB recurse for each wildcard without a depth limit: a pattern of 12,000 bytes of
+ * `%a%a...` overflows the stack of a main thread, which closes the engine. (SQLite's default:
+ * 50,000.)
  */
 const LIKE_PATTERN_BYTES_MAX = 4096
 

@@ -22,7 +22,8 @@ import type { IntegerMode } from './values.ts'
 
 /**
  * Restricts SQL text.
- * - `writer`: for a connection that runs the writes of all clients. Refuses SQL that would affect later requests.
+ * - `writer`: for a connection that runs the writes of all clients. Refuses SQL that would affect
+ *   later requests.
  * - `reader`: as `writer`, and refuses writes.
  * - `unrestricted`: for tests and tools.
  */
@@ -39,8 +40,8 @@ export interface ConnectOptions {
   /** How integers are decoded by default. Default: `number`. */
   readonly integers?: IntegerMode
   /**
-   * Maximum size of a text, blob or row; larger ones fail with SQLITE_TOOBIG. WebAssembly memory never shrinks.
-   * Default: 72 MiB; `unrestricted`: SQLite's limit of 1 GB.
+   * Maximum size of a text, blob or row; larger ones fail with SQLITE_TOOBIG. WebAssembly memory
+   * never shrinks. Default: 72 MiB; `unrestricted`: SQLite's limit of 1 GB.
    */
   readonly valueBytesMax?: number
   /** Number of statements that `cached()` keeps. Default: 64. */
@@ -55,8 +56,8 @@ export interface Prepared {
 }
 
 /**
- * Every method throws ClosedError once the connection or its store is closed. SQLITE_INTERRUPT closes the connection if SQLite had
- * to be stopped during a compilation or a single function call.
+ * Every method throws ClosedError once the connection or its store is closed. SQLITE_INTERRUPT
+ * closes the connection if SQLite had to be stopped during a compilation or a single function call.
  */
 export interface Connection extends Disposable {
   readonly view: ConnectionView
@@ -73,16 +74,18 @@ export interface Connection extends Disposable {
   /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
   prepare(sql: string, fromOffset?: number): Prepared
   /**
-   * Returns a cached statement for this text, reset and without bindings. Do not dispose it, and do not use it after the next
-   * call with the same text. Throws SqliteError: SQLITE_MISUSE if the text does not contain exactly one statement.
+   * Returns a cached statement for this text, reset and without bindings. Do not dispose it, and do
+   * not use it after the next call with the same text. Throws SqliteError: SQLITE_MISUSE if the
+   * text does not contain exactly one statement.
    */
   cached(sql: string): Statement
   /**
-   * Prepares the statements of a script one at a time, so that each one sees the schema changes of the previous ones. A
-   * statement is closed when the next one is requested.
+   * Prepares the statements of a script one at a time, so that each one sees the schema changes of
+   * the previous ones. A statement is closed when the next one is requested.
    *
-   * With `hostControl`, transaction control and PRAGMAs that change a setting are not refused. They do nothing when they run: the
-   * caller finds them by their `kind`, and calls `controlTransaction` or `set`.
+   * With `hostControl`, transaction control and PRAGMAs that change a setting are not refused. They
+   * do nothing when they run: the caller finds them by their `kind`, and calls `controlTransaction`
+   * or `set`.
    */
   statements(sql: string, options?: { readonly hostControl?: boolean }): IterableIterator<Statement>
   /** Runs all statements of `sql`, and discards rows. */
@@ -101,13 +104,15 @@ export interface Connection extends Disposable {
   /** Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false; `unrestricted`: true. */
   setAllowTransactions(allowed: boolean): void
   /**
-   * Restores the initial state for the next request: rolls back an open transaction, closes running statements, restores the
-   * settings, refuses transaction control in SQL text, sets last_insert_rowid() and changes() to 0.
+   * Restores the initial state for the next request: rolls back an open transaction, closes running
+   * statements, restores the settings, refuses transaction control in SQL text, sets
+   * last_insert_rowid() and changes() to 0.
    */
   resetRequestState(): void
   /**
-   * Separates requests that share a transaction, each of which is a single INSERT, UPDATE or DELETE: sets last_insert_rowid()
-   * and changes() to 0. Throws SqliteError if the previous request violates a deferred constraint.
+   * Separates requests that share a transaction, each of which is a single INSERT, UPDATE or
+   * DELETE: sets last_insert_rowid() and changes() to 0. Throws SqliteError if the previous request
+   * violates a deferred constraint.
    */
   nextRequest(): void
   /** Separates the statements of a request: `lastInsertRowid()` is 0 until a row is inserted. The SQL function keeps its value. */

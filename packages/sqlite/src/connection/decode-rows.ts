@@ -1,4 +1,5 @@
-// Decodes rows: cells, column after column, row after row. See "Statements" in wasm/include/quorumlite.h.
+// Decodes rows: cells, column after column, row after row. See "Statements" in
+// wasm/include/quorumlite.h.
 import assert from 'node:assert'
 import {
   type Pointer,

@@ -1,5 +1,5 @@
-// Encodes parameters for SQLite: u32 count, then a cell for each. See "Statements" in wasm/include/quorumlite.h. The wire
-// protocol uses the same encoding.
+// Encodes parameters for SQLite: u32 count, then a cell for each. See "Statements" in
+// wasm/include/quorumlite.h. The wire protocol uses the same encoding.
 import { isUint8Array } from 'node:util/types'
 import {
   type Pointer,
@@ -48,8 +48,8 @@ export function encodeParameters(
 }
 
 /**
- * Sorts named parameters in the order of the statement. Throws ParameterError if a parameter is missing, unknown, or has no
- * name in the statement.
+ * Sorts named parameters in the order of the statement. Throws ParameterError if a parameter is
+ * missing, unknown, or has no name in the statement.
  */
 export function orderByName<T>(
   given: ReadonlyMap<string, T>,

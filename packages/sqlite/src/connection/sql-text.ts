@@ -1,5 +1,5 @@
-// SQL text in WebAssembly memory, read one statement at a time. Converts between SQLite's offsets in UTF-8 bytes and
-// JavaScript's offsets in UTF-16 code units.
+// SQL text in WebAssembly memory, read one statement at a time. Converts between SQLite's offsets
+// in UTF-8 bytes and JavaScript's offsets in UTF-16 code units.
 import { type Pointer, SQLITE_ERROR } from '../module/abi.ts'
 import { SqliteError } from '../errors.ts'
 import type { Heap } from '../module/heap.ts'

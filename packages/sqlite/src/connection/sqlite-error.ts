@@ -22,7 +22,8 @@ export function sqliteError(
 ): SqliteError {
   const { exports, heap, interrupts } = runtime
   if (code === SQLITE_INTERRUPT || interrupts.wasInterrupted) return interrupts.error()
-  // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from an earlier refusal.
+  // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from
+  // an earlier refusal.
   const mayBeDenied = preparing !== undefined || (code & 0xff) === SQLITE_AUTH
   const deniedReason = mayBeDenied
     ? heap.readText(exports.ql_denied_reason(connection) >>> 0)

@@ -17,7 +17,8 @@ export interface SettingChange {
 }
 
 /**
- * - `describes-schema`: EXPLAIN, `PRAGMA index_list` and others. Their rows are those of the schema at the time of compilation.
+ * - `describes-schema`: EXPLAIN, `PRAGMA index_list` and others. Their rows are those of the schema
+ *   at the time of compilation.
  * - `savepoint`: SAVEPOINT, RELEASE and ROLLBACK TO.
  *
  * Kinds from `begin` on occur only in `Connection.statements` with `hostControl`.

@@ -1,4 +1,5 @@
-// A prepared statement. Parameters and rows cross the WebAssembly boundary as encoded cells, one call for each batch of rows.
+// A prepared statement. Parameters and rows cross the WebAssembly boundary as encoded cells, one
+// call for each batch of rows.
 import assert from 'node:assert'
 import { type ClosedReason, ClosedError, ParameterError, SqliteError } from '../errors.ts'
 import {
@@ -63,8 +64,8 @@ export interface Statement extends Disposable {
   readonly closed: boolean
 
   /**
-   * Resets the statement and binds encoded parameters. With `names`, cell i is the parameter names[i]. Throws
-   * ParameterError if the cells do not fit the statement's parameters.
+   * Resets the statement and binds encoded parameters. With `names`, cell i is the parameter
+   * names[i]. Throws ParameterError if the cells do not fit the statement's parameters.
    */
   bindCells(cells: Uint8Array, names?: readonly string[]): void
   /** The same with JavaScript values. */
@@ -72,13 +73,13 @@ export interface Statement extends Disposable {
   /** Runs the statement to its end, discards rows, and resets it. */
   run(parameters?: SqlParameters): void
   /**
-   * Runs the statement for each of several rows of encoded parameters, and calls `onRun` after each. `names` is empty for
-   * positional parameters. The time limit applies to all runs together.
+   * Runs the statement for each of several rows of encoded parameters, and calls `onRun` after
+   * each. `names` is empty for positional parameters. The time limit applies to all runs together.
    */
   runMany(rows: Uint8Array, names: readonly string[], onRun: () => void): void
   /**
-   * Returns at most `maxRows` rows and about `maxBytes` bytes, but at least one row if there is one. The rows stay encoded, so
-   * that they can be sent to a client unchanged.
+   * Returns at most `maxRows` rows and about `maxBytes` bytes, but at least one row if there is
+   * one. The rows stay encoded, so that they can be sent to a client unchanged.
    */
   stepCells(maxRows: number, maxBytes: number): CellBatch
   /** Returns at most `maxRows` decoded rows. */
@@ -156,7 +157,8 @@ export class WasmStatement implements Statement {
     const { exports, heap, generation } = this.#runtime
     // A schema change does not make a statement return rows.
     if (this.#columns?.length === 0) return this.#columns
-    // SQLite recompiles a statement when it runs, so its columns are current if it has run on this generation.
+    // SQLite recompiles a statement when it runs, so its columns are current if it has run on this
+    // generation.
     const isCurrent = generation !== undefined && this.#lastRunGeneration === generation
     if (isCurrent && this.#columns && this.#columnsGeneration === generation) return this.#columns
     const count = exports.sqlite3_column_count(pointer)
@@ -302,7 +304,8 @@ export class WasmStatement implements Statement {
     if (this.#closed !== undefined) return
     this.#closed = reason
     this.#timer.endRun()
-    // SQLite must not finalize a statement from within a function that it calls: stepOnce does so afterwards.
+    // SQLite must not finalize a statement from within a function that it calls: stepOnce does so
+    // afterwards.
     if (this.#runtime.closedReason === undefined && !this.#isExecuting && reason !== 'abandoned') {
       this.#runtime.exports.sqlite3_finalize(this.#pointer)
     }
@@ -322,7 +325,8 @@ export class WasmStatement implements Statement {
   }
 
   #encode(parameters: SqlParameters): EncodedParameters {
-    // Each value is read once, before any is encoded: a getter could return a larger value later, or use the engine.
+    // Each value is read once, before any is encoded: a getter could return a larger value later,
+    // or use the engine.
     const ordered = isPositional(parameters)
       ? [...parameters]
       : orderByName(new Map(Object.entries(parameters)), this.parameterNames)

@@ -1,4 +1,5 @@
-// SQL values as JavaScript values. @quorumlite/wire declares the same types; this package does not depend on it.
+// SQL values as JavaScript values. @quorumlite/wire declares the same types; this package does not
+// depend on it.
 
 /** One type for each storage class of SQLite. */
 export type SqlValue = null | number | bigint | string | Uint8Array

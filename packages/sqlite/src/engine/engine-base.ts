@@ -28,8 +28,9 @@ export interface EngineBase extends Disposable {
   readonly sqliteVersion: string
   readonly closed: boolean
   /**
-   * How often the module has trapped. The call that traps throws ClosedError `failed`. A trap in SQLite closes all connections,
-   * and the stores should be verified then. A trap in the page store closes the engine.
+   * How often the module has trapped. The call that traps throws ClosedError `failed`. A trap in
+   * SQLite closes all connections, and the stores should be verified then. A trap in the page store
+   * closes the engine.
    */
   readonly traps: number
   memoryUsage(): MemoryUsage
@@ -38,13 +39,15 @@ export interface EngineBase extends Disposable {
   /** Maximum duration of one call of SQLite, also of a compilation, in milliseconds. Undefined: no limit. Errors state `name`. */
   setTimeLimit(timeLimitMs: number | undefined, name?: string): void
   /**
-   * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands. Undefined: no limit. Most steps
-   * take a few tens of nanoseconds. It also bounds the work of compilations and of single steps.
+   * Maximum number of steps of SQLite's virtual machine in one call, rounded up to thousands.
+   * Undefined: no limit. Most steps take a few tens of nanoseconds. It also bounds the work of
+   * compilations and of single steps.
    */
   setStepLimit(stepsMax: number | undefined): void
   /**
-   * Calls `listener` after `run`, `runMany` or the last step of a statement, also after an error. It uses the clock of the time
-   * limit, so it needs one, and most statements of less than a thousand steps are not reported. It must not use the engine.
+   * Calls `listener` after `run`, `runMany` or the last step of a statement, also after an error.
+   * It uses the clock of the time limit, so it needs one, and most statements of less than a
+   * thousand steps are not reported. It must not use the engine.
    */
   timeStatements(listener: (statement: TimedStatement) => void): void
 }

@@ -12,8 +12,8 @@ import type { WebAssemblyMemory, WebAssemblyModule } from '../module/web-assembl
 
 export interface EngineOptions {
   /**
-   * The result of `loadModule`, which may be from another thread. It must be `shared` if the memory is. Default: the package's
-   * module, compiled once per thread.
+   * The result of `loadModule`, which may be from another thread. It must be `shared` if the memory
+   * is. Default: the package's module, compiled once per thread.
    */
   readonly module?: WebAssemblyModule
   /** The result of `createMemory`. Shared memory allows reader engines in other threads. */
@@ -33,8 +33,8 @@ export interface EngineOptions {
 /** Every method throws ClosedError once the engine was disposed, or its module failed. */
 export interface Engine extends EngineBase {
   /**
-   * Creates an empty store, which cannot be read until it has a page 1: restore `blankPage1()` or a whole database.
-   * Throws PageStoreError EXISTS.
+   * Creates an empty store, which cannot be read until it has a page 1: restore `blankPage1()` or a
+   * whole database. Throws PageStoreError EXISTS.
    */
   createStore(name: string): PageStore
   /** Page 1 of an empty database in WAL mode. */
@@ -44,13 +44,13 @@ export interface Engine extends EngineBase {
   /** An argument of `createReaderEngine`, to be posted to other threads. Undefined if the memory is not shared. */
   readonly sharing: EngineSharing | undefined
   /**
-   * Registers a reader engine, and returns its number for `createReaderEngine`. Throws PageStoreError STATE if there are 32
-   * already, or if the memory is not shared.
+   * Registers a reader engine, and returns its number for `createReaderEngine`. Throws
+   * PageStoreError STATE if there are 32 already, or if the memory is not shared.
    */
   attachReader(): number
   /**
-   * Releases everything that a reader engine has pinned. Call it only after the reader engine was disposed or its thread has
-   * exited, even during a read.
+   * Releases everything that a reader engine has pinned. Call it only after the reader engine was
+   * disposed or its thread has exited, even during a read.
    */
   detachReader(reader: number): void
   /** Frees page versions that readers in other threads have released. `publish` does the same. */

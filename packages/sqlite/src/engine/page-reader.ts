@@ -1,5 +1,5 @@
-// Reads pages of an engine in another thread. page-reader.wasm finds a page in the writer's shared memory, and this class
-// copies it to the reader's memory. See wasm/src/sharing/sharing.h.
+// Reads pages of an engine in another thread. page-reader.wasm finds a page in the writer's shared
+// memory, and this class copies it to the reader's memory. See wasm/src/sharing/sharing.h.
 import assert from 'node:assert'
 import { readFile } from 'node:fs/promises'
 import {

@@ -1,4 +1,5 @@
-// Runs SQLite on the committed pages of an engine in another thread, without sending messages to that thread.
+// Runs SQLite on the committed pages of an engine in another thread, without sending messages to
+// that thread.
 import {
   QL_NOT_A_DATABASE,
   SQLITE_ABORT_ROLLBACK,
@@ -31,8 +32,8 @@ export interface ReaderStore extends Disposable {
   /** The version of the last read. */
   readonly committedVersion: number
   /**
-   * Reads fail with SQLITE_ERROR_SNAPSHOT if the store's engine has evicted the snapshot, and with SQLITE_ABORT_ROLLBACK if the
-   * store was disposed.
+   * Reads fail with SQLITE_ERROR_SNAPSHOT if the store's engine has evicted the snapshot, and with
+   * SQLITE_ABORT_ROLLBACK if the store was disposed.
    */
   connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection
 }
@@ -44,8 +45,8 @@ export interface ReaderEngine extends EngineBase {
 }
 
 /**
- * Creates an engine that reads the stores of another engine. It has its own memory, so its failures do not affect the stores.
- * After disposing it, call `detachReader` of the other engine.
+ * Creates an engine that reads the stores of another engine. It has its own memory, so its failures
+ * do not affect the stores. After disposing it, call `detachReader` of the other engine.
  *
  * @example
  * // Where the stores are:

@@ -1,4 +1,5 @@
-// The memory of the WebAssembly module. Any call may grow it, which detaches all views: call `refresh` before reading.
+// The memory of the WebAssembly module. Any call may grow it, which detaches all views: call
+// `refresh` before reading.
 import { type Exports, type Pointer, SQLITE_NOMEM } from './abi.ts'
 import { SqliteError } from '../errors.ts'
 import type { WebAssemblyMemory } from './web-assembly.ts'

@@ -1,4 +1,5 @@
-// Compiles quorumlite.wasm, and instantiates it with memory, clock, randomness and a function that polls for interrupts.
+// Compiles quorumlite.wasm, and instantiates it with memory, clock, randomness and a function that
+// polls for interrupts.
 import assert from 'node:assert'
 import { randomFillSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
@@ -19,8 +20,8 @@ export interface InstantiateOptions {
   /** Set in a reader engine, which reads the pages of another instance. */
   readonly remote?: RemotePages | undefined
   /**
-   * Called for every exception that leaves the module. Returns the error to throw. `connection` is in an undefined state; if it is
-   * 0, the whole instance is.
+   * Called for every exception that leaves the module. Returns the error to throw. `connection` is
+   * in an undefined state; if it is 0, the whole instance is.
    */
   readonly onUnwound: (cause: unknown, connection: Pointer) => Error
 }

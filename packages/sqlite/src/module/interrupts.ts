@@ -1,11 +1,12 @@
-// Interrupts statements that run too long, or that the host cancels. WebAssembly cannot be stopped from outside, so SQLite
-// calls `poll` after every thousand steps of its virtual machine, and `watchdog` from its loops.
+// Interrupts statements that run too long, or that the host cancels. WebAssembly cannot be stopped
+// from outside, so SQLite calls `poll` after every thousand steps of its virtual machine, and
+// `watchdog` from its loops.
 import { type InterruptReason, SqliteError } from '../errors.ts'
 import { SQLITE_INTERRUPT } from './abi.ts'
 
 /**
- * Calls of `watchdog` for which an overdue run may continue, about a millisecond in all. Most runs reach a poll by then, where
- * SQLite ends them without losing the connection.
+ * Calls of `watchdog` for which an overdue run may continue, about a millisecond in all. Most runs
+ * reach a poll by then, where SQLite ends them without losing the connection.
  */
 const GRACE_CALLS = 8
 

@@ -1,4 +1,5 @@
-// A module instance with its memory and interrupts. All stores, connections and statements of an engine use it.
+// A module instance with its memory and interrupts. All stores, connections and statements of an
+// engine use it.
 import type { Exports, Pointer } from './abi.ts'
 import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
@@ -72,7 +73,8 @@ export class Runtime {
     }
     this.traps++
     if (!running || this.#closed) return this.#fail(cause)
-    // Unlike the watchdog, a trap is the result of a bug, which may have changed the caches of other connections.
+    // Unlike the watchdog, a trap is the result of a bug, which may have changed the caches of
+    // other connections.
     for (const open of this.connections.values()) open.abandon()
     return new ClosedError('connection', 'failed', { cause })
   }

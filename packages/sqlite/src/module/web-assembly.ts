@@ -1,4 +1,5 @@
-// Types of the WebAssembly API as far as it is used here. Node's types do not contain them, and lib.dom is not for servers.
+// Types of the WebAssembly API as far as it is used here. Node's types do not contain them, and
+// lib.dom is not for servers.
 
 export interface WebAssemblyModule {
   readonly [Symbol.toStringTag]: 'WebAssembly.Module'

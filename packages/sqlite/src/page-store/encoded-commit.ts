@@ -1,4 +1,5 @@
-// Encodes commits for other stores. A large commit is encoded in fragments, so that it is never in memory as a whole.
+// Encodes commits for other stores. A large commit is encoded in fragments, so that it is never in
+// memory as a whole.
 import assert from 'node:assert'
 import { PageStoreError } from '../errors.ts'
 import { ENTRY_HEADER_BYTES, QL_NO_VERSION, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'

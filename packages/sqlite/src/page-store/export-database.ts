@@ -8,8 +8,8 @@ const FORMAT_VERSION_OFFSETS = [18, 19] as const
 const ROLLBACK_JOURNAL_MODE = 1
 
 /**
- * Yields the file in chunks of up to 256 KiB; copies. Do not release the pin before the last chunk. The file is in
- * rollback-journal mode, so that it can be opened on a read-only medium.
+ * Yields the file in chunks of up to 256 KiB; copies. Do not release the pin before the last chunk.
+ * The file is in rollback-journal mode, so that it can be opened on a read-only medium.
  *
  * @example
  * using pin = store.pin()

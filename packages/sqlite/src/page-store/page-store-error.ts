@@ -61,8 +61,8 @@ const CODES: Readonly<Record<number, { code: PageStoreErrorCode; why: string }>>
 }
 
 /**
- * Copies bytes into the module's memory, with space for `extraBytes` after them. Throws PageStoreError NO_MEMORY;
- * `operation` completes the sentence "cannot ...".
+ * Copies bytes into the module's memory, with space for `extraBytes` after them. Throws
+ * PageStoreError NO_MEMORY; `operation` completes the sentence "cannot ...".
  */
 export function copyIn(
   heap: Heap,

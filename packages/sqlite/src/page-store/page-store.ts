@@ -1,4 +1,5 @@
-// The interfaces of a page store: one database in memory, with every version of a page that a reader can still see.
+// The interfaces of a page store: one database in memory, with every version of a page that a
+// reader can still see.
 import type { Connection, ConnectOptions } from '../connection/connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import type { Pointer } from '../module/abi.ts'
@@ -37,8 +38,9 @@ export interface PageStore extends Disposable {
   /** Throws PageStoreError STATE while the store is empty. */
   connect(options: ConnectOptions): Connection
   /**
-   * Encodes the oldest speculative version that was not taken yet; undefined if there is none. A commit longer than
-   * `bytesMax` is encoded in fragments of that size, one at a time. Throws PageStoreError PAGE_DAMAGED.
+   * Encodes the oldest speculative version that was not taken yet; undefined if there is none. A
+   * commit longer than `bytesMax` is encoded in fragments of that size, one at a time. Throws
+   * PageStoreError PAGE_DAMAGED.
    */
   takeCommit(bytesMax?: number): EncodedCommit | undefined
   /** Commits the oldest `count` speculative versions: new read transactions see them. */
@@ -46,13 +48,14 @@ export interface PageStore extends Disposable {
   /** Discards all speculative versions, and closes the connections and statements that saw one. */
   abort(): void
   /**
-   * Makes an encoded commit of another store the next committed version. Open read transactions keep theirs.
-   * Throws PageStoreError; the store is unchanged then.
+   * Makes an encoded commit of another store the next committed version. Open read transactions
+   * keep theirs. Throws PageStoreError; the store is unchanged then.
    */
   apply(bytes: Uint8Array, options?: ApplyOptions): void
   /**
-   * Stores the next fragment of another store's commit. The commit is based on the committed version, which must not change
-   * until `applyStaged`. Throws PageStoreError; earlier fragments are kept then.
+   * Stores the next fragment of another store's commit. The commit is based on the committed
+   * version, which must not change until `applyStaged`. Throws PageStoreError; earlier fragments
+   * are kept then.
    */
   stageFragment(fragment: Uint8Array): void
   /** Publishes the staged fragments, as `apply` does. Throws PageStoreError. */
@@ -62,9 +65,10 @@ export interface PageStore extends Disposable {
   beginImport(): ImportWriter
   restore(options?: RestoreOptions): RestoreWriter
   /**
-   * Creates a store with the content of the committed version. Pages are shared until one of the stores changes them, so this
-   * takes less than a millisecond. The first change in each 4 MiB of either store takes about 50 µs and 50 KB more.
-   * Throws PageStoreError EXISTS, STATE (this store is empty), NO_MEMORY.
+   * Creates a store with the content of the committed version. Pages are shared until one of the
+   * stores changes them, so this takes less than a millisecond. The first change in each 4 MiB of
+   * either store takes about 50 µs and 50 KB more. Throws PageStoreError EXISTS, STATE (this store
+   * is empty), NO_MEMORY.
    */
   fork(name: string): PageStore
 
@@ -73,13 +77,13 @@ export interface PageStore extends Disposable {
   /** Stops listing pages that were deleted at or before this version in `changedPages`. */
   forgetDeletedPages(throughVersion: number): void
   /**
-   * Releases snapshots of readers in other threads, up to this version but not the committed one. Their reads fail with
-   * SQLITE_ERROR_SNAPSHOT; the next read begins with a new snapshot.
+   * Releases snapshots of readers in other threads, up to this version but not the committed one.
+   * Their reads fail with SQLITE_ERROR_SNAPSHOT; the next read begins with a new snapshot.
    */
   evictRemoteReaders(throughVersion: number): void
   /**
-   * Returns the numbers of pages that do not match their stored hashes. Throws PageStoreError DIVERGED if all pages match, but
-   * the hashes do not match the checksum of the database.
+   * Returns the numbers of pages that do not match their stored hashes. Throws PageStoreError
+   * DIVERGED if all pages match, but the hashes do not match the checksum of the database.
    */
   verify(): number[]
 }
@@ -131,8 +135,9 @@ export interface CommitFragments {
   /** Pages that the commit wrote. Each takes at most 8 + 4096 bytes of a fragment. */
   readonly pagesWritten: number
   /**
-   * The next fragment, a copy; undefined after the last one. Throws PageStoreError STATE if the commit was published or
-   * aborted meanwhile, PAGE_DAMAGED if a page that it is based on is corrupt.
+   * The next fragment, a copy; undefined after the last one. Throws PageStoreError STATE if the
+   * commit was published or aborted meanwhile, PAGE_DAMAGED if a page that it is based on is
+   * corrupt.
    */
   next(): Uint8Array | undefined
   /** Available after the last fragment. */
@@ -144,8 +149,9 @@ export interface ImportWriter {
   /** Pages of 4096 bytes, in any order. Missing pages are zeros. */
   put(pgno: number, page: Uint8Array): void
   /**
-   * Creates the version. Closes each connection that would see the new content, because its schema or text encoding may
-   * differ. Throws PageStoreError UNSUPPORTED_DATABASE_FILE; the import stays open then.
+   * Creates the version. Closes each connection that would see the new content, because its schema
+   * or text encoding may differ. Throws PageStoreError UNSUPPORTED_DATABASE_FILE; the import stays
+   * open then.
    */
   finish(pageCount: number): void
   /** Discards the import; the store is unchanged. */
@@ -157,8 +163,8 @@ export interface RestoreWriter {
   /** Verifies the page if its `hash` (8 bytes, from `changedPages`) is given. Throws PageStoreError PAGE_DAMAGED. */
   put(pgno: number, page: Uint8Array, hash?: Uint8Array): void
   /**
-   * Makes the pages the committed version. If the checksum is not the expected one, disposes the store and throws
-   * PageStoreError DIVERGED.
+   * Makes the pages the committed version. If the checksum is not the expected one, disposes the
+   * store and throws PageStoreError DIVERGED.
    */
   finish(pageCount: number, expectedChecksum?: string): void
 }

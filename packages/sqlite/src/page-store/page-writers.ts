@@ -1,4 +1,5 @@
-// Writes pages into a store without SQL: an import replaces the content as one commit, a restore fills an empty store.
+// Writes pages into a store without SQL: an import replaces the content as one commit, a restore
+// fills an empty store.
 import assert from 'node:assert'
 import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
 import { type Pointer, PAGE_BYTES, QL_HOLE, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'

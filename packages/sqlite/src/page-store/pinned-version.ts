@@ -41,8 +41,8 @@ export interface PinnedVersion extends Disposable {
   /** 16 hexadecimal digits. */
   readonly checksum: string
   /**
-   * Pages that changed after `sinceVersion` (0: all pages), from `fromPgno` on, at most `maxPages`. A call takes limited time,
-   * even in a large database.
+   * Pages that changed after `sinceVersion` (0: all pages), from `fromPgno` on, at most `maxPages`.
+   * A call takes limited time, even in a large database.
    */
   changedPages(sinceVersion: number, fromPgno: number, maxPages: number): ChangedPages
   /** A view of the page, valid until the next call of the engine. Undefined if the page does not exist. */

@@ -9,8 +9,8 @@ import { syncDirectory } from '@quorumlite/runtime'
 import type { JournalFile, JournalFiles } from './journal-files.ts'
 
 /**
- * On Linux, O_DSYNC makes write and sync one call of the thread pool. Other systems lack the flag, or do not flush the
- * disk's cache with it.
+ * On Linux, O_DSYNC makes write and sync one call of the thread pool. Other systems lack the flag,
+ * or do not flush the disk's cache with it.
  */
 const SYNCED_WRITE_FLAG: number | undefined =
   process.platform === 'linux' ? constants.O_DSYNC : undefined

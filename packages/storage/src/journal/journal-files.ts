@@ -13,13 +13,13 @@ export interface JournalFiles {
   /** The whole file; undefined if it does not exist. Uses `scratch` as buffer if it is large enough. */
   read(number: number, scratch: Uint8Array): Promise<Uint8Array | undefined>
   /**
-   * Writes bytes that the file already contains, and syncs them. A sync alone is not enough: after a failed write, Linux
-   * may treat pages as clean that exist only in memory.
+   * Writes bytes that the file already contains, and syncs them. A sync alone is not enough: after
+   * a failed write, Linux may treat pages as clean that exist only in memory.
    */
   rewrite(number: number, bytes: Uint8Array, offset: number): Promise<void>
   /**
-   * Creates a file of `size` zeros, or renames the file `reuse` and keeps its content. The file's name is durable when
-   * the promise resolves.
+   * Creates a file of `size` zeros, or renames the file `reuse` and keeps its content. The file's
+   * name is durable when the promise resolves.
    */
   create(number: number, size: number, reuse?: number): Promise<void>
   remove(number: number): Promise<void>

@@ -1,6 +1,6 @@
-// A record of the journal: the entries that one append wrote to the log of a group, and the hard state after it.
-// Checksums are seeded with storage id and segment number. So records from an earlier use of the file are invalid, and so
-// are copies of records in the data of clients.
+// A record of the journal: the entries that one append wrote to the log of a group, and the hard
+// state after it. Checksums are seeded with storage id and segment number. So records from an
+// earlier use of the file are invalid, and so are copies of records in the data of clients.
 
 import { crc32 } from 'node:zlib'
 
@@ -114,8 +114,9 @@ export function addRecordChecksums(record: Uint8Array, seed: number): void {
 }
 
 /**
- * The header has its own checksum, which is verified before the length is used. Otherwise clients could write data that
- * looks like headers of long records, and recovery would take hours to verify their checksums.
+ * The header has its own checksum, which is verified before the length is used. Otherwise clients
+ * could write data that looks like headers of long records, and recovery would take hours to verify
+ * their checksums.
  */
 function headerChecksum(bytes: Uint8Array, seed: number): number {
   return crc32(bytes.subarray(OFFSET.format, OFFSET.headerChecksum), seed)

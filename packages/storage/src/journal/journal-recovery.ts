@@ -1,5 +1,6 @@
-// Reads the journal when a node starts. Each record was synced before the next one was written, so only the last one may be
-// torn. A valid newer record behind an invalid one proves that acknowledged data is corrupt.
+// Reads the journal when a node starts. Each record was synced before the next one was written, so
+// only the last one may be torn. A valid newer record behind an invalid one proves that
+// acknowledged data is corrupt.
 
 import { corrupted } from '../errors.ts'
 import type { JournalFiles, JournalRange } from './journal-files.ts'
@@ -67,7 +68,8 @@ export async function recoverJournal(
       const why = `a newer record at offset ${newer} is valid`
       throw corrupted(describeRecord({ segment, offset: end }), why)
     }
-    // Trimming keeps the segment of the last record, so the first segment is empty only in a new journal.
+    // Trimming keeps the segment of the last record, so the first segment is empty only in a new
+    // journal.
     if (end === 0 && segment === range.first && segment > 1) {
       throw corrupted(describeRecord({ segment, offset: 0 }), 'it was synced and cannot be read')
     }
@@ -75,7 +77,8 @@ export async function recoverJournal(
     inUse = { segmentInUse: segment, end, lastPage: lastPageOf(bytes, end) }
     unacknowledged = { bytes: bytes.slice(begin, end), offset: begin }
   }
-  // If the process was killed, the last record may exist only in the system's cache. Now that it counts, it is synced.
+  // If the process was killed, the last record may exist only in the system's cache. Now that it
+  // counts, it is synced.
   if (unacknowledged) {
     await files.rewrite(inUse.segmentInUse, unacknowledged.bytes, unacknowledged.offset)
   }

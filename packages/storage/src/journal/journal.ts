@@ -1,8 +1,9 @@
-// The journal stores appends in files of a fixed size ("segments"), which are reused when their records are obsolete. An
-// append is one write to a file that already has its size. LevelDB would write the same bytes up to three times.
+// The journal stores appends in files of a fixed size ("segments"), which are reused when their
+// records are obsolete. An append is one write to a file that already has its size. LevelDB would
+// write the same bytes up to three times.
 //
-// The directory row in LevelDB names the first and last segment. It is written before a segment is first used, and before
-// an obsolete one is removed or reused.
+// The directory row in LevelDB names the first and last segment. It is written before a segment is
+// first used, and before an obsolete one is removed or reused.
 
 import { closed, corrupted, isDiskFull, readFailed } from '../errors.ts'
 import type { WriteSequencer } from '../write-sequencer.ts'
@@ -139,7 +140,8 @@ export class Journal {
       if (writer.end > this.#segmentBytes / 2) this.#prepareNextSegment()
       return { number, segment, offset, byteLength: bytes.length, bytes }
     } catch (error) {
-      // Not retried: it is unknown what reached the disk, and after a failed sync a second one may succeed without writing.
+      // Not retried: it is unknown what reached the disk, and after a failed sync a second one may
+      // succeed without writing.
       throw this.#sequencer.fail(error)
     }
   }
@@ -169,7 +171,8 @@ export class Journal {
     try {
       return await next
     } catch (error) {
-      // Disk space may be free again. Other errors are not retried: a failed sync could then seem to succeed.
+      // Disk space may be free again. Other errors are not retried: a failed sync could then seem
+      // to succeed.
       if (!isDiskFull(error)) throw error
       return await this.#createNextSegment()
     }

@@ -1,5 +1,6 @@
-// Appends records to a segment. Writes whole pages: for a partial page of a reused file, the system would first read the
-// page from disk. Bytes that the page already contains are written again unchanged.
+// Appends records to a segment. Writes whole pages: for a partial page of a reused file, the system
+// would first read the page from disk. Bytes that the page already contains are written again
+// unchanged.
 
 import type { JournalFile } from './journal-files.ts'
 

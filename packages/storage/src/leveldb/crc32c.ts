@@ -1,5 +1,5 @@
-// CRC-32C (Castagnoli), the checksum of log records and table blocks in LevelDB. Processes eight bytes at a time ("slicing by
-// 8"), because a starting node verifies its whole database.
+// CRC-32C (Castagnoli), the checksum of log records and table blocks in LevelDB. Processes eight
+// bytes at a time ("slicing by 8"), because a starting node verifies its whole database.
 
 const POLYNOMIAL_REVERSED = 0x82f63b78
 const MASK_DELTA = 0xa282ead8

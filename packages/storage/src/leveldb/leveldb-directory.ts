@@ -1,5 +1,6 @@
-// Verifies LevelDB's files before LevelDB opens them. When it opens, it silently drops log records that it cannot read, and
-// deletes the log. classic-level has no option for LevelDB's "paranoid checks".
+// Verifies LevelDB's files before LevelDB opens them. When it opens, it silently drops log records
+// that it cannot read, and deletes the log. classic-level has no option for LevelDB's "paranoid
+// checks".
 
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,8 +11,8 @@ import { type Manifest, readManifest } from './leveldb-manifest.ts'
 import { checkTables } from './table-check.ts'
 
 /**
- * Throws STORAGE_DAMAGED if LevelDB would lose acknowledged writes by opening this directory, or if a table is corrupt.
- * Accepts a directory that is empty or does not exist. Reads every file once.
+ * Throws STORAGE_DAMAGED if LevelDB would lose acknowledged writes by opening this directory, or if
+ * a table is corrupt. Accepts a directory that is empty or does not exist. Reads every file once.
  */
 export async function verifyLevelDirectory(location: string): Promise<void> {
   const before = await fingerprint(location)
@@ -87,7 +88,8 @@ async function verifyLogs(
     .filter(({ number }) => number >= logNumber)
     .sort((a, b) => b.number - a.number)
   if (logNumber > 0 && logs.at(-1)?.number !== logNumber) {
-    // LevelDB would ignore this. It happens when the last edit of the MANIFEST is corrupt and looks like a torn write.
+    // LevelDB would ignore this. It happens when the last edit of the MANIFEST is corrupt and looks
+    // like a torn write.
     throw corrupted(`log file ${logNumber} in ${location}`, 'it is missing')
   }
   let newerRecords = 0

@@ -1,6 +1,6 @@
-// LevelDB's log format, used by its write-ahead log and its MANIFEST: blocks of 32 KiB that contain fragments of records.
-// Each fragment has a header of 7 bytes: masked CRC-32C of type and payload, length (16 bits), type.
-// https://github.com/google/leveldb/blob/main/doc/log_format.md
+// LevelDB's log format, used by its write-ahead log and its MANIFEST: blocks of 32 KiB that contain
+// fragments of records. Each fragment has a header of 7 bytes: masked CRC-32C of type and payload,
+// length (16 bits), type. https://github.com/google/leveldb/blob/main/doc/log_format.md
 
 import { crc32c, maskCrc } from './crc32c.ts'
 
@@ -84,8 +84,9 @@ function readFragment(bytes: Uint8Array, offset: number): Fragment | string {
 }
 
 /**
- * Each write is synced before the next one begins, so only the last record of a file may be torn. A valid record after an
- * invalid one proves that the invalid one was synced. Tries every offset, because an invalid header's length is unreliable.
+ * Each write is synced before the next one begins, so only the last record of a file may be torn. A
+ * valid record after an invalid one proves that the invalid one was synced. Tries every offset,
+ * because an invalid header's length is unreliable.
  */
 function recordBeginsAfter(bytes: Uint8Array, invalidOffset: number): boolean {
   for (let offset = invalidOffset + 1; offset + HEADER_BYTES <= bytes.length; offset++) {

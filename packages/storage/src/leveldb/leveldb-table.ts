@@ -1,8 +1,9 @@
-// LevelDB's table format: blocks, each followed by a type byte and a masked CRC-32C; an index block that lists the data
-// blocks; a footer that locates the index. https://github.com/google/leveldb/blob/main/doc/table_format.md
+// LevelDB's table format: blocks, each followed by a type byte and a masked CRC-32C; an index block
+// that lists the data blocks; a footer that locates the index.
+// https://github.com/google/leveldb/blob/main/doc/table_format.md
 //
-// LevelDB does not verify these checksums when it reads, and a corrupt block can fail an assertion that ends the process. So
-// every table is verified before LevelDB opens it.
+// LevelDB does not verify these checksums when it reads, and a corrupt block can fail an assertion
+// that ends the process. So every table is verified before LevelDB opens it.
 
 import snappy from 'snappyjs'
 import { crc32c, maskCrc } from './crc32c.ts'

@@ -2,8 +2,9 @@ import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 
 /**
- * Whether any thread of this process has locked the LevelDB directory. Trying the lock is no way to find out: POSIX releases it
- * when the process closes any descriptor of the file, as LevelDB does after a failed attempt. Always false without Linux's /proc.
+ * Whether any thread of this process has locked the LevelDB directory. Trying the lock is no way to
+ * find out: POSIX releases it when the process closes any descriptor of the file, as LevelDB does
+ * after a failed attempt. Always false without Linux's /proc.
  */
 export async function holdsLock(location: string): Promise<boolean> {
   const lock = await stat(join(location, 'LOCK')).catch(() => undefined)

@@ -1,5 +1,5 @@
-// Verifies tables in a separate thread: it takes about a second for each few hundred megabytes, and would block the thread
-// that starts the node.
+// Verifies tables in a separate thread: it takes about a second for each few hundred megabytes, and
+// would block the thread that starts the node.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { stat } from 'node:fs/promises'

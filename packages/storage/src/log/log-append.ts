@@ -20,8 +20,8 @@ export interface Appended {
 }
 
 /**
- * Resolves when all entries are durable. A crash may leave only the first records: the entries that they replace conflict
- * with the leader's log, so they may be lost.
+ * Resolves when all entries are durable. A crash may leave only the first records: the entries that
+ * they replace conflict with the leader's log, so they may be lost.
  */
 export async function appendToJournal(
   journal: Journal,

@@ -1,5 +1,6 @@
-// The index of one group's log in memory: the location of each record, the terms, and the bytes of recent records. Reads of
-// terms, and of entries for followers that keep up, do not access the disk.
+// The index of one group's log in memory: the location of each record, the terms, and the bytes of
+// recent records. Reads of terms, and of entries for followers that keep up, do not access the
+// disk.
 
 import assert from 'node:assert/strict'
 
@@ -8,9 +9,10 @@ import type { Index, Term } from '@quorumlite/raft'
 import type { RecordLocation, TermRun } from '../journal/journal-record.ts'
 
 /**
- * Records are evicted when they exceed both limits, although the cache may be larger. Followers that keep up need only a
- * few. Buffers that survive two collections of V8's young generation move to the old one, and a busy node would cause a full
- * collection each second. Fragments of a large transaction are few, and are sent soon.
+ * Records are evicted when they exceed both limits, although the cache may be larger. Followers
+ * that keep up need only a few. Buffers that survive two collections of V8's young generation move
+ * to the old one, and a busy node would cause a full collection each second. Fragments of a large
+ * transaction are few, and are sent soon.
  */
 const RECENT_BYTES_MAX = 256 * 1024
 const RECENT_RECORDS_MAX = 8

@@ -1,4 +1,5 @@
-// Reconstructs the log and hard state of a group from its superblock and the records of the journal.
+// Reconstructs the log and hard state of a group from its superblock and the records of the
+// journal.
 
 import type { HardState, Index } from '@quorumlite/raft'
 

@@ -28,8 +28,9 @@ export class PageBatches implements Iterable<PageBatch> {
   readonly #rows: readonly PageRow[]
 
   /**
-   * `changedIndex`: default for pages that do not have their own. `deletion`: either deletes the rows of deleted pages, or
-   * writes tombstones, which hide pages of the generation that the batches are merged into.
+   * `changedIndex`: default for pages that do not have their own. `deletion`: either deletes the
+   * rows of deleted pages, or writes tombstones, which hide pages of the generation that the
+   * batches are merged into.
    */
   constructor(
     group: number,

@@ -16,9 +16,10 @@ interface Compactable {
 }
 
 /**
- * Deleted rows stay on disk until LevelDB compacts them, and searches have to skip their tombstones. Compaction runs only
- * while little is written: LevelDB merges a range for as long as new files overlap it, and merges nothing else meanwhile.
- * Under load this never ends, and slows down all writes.
+ * Deleted rows stay on disk until LevelDB compacts them, and searches have to skip their
+ * tombstones. Compaction runs only while little is written: LevelDB merges a range for as long as
+ * new files overlap it, and merges nothing else meanwhile. Under load this never ends, and slows
+ * down all writes.
  */
 export class SpaceReclaimer {
   readonly #writer: GroupWriter

@@ -1,6 +1,7 @@
-// Every value begins with a checksum over its key and its other bytes, because LevelDB does not verify the values that it
-// reads. It detects a flipped bit in a value, and a value under a wrong key.
-// Layout: u32 checksum (CRC-32), u8 format, three zero bytes, u64 write number, then the row's own fields.
+// Every value begins with a checksum over its key and its other bytes, because LevelDB does not
+// verify the values that it reads. It detects a flipped bit in a value, and a value under a wrong
+// key. Layout: u32 checksum (CRC-32), u8 format, three zero bytes, u64 write number, then the row's
+// own fields.
 
 import assert from 'node:assert/strict'
 import { crc32 } from 'node:zlib'

@@ -1,5 +1,6 @@
-// The keys of all rows. Integers are big-endian, so that LevelDB's bytewise order is the numeric order. Checkpoint and page
-// keys contain a generation: a snapshot is staged under a new one, and one write to the superblock switches to it.
+// The keys of all rows. Integers are big-endian, so that LevelDB's bytewise order is the numeric
+// order. Checkpoint and page keys contain a generation: a snapshot is staged under a new one, and
+// one write to the superblock switches to it.
 
 import assert from 'node:assert/strict'
 
@@ -162,7 +163,8 @@ function key(...runs: readonly (readonly number[])[]): Uint8Array {
   let length = 0
   for (let i = 0; i < runs.length; i++)
     length += (runs[i] as number[]).length * (i % 2 === 0 ? 1 : 4)
-  // Allocated from Node's buffer pool: a separate ArrayBuffer would cost more than the rest of this function.
+  // Allocated from Node's buffer pool: a separate ArrayBuffer would cost more than the rest of this
+  // function.
   const bytes = Buffer.allocUnsafe(length)
   let offset = 0
   for (let i = 0; i < runs.length; i++) {

@@ -5,7 +5,8 @@ import type { StorageLevel } from '../storage.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 
 const READ_ROWS = 256
-// An option of classic-level that abstract-level's types do not have. By default, four pages would be read at a time.
+// An option of classic-level that abstract-level's types do not have. By default, four pages would
+// be read at a time.
 const READ_AHEAD = { highWaterMarkBytes: 1024 * 1024 }
 
 export async function getRow(

@@ -1,4 +1,5 @@
-// Encodes and decodes all rows except the superblock: directory, write numbers, checkpoints, pages, staged snapshots.
+// Encodes and decodes all rows except the superblock: directory, write numbers, checkpoints, pages,
+// staged snapshots.
 
 import type { ConfState, Index } from '@quorumlite/raft'
 import { FIRST_CLUSTER_VERSION } from '@quorumlite/wire'
@@ -39,9 +40,10 @@ export function decodeDirectory(bytes: Uint8Array): DirectoryRow & { writeNumber
 }
 
 /**
- * Write numbers are stored in a ring: the row of number n replaces that of n - WRITE_RING, so that opening reads a limited
- * number of rows. LevelDB silently drops corrupt records of its log, so the ring must contain every write that may exist
- * only in a log file: two write buffers of 4 MiB, with at most 12,000 writes each.
+ * Write numbers are stored in a ring: the row of number n replaces that of n - WRITE_RING, so that
+ * opening reads a limited number of rows. LevelDB silently drops corrupt records of its log, so the
+ * ring must contain every write that may exist only in a log file: two write buffers of 4 MiB, with
+ * at most 12,000 writes each.
  */
 export const WRITE_RING = 32_768
 

@@ -1,5 +1,6 @@
-// The superblock of a group: its hard state, and which rows hold the rest of its state. Every write of the group to
-// LevelDB rewrites it. Newer records of the journal replace its hard state and last index.
+// The superblock of a group: its hard state, and which rows hold the rest of its state. Every write
+// of the group to LevelDB rewrites it. Newer records of the journal replace its hard state and last
+// index.
 
 import type { HardState, Index, Term } from '@quorumlite/raft'
 

@@ -1,5 +1,5 @@
-// Receives snapshots. Their pages are staged under a new generation, which nothing reads until `finish` switches to it. A
-// snapshot that was interrupted can be resumed, also after a restart.
+// Receives snapshots. Their pages are staged under a new generation, which nothing reads until
+// `finish` switches to it. A snapshot that was interrupted can be resumed, also after a restart.
 
 import assert from 'node:assert/strict'
 
@@ -90,9 +90,9 @@ export class SnapshotInstalls {
   }
 
   /**
-   * After a switch to a snapshot of changed pages: moves them from their staging generation into the current one. The
-   * superblock names the staging generation until this is done, so that the next start continues after a crash. Each page
-   * moves within one batch.
+   * After a switch to a snapshot of changed pages: moves them from their staging generation into
+   * the current one. The superblock names the staging generation until this is done, so that the
+   * next start continues after a crash. Each page moves within one batch.
    */
   async completeMerge(): Promise<void> {
     const { id } = this.#writer
@@ -244,7 +244,8 @@ class Staging implements SnapshotStaging {
   async #end(): Promise<boolean> {
     if (this.#state !== 'open') return false
     this.#state = 'ended'
-    // Waits for the batch that is being written, so that `discard` also deletes its pages. Later batches are rejected.
+    // Waits for the batch that is being written, so that `discard` also deletes its pages. Later
+    // batches are rejected.
     await Promise.allSettled(this.#puts)
     return true
   }

@@ -1,6 +1,7 @@
-// Records how current the pages of a staged snapshot are. Pages arrive in the order of database and page number. An
-// interrupted transfer continues with another snapshot, perhaps from another node, so earlier pages may be newer than
-// later ones. Each page is current to the index of its range or later: a snapshot with all changes since completes them.
+// Records how current the pages of a staged snapshot are. Pages arrive in the order of database and
+// page number. An interrupted transfer continues with another snapshot, perhaps from another node,
+// so earlier pages may be newer than later ones. Each page is current to the index of its range or
+// later: a snapshot with all changes since completes them.
 
 import assert from 'node:assert/strict'
 

@@ -1,6 +1,6 @@
-// A simulated disk, which loses unsynced writes at a crash. As in LevelDB, batches are atomic, and a crash keeps a prefix of
-// the unsynced ones, or any subset, as when LevelDB changes its log file. The disk is deterministic: it uses only the given
-// randomness and scheduler.
+// A simulated disk, which loses unsynced writes at a crash. As in LevelDB, batches are atomic, and
+// a crash keeps a prefix of the unsynced ones, or any subset, as when LevelDB changes its log file.
+// The disk is deterministic: it uses only the given randomness and scheduler.
 
 import assert from 'node:assert/strict'
 import { queueMicrotask } from '@quorumlite/runtime'
@@ -18,8 +18,8 @@ export interface SimulatedDiskOptions {
 }
 
 /**
- * The next step of a write. `write`: nothing is written yet. `sync`: written but not synced. `acknowledge`: durable, but the
- * caller does not know it yet.
+ * The next step of a write. `write`: nothing is written yet. `sync`: written but not synced.
+ * `acknowledge`: durable, but the caller does not know it yet.
  */
 export interface WriteStep {
   readonly kind: 'write' | 'sync' | 'acknowledge'

@@ -174,7 +174,8 @@ class Pipe {
     if (next === undefined || this.#timer !== undefined) return
     if (this.#network.isBlocked(this.#from, this.#to)) return
     const { clock } = this.#network
-    // One packet for each timer, so that promise jobs run before the next packet, as between real events.
+    // One packet for each timer, so that promise jobs run before the next packet, as between real
+    // events.
     this.#timer = clock.setTimer(Math.max(0, next.atMs - clock.nowMs()), () => {
       this.#timer = undefined
       if (this.#network.isBlocked(this.#from, this.#to)) return

@@ -1,5 +1,6 @@
-// A network inside one process, with simulated faults. It is deterministic with a virtual clock and seeded randomness. Only
-// byte streams are simulated: channels and handshakes are the same code as over TCP.
+// A network inside one process, with simulated faults. It is deterministic with a virtual clock and
+// seeded randomness. Only byte streams are simulated: channels and handshakes are the same code as
+// over TCP.
 
 import assert from 'node:assert'
 import { type Clock, type Random, randomBetween } from '@quorumlite/runtime'
@@ -29,8 +30,8 @@ export interface ProcessOptions {
 
 export interface SimulatedNetwork {
   /**
-   * Starts a process with the address `/memory/<host>/p2p/<peerId>`. A peer id is any text without slashes, spaces and `>`.
-   * After `kill` or `loseMachine`, the same id may start again.
+   * Starts a process with the address `/memory/<host>/p2p/<peerId>`. A peer id is any text without
+   * slashes, spaces and `>`. After `kill` or `loseMachine`, the same id may start again.
    */
   createTransport(peerId: string, options?: ProcessOptions): Transport
 

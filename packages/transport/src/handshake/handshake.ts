@@ -1,5 +1,5 @@
-// The first frames of every channel: agreement on a version, a mutual proof of a shared secret that is never sent, and then the
-// ids of both sides. A Refusal can replace any frame.
+// The first frames of every channel: agreement on a version, a mutual proof of a shared secret that
+// is never sent, and then the ids of both sides. A Refusal can replace any frame.
 //
 //   initiator                                   responder
 //   Hello(versions, nonce)              ->
@@ -9,18 +9,22 @@
 //   Identity                            ->
 //                                       <-      Welcome
 //
-// The MAC covers a label, the protocol, both peer ids and both Hellos as they were sent, including fields of later versions:
-// - A man in the middle fails: Noise proves the key of each peer id, so both ends would use different peer ids in the MAC.
-//   (libp2p does not expose the Noise handshake hash, which would bind the channel itself.)
-// - A proof cannot be replayed, because it covers a new nonce of each side, nor reflected, because of the label.
+// The MAC covers a label, the protocol, both peer ids and both Hellos as they were sent, including
+// fields of later versions:
+// - A man in the middle fails: Noise proves the key of each peer id, so both ends would use
+//   different peer ids in the MAC. (libp2p does not expose the Noise handshake hash, which would
+//   bind the channel itself.)
+// - A proof cannot be replayed, because it covers a new nonce of each side, nor reflected, because
+//   of the label.
 // - A downgrade of the version invalidates the proof.
 // - The responder sends a proof only after it has verified that of the initiator.
 // - Each side sends its ids only after it has verified the proof of the other.
-// - A refusal before the responder's proof may come from a stranger, so it can only be about the handshake itself.
-// All other frames are authenticated by the peer id.
+// - A refusal before the responder's proof may come from a stranger, so it can only be about the
+//   handshake itself. All other frames are authenticated by the peer id.
 //
-// An initiator with several secrets sends a proof for each. The responder proves the newest one that both have.
-// With a token instead of the secret, the two proofs are the ClientProof and the ServerSignature of SCRAM (scram.ts).
+// An initiator with several secrets sends a proof for each. The responder proves the newest one
+// that both have. With a token instead of the secret, the two proofs are the ClientProof and the
+// ServerSignature of SCRAM (scram.ts).
 
 import assert from 'node:assert'
 import {
@@ -69,8 +73,9 @@ export interface TokenCredential {
 }
 
 /**
- * Resolves with the verifier of the token with this id, if the token is valid and `isProven` accepts the verifier. `id` is any text
- * that a stranger has sent, and an error is sent to the stranger.
+ * Resolves with the verifier of the token with this id, if the token is valid and `isProven`
+ * accepts the verifier. `id` is any text that a stranger has sent, and an error is sent to the
+ * stranger.
  */
 export type FindToken = (
   id: string,
@@ -114,11 +119,12 @@ export interface AcceptOptions extends HandshakeOptions {
 }
 
 /**
- * Runs the handshake as the first exchange on a channel that this side opened. Afterwards the channel has no listener:
- * frames wait until one is set.
+ * Runs the handshake as the first exchange on a channel that this side opened. Afterwards the
+ * channel has no listener: frames wait until one is set.
  *
- * @throws QuorumliteError with the code of the refusal (AUTHENTICATION_FAILED, WRONG_CLUSTER, PROTOCOL_VERSION, REMOVED,
- *   STORAGE_ID_MISMATCH, WRONG_PEER, TIMELINE_CHANGED, WRONG_TIMELINE), MALFORMED, TIMEOUT, or CLOSED; the channel is closed then.
+ * @throws QuorumliteError with the code of the refusal (AUTHENTICATION_FAILED, WRONG_CLUSTER,
+ *   PROTOCOL_VERSION, REMOVED, STORAGE_ID_MISMATCH, WRONG_PEER, TIMELINE_CHANGED, WRONG_TIMELINE),
+ *   MALFORMED, TIMEOUT, or CLOSED; the channel is closed then.
  */
 export async function initiateHandshake(
   channel: Channel,
@@ -165,9 +171,11 @@ export async function initiateHandshake(
 }
 
 /**
- * Runs the handshake on an incoming channel. Call it synchronously in the `accept` of `Transport.handle`.
+ * Runs the handshake on an incoming channel. Call it synchronously in the `accept` of
+ * `Transport.handle`.
  *
- * @throws QuorumliteError as `initiateHandshake`; the initiator has been told why, and the channel is closing.
+ * @throws QuorumliteError as `initiateHandshake`; the initiator has been told why, and the channel
+ * is closing.
  */
 export async function acceptHandshake(
   channel: Channel,

@@ -1,11 +1,12 @@
-// A client stream through a third node, for a client that cannot reach its target. Each hop begins with a handshake of its own:
+// A client stream through a third node, for a client that cannot reach its target. Each hop begins
+// with a handshake of its own:
 //
 //   client                  relay                   target
 //   Relay(target)     ->    Relay(target, client)   ->
 //                     <-    Welcome                 <-    Welcome
 //
-// From then on the relay copies frames. Client and target run another handshake through it, so that the target checks the client's
-// own credential. The relay is a member, and can read the frames.
+// From then on the relay copies frames. Client and target run another handshake through it, so that
+// the target checks the client's own credential. The relay is a member, and can read the frames.
 
 import type { Clock } from '@quorumlite/runtime'
 import { ownFrame, type RelayRequest } from '@quorumlite/wire'

@@ -1,6 +1,8 @@
-// The keys and proofs of SCRAM-SHA-256 (RFC 5802, section 3; RFC 7677). The handshake's transcript is the AuthMessage.
+// The keys and proofs of SCRAM-SHA-256 (RFC 5802, section 3; RFC 7677). The handshake's transcript
+// is the AuthMessage.
 //
-// A token has 256 random bits, so it is used as the SaltedPassword: salt and iterations only protect passwords that can be guessed.
+// A token has 256 random bits, so it is used as the SaltedPassword: salt and iterations only
+// protect passwords that can be guessed.
 
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 import type { TokenVerifier } from '@quorumlite/wire'

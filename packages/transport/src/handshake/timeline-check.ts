@@ -6,8 +6,9 @@ type Side = Pick<HandshakeIdentity, 'nodeId' | 'timeline'>
 const VERSION_WITHOUT_TIMELINES = 2
 
 /**
- * Keeps the timelines of a cluster apart: nodes connect only within theirs, and clients move only to later ones. Both sides of a
- * handshake compute the same error. Its code tells the initiator whether it is outdated itself.
+ * Keeps the timelines of a cluster apart: nodes connect only within theirs, and clients move only
+ * to later ones. Both sides of a handshake compute the same error. Its code tells the initiator
+ * whether it is outdated itself.
  */
 export function findTimelineConflict(
   initiator: Side,

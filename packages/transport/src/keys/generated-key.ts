@@ -1,7 +1,8 @@
 // The text form of secrets and tokens: a prefix, 32 random bytes and a checksum.
 //
-// A stranger that answers at the address of a node receives a proof, and can test guesses against it offline. So only generated
-// keys are accepted. Their checksum tells them from chosen phrases and from damaged copies.
+// A stranger that answers at the address of a node receives a proof, and can test guesses against
+// it offline. So only generated keys are accepted. Their checksum tells them from chosen phrases
+// and from damaged copies.
 
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'

@@ -1,5 +1,5 @@
-// A node that replaces its key signs the new peer id with the old key. Members that know the old one can then accept the new one
-// without a leader.
+// A node that replaces its key signs the new peer id with the old key. Members that know the old
+// one can then accept the new one without a leader.
 
 import { createPrivateKey, createPublicKey, sign, verify, type KeyObject } from 'node:crypto'
 import type { KeySuccession } from '@quorumlite/wire'

@@ -11,13 +11,14 @@ import { QuorumliteError } from '@quorumlite/wire'
 /**
  * The file's bytes, or undefined if there is none.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if it cannot be read, or if others than its owner and its group may read or write it.
+ * @throws QuorumliteError INVALID_ARGUMENT if it cannot be read, or if others than its owner and
+ * its group may read or write it.
  */
 export async function readPrivateFile(file: string): Promise<Uint8Array | undefined> {
   try {
     const { mode } = await stat(file)
-    // The group may have access: Kubernetes grants it to mounted secrets and to all files of a volume (`fsGroup`).
-    // Windows has no permission bits for group and others.
+    // The group may have access: Kubernetes grants it to mounted secrets and to all files of a
+    // volume (`fsGroup`). Windows has no permission bits for group and others.
     if ((mode & 0o007) !== 0 && process.platform !== 'win32') {
       const octal = (mode & 0o777).toString(8)
       throw new QuorumliteError(
@@ -50,7 +51,8 @@ export async function readPrivateFile(file: string): Promise<Uint8Array | undefi
  */
 export async function createPrivateFile(file: string, bytes: Uint8Array): Promise<boolean> {
   try {
-    // Unlike rename(), link() fails if the file exists, so that only one of two processes creates it.
+    // Unlike rename(), link() fails if the file exists, so that only one of two processes creates
+    // it.
     await writeAtomically(file, bytes, (temporary) => link(temporary, file))
     return true
   } catch (error) {
@@ -60,7 +62,8 @@ export async function createPrivateFile(file: string, bytes: Uint8Array): Promis
 }
 
 /**
- * Replaces the content of a file, durably. Owner and mode stay, so that a service can read what root has written.
+ * Replaces the content of a file, durably. Owner and mode stay, so that a service can read what
+ * root has written.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if its directory cannot be written to.
  */

@@ -42,9 +42,11 @@ export async function storeSecrets(file: string, keys: readonly Uint8Array[]): P
 }
 
 /**
- * Appends a new secret to `file`, atomically: the first step of a rotation. Returns its fingerprint.
+ * Appends a new secret to `file`, atomically: the first step of a rotation. Returns its
+ * fingerprint.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, or has `SECRETS_MAX` secrets
+ * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, or has
+ * `SECRETS_MAX` secrets
  */
 export async function addSecret(file: string): Promise<string> {
   const keys = await loadSecrets({ file })
@@ -57,7 +59,8 @@ export async function addSecret(file: string): Promise<string> {
 /**
  * Removes a secret from `file`, atomically: the last step of a rotation.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, lacks this secret, or has no other
+ * @throws QuorumliteError INVALID_ARGUMENT if the file cannot be read or replaced, lacks this
+ * secret, or has no other
  */
 export async function retireSecret(file: string, fingerprint: string): Promise<void> {
   const keys = await loadSecrets({ file })
@@ -89,7 +92,8 @@ export async function loadSecret(source: KeySource): Promise<Uint8Array> {
 /**
  * The keys for the handshake: at least one, the oldest first.
  *
- * @throws QuorumliteError INVALID_ARGUMENT if `generateSecret` did not make one of them, or the file is missing or open to others.
+ * @throws QuorumliteError INVALID_ARGUMENT if `generateSecret` did not make one of them, or the
+ * file is missing or open to others.
  * @example
  * const keys = await loadSecrets({ file: '/etc/service/cluster.secret' })
  */

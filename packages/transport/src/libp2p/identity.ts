@@ -23,7 +23,8 @@ export async function createIdentity(): Promise<Identity> {
 }
 
 /**
- * The identity in `file`, which is created (mode 0600) if it does not exist. Its directory has to exist.
+ * The identity in `file`, which is created (mode 0600) if it does not exist. Its directory has to
+ * exist.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if other users can access the file, or it has no key.
  * @example

@@ -1,6 +1,6 @@
-// Streams of libp2p as byte streams. Measured with libp2p 3: the 'message' event has backpressure, asynchronous iteration
-// has not; a stream without a listener buffers up to its limit and is then aborted; the stream of a killed peer closes
-// without an error.
+// Streams of libp2p as byte streams. Measured with libp2p 3: the 'message' event has backpressure,
+// asynchronous iteration has not; a stream without a listener buffers up to its limit and is then
+// aborted; the stream of a killed peer closes without an error.
 
 import type { Stream } from '@libp2p/interface'
 import { queueMicrotask } from '@quorumlite/runtime'
@@ -31,7 +31,8 @@ class Libp2pByteStream implements ByteStream {
   attach(events: ByteStreamEvents): void {
     const stream = this.#stream
     let ended = false
-    // The 'end' event comes too early if the protocol negotiation has pushed bytes back into the stream.
+    // The 'end' event comes too early if the protocol negotiation has pushed bytes back into the
+    // stream.
     const checkEnd = (): void => {
       if (ended || stream.remoteWriteStatus !== 'closed' || stream.readBufferLength > 0) return
       if (stream.status !== 'open' && stream.status !== 'closing') return
@@ -73,8 +74,9 @@ class Libp2pByteStream implements ByteStream {
   }
 
   /**
-   * libp2p delivers buffered bytes first and then reopens the window. A pause in between would affect the stream but not
-   * yamux: the stream would buffer everything up to its limit and be aborted. So the pause is applied after the call.
+   * libp2p delivers buffered bytes first and then reopens the window. A pause in between would
+   * affect the stream but not yamux: the stream would buffer everything up to its limit and be
+   * aborted. So the pause is applied after the call.
    */
   resume(): void {
     if (this.#resuming) this.#pausedWithin = false

@@ -1,5 +1,6 @@
-// The transport over libp2p: TCP, Noise, yamux. Identify, ping, peer discovery and automatic reconnects are not used:
-// peers/ manages connections between nodes, and Raft detects peers that hang.
+// The transport over libp2p: TCP, Noise, yamux. Identify, ping, peer discovery and automatic
+// reconnects are not used: peers/ manages connections between nodes, and Raft detects peers that
+// hang.
 
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -48,7 +49,8 @@ export interface Libp2pTransportOptions {
 /**
  * Starts a transport.
  *
- * @throws QuorumliteError INVALID_ARGUMENT for a malformed address, LISTEN_FAILED for one that is in use or of another machine.
+ * @throws QuorumliteError INVALID_ARGUMENT for a malformed address, LISTEN_FAILED for one that is
+ * in use or of another machine.
  * @example
  * const identity = await loadOrCreateIdentity('/var/lib/service/node.key')
  * await using transport = await openLibp2pTransport({ identity, listen: ['/ip4/127.0.0.1/tcp/4001'] })
@@ -72,7 +74,8 @@ export async function openLibp2pTransport(
   try {
     node = await startLibp2p(identity, listen, announce, strangers)
   } catch (error) {
-    // The message of libp2p has the error of the system between advice on its own options and a stack.
+    // The message of libp2p has the error of the system between advice on its own options and a
+    // stack.
     const reason = /listen (E[A-Z]+: .*)/.exec(String(error))?.[1] ?? String(error)
     throw new QuorumliteError('LISTEN_FAILED', `cannot listen on ${listen.join(', ')}: ${reason}`, {
       cause: error,
@@ -110,7 +113,8 @@ function startLibp2p(
     streamMuxers: [
       yamux({
         enableKeepAlive: false,
-        // Streams that arrive before the connection is set up at this end. The default resets all but 10.
+        // Streams that arrive before the connection is set up at this end. The default resets all
+        // but 10.
         maxEarlyStreams: STREAMS_PER_CONNECTION_MAX,
         streamOptions: {
           initialStreamWindowSize: STREAM_WINDOW_BYTES,
@@ -130,7 +134,8 @@ function startLibp2p(
       addressDialTimeout: DIAL_TIMEOUT_MS,
       inboundUpgradeTimeout: INBOUND_UPGRADE_TIMEOUT_MS,
       inboundStreamProtocolNegotiationTimeout: INBOUND_UPGRADE_TIMEOUT_MS,
-      // The default of 5 connections per second and host refuses a cluster on one host that reconnects.
+      // The default of 5 connections per second and host refuses a cluster on one host that
+      // reconnects.
       inboundConnectionThreshold: CONNECTIONS_MAX,
       maxIncomingPendingConnections: CONNECTIONS_MAX,
       maxConnections: CONNECTIONS_MAX,
@@ -237,10 +242,12 @@ class Libp2pTransport implements Transport {
     try {
       return await this.#openStream(connection, protocol, deadline)
     } catch (error) {
-      // Without a peer id, libp2p has just completed a new connection before it returned the existing one: the peer is only slow.
+      // Without a peer id, libp2p has just completed a new connection before it returned the
+      // existing one: the peer is only slow.
       const isAlive = peerId === undefined && existing.has(connection)
-      // No stream could be opened: the connection is dead, or the peer hangs. Aborted, because TCP would need a quarter of an
-      // hour to notice. A shorter timeout of the caller does not prove it.
+      // No stream could be opened: the connection is dead, or the peer hangs. Aborted, because TCP
+      // would need a quarter of an hour to notice. A shorter timeout of the caller does not prove
+      // it.
       if (deadline.passed && deadline.timeoutMs >= DIAL_TIMEOUT_MS && !isAlive)
         connection.abort(error as Error)
       if (!existing.has(connection) || peerId === undefined || deadline.aborted) throw error

@@ -1,5 +1,5 @@
-// Avoids costs of libp2p for each message, which dominate for short messages. Each function checks the internals that it
-// changes, and has no effect on versions of libp2p that differ.
+// Avoids costs of libp2p for each message, which dominate for short messages. Each function checks
+// the internals that it changes, and has no effect on versions of libp2p that differ.
 
 import type { ConnectionEncrypter, MessageStream, Stream } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
@@ -29,8 +29,8 @@ export function withBatchedWrites<Components>(
 }
 
 /**
- * Noise sends a list of length, ciphertext and tag. Without this, each of them is a system call, a TCP segment and a read at
- * the other end.
+ * Noise sends a list of length, ciphertext and tag. Without this, each of them is a system call, a
+ * TCP segment and a read at the other end.
  */
 function sendWhole(connection: MessageStream): void {
   const send = connection.send.bind(connection)
@@ -47,8 +47,8 @@ interface LengthDecoding {
 const LENGTH_BYTES = 2
 
 /**
- * The decoder of Noise messages detects the end of its input by a RangeError, which costs more than the decryption of a short
- * message. A length of 0 also ends decoding, without an exception.
+ * The decoder of Noise messages detects the end of its input by a RangeError, which costs more than
+ * the decryption of a short message. A length of 0 also ends decoding, without an exception.
  */
 function endReadingQuietly(secured: MessageStream): void {
   const decoder = (secured as { decoder?: Partial<LengthDecoding> }).decoder
@@ -69,8 +69,8 @@ interface YamuxStreamParts {
 const ESTABLISHED = 3
 
 /**
- * yamux updates the receive window after every frame. This sends an update when half of it is used, as other implementations
- * do.
+ * yamux updates the receive window after every frame. This sends an update when half of it is used,
+ * as other implementations do.
  */
 export function batchWindowUpdates(stream: Stream): void {
   const parts = stream as unknown as Partial<YamuxStreamParts>

@@ -13,8 +13,8 @@ import { defaultCrypto } from '@quorumlite/transport/vendor/libp2p'
 const privateKeys = new WeakMap<object, KeyObject>()
 
 /**
- * Cryptography for Noise. The default converts every key to DER. OpenSSL 3 needs ten times as long to parse it as to use it,
- * three times at each end of a new connection.
+ * Cryptography for Noise. The default converts every key to DER. OpenSSL 3 needs ten times as long
+ * to parse it as to use it, three times at each end of a new connection.
  */
 export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
@@ -37,8 +37,9 @@ export const noiseCrypto: ICryptoInterface = {
 }
 
 /**
- * Lets the generator export the key. A later `KeyObject.export` can deadlock the thread: it holds the lock of the key while it
- * allocates, and a garbage collection of the finished generator takes the same lock.
+ * Lets the generator export the key. A later `KeyObject.export` can deadlock the thread: it holds
+ * the lock of the key while it allocates, and a garbage collection of the finished generator takes
+ * the same lock.
  */
 function generatePrivateKey(): JsonWebKey {
   const jwk = { format: 'jwk' }

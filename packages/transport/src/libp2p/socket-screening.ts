@@ -1,5 +1,6 @@
-// Passes an incoming socket to libp2p only when its first bytes are those of libp2p. Setting up a connection there costs several
-// times as much as accepting the socket, and port scanners and clients of other protocols would cause that in the replica's thread.
+// Passes an incoming socket to libp2p only when its first bytes are those of libp2p. Setting up a
+// connection there costs several times as much as accepting the socket, and port scanners and
+// clients of other protocols would cause that in the replica's thread.
 
 import assert from 'node:assert'
 import type { Server, Socket } from 'node:net'

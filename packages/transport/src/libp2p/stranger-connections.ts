@@ -42,8 +42,9 @@ export class StrangerConnections {
   }
 
   /**
-   * A handshake has succeeded on the connection with this remote address. That counts until the stream is closed: otherwise a client
-   * could keep any number of connections that no limit of its principal counts.
+   * A handshake has succeeded on the connection with this remote address. That counts until the
+   * stream is closed: otherwise a client could keep any number of connections that no limit of its
+   * principal counts.
    */
   release(address: Multiaddr, streamClosed: Promise<unknown>): void {
     const { host, port } = endpointOf(address)

@@ -97,8 +97,9 @@ export class PeerConnection {
   /** Time at which the last connection was lost. */
   #lostAtMs: number | undefined
   /**
-   * Time of the first failed dial since the last connection, or since the addresses have changed. Until the next connection, frames
-   * are dropped, because they would be outdated when the peer is back.
+   * Time of the first failed dial since the last connection, or since the addresses have changed.
+   * Until the next connection, frames are dropped, because they would be outdated when the peer is
+   * back.
    */
   #unreachableSinceMs: number | undefined
 
@@ -201,9 +202,10 @@ export class PeerConnection {
   }
 
   /**
-   * Adds an authenticated channel. If there is another one, both ends have to keep the same one. While the old one is alive,
-   * that is the channel dialled by the lower peer id. Otherwise it is the new one: the old one may be dead, or the peer has
-   * dialled again because it gave up the first.
+   * Adds an authenticated channel. If there is another one, both ends have to keep the same one.
+   * While the old one is alive, that is the channel dialled by the lower peer id. Otherwise it is
+   * the new one: the old one may be dead, or the peer has dialled again because it gave up the
+   * first.
    */
   addChannel(channel: Channel, origin: 'dialled' | 'accepted'): void {
     if (this.#closed) {
@@ -385,7 +387,8 @@ export class PeerConnection {
     if (isGone && lostForMs < PROCESS_GONE_WINDOW_MS) {
       return randomBetween(random, 0.8, 1.2) * PROCESS_GONE_REDIAL_MS
     }
-    // An ending process closes its connections before its listener. A dial in between breaks instead of being refused.
+    // An ending process closes its connections before its listener. A dial in between breaks
+    // instead of being refused.
     const mayBeDying = !isGone && !errors.some((error) => failedBy(error, 'TIMEOUT'))
     if (mayBeDying && lostForMs < PROCESS_EXIT_WINDOW_MS) return REDIAL_GRACE_MS
     const unreachableMs = clock.nowMs() - (this.#unreachableSinceMs ?? clock.nowMs())

@@ -1,10 +1,11 @@
 // One connection for Raft messages between each pair of nodes.
 //
-// Both ends dial, the peer with the lower id first, so that usually one connection is opened. If there are two, both ends
-// keep the same one (see `PeerConnection.addChannel`).
+// Both ends dial, the peer with the lower id first, so that usually one connection is opened. If
+// there are two, both ends keep the same one (see `PeerConnection.addChannel`).
 //
-// When a connection is lost, the peer is dialled immediately. If the dial is refused, the machine runs but the process has
-// ended: `onProcessGone` reports it. A dial that times out proves nothing: the peer may be slow, or this node partitioned.
+// When a connection is lost, the peer is dialled immediately. If the dial is refused, the machine
+// runs but the process has ended: `onProcessGone` reports it. A dial that times out proves nothing:
+// the peer may be slow, or this node partitioned.
 
 import assert from 'node:assert'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -52,8 +53,9 @@ export class PeerConnections implements AsyncDisposable {
   }
 
   /**
-   * Sends a frame. During the first dial, or if the peer is slow, queues it, up to `PEER_QUEUE_BYTES_MAX` bytes. Returns false
-   * if the frame was dropped. A frame may also be lost later, with its connection.
+   * Sends a frame. During the first dial, or if the peer is slow, queues it, up to
+   * `PEER_QUEUE_BYTES_MAX` bytes. Returns false if the frame was dropped. A frame may also be lost
+   * later, with its connection.
    */
   send(nodeId: number, frame: Uint8Array): boolean {
     return this.#connections.get(nodeId)?.send(frame) ?? false

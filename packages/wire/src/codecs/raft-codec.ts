@@ -16,16 +16,16 @@ export interface RaftFrame {
 }
 
 /**
- * Encodes only the metadata of snapshots, which are sent on separate streams. The indexes of entries are not encoded: they
- * follow from that of their message.
+ * Encodes only the metadata of snapshots, which are sent on separate streams. The indexes of
+ * entries are not encoded: they follow from that of their message.
  */
 export function encodeRaftFrame({ group, messages }: RaftFrame): Uint8Array {
   return encodeMessage(pb.RaftFrame, { group, messages: messages.map(writeMessage) })
 }
 
 /**
- * Encodes the messages of one tick in as few frames as possible. A frame ends with the message that reaches
- * `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
+ * Encodes the messages of one tick in as few frames as possible. A frame ends with the message that
+ * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
 export function encodeRaftFrames({ group, messages }: RaftFrame): Uint8Array[] {
   const frames: Uint8Array[] = []

@@ -20,8 +20,8 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
 }
 
 /**
- * Byte fields are views of `bytes`. The number of fields is not limited. Throws MALFORMED, and FORMAT_VERSION for an unknown
- * format.
+ * Byte fields are views of `bytes`. The number of fields is not limited. Throws MALFORMED, and
+ * FORMAT_VERSION for an unknown format.
  */
 export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
   const { format, confState, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)

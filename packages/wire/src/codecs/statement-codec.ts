@@ -1,4 +1,5 @@
-// Statements with their parameters. Drivers encode them and the SQL worker decodes them; nodes pass them on as bytes.
+// Statements with their parameters. Drivers encode them and the SQL worker decodes them; nodes pass
+// them on as bytes.
 
 import protobuf from 'protobufjs/minimal.js'
 import * as pb from '../../generated/messages.js'

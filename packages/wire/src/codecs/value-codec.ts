@@ -1,6 +1,7 @@
-// Encoding of SQL values as cells. A cell is a little-endian u32 tag (low three bits: type; the rest: bytes of the
-// payload) and the payload, padded to a multiple of four. SQLite in WASM reads and writes the same cells, so rows are
-// not decoded between the page and the client. It leaves the length of numbers 0, because the type determines it.
+// Encoding of SQL values as cells. A cell is a little-endian u32 tag (low three bits: type; the
+// rest: bytes of the payload) and the payload, padded to a multiple of four. SQLite in WASM reads
+// and writes the same cells, so rows are not decoded between the page and the client. It leaves the
+// length of numbers 0, because the type determines it.
 
 import assert from 'node:assert'
 import { isUint8Array } from 'node:util/types'
@@ -51,8 +52,9 @@ export const NO_PARAMETERS: EncodedParameters = Object.freeze({
 })
 
 /**
- * Encodes parameters. Safe integers are sent as integers, other numbers as doubles. NaN becomes NULL in SQLite. Throws PARAMETER_TYPE, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too large),
- * naming the parameter.
+ * Encodes parameters. Safe integers are sent as integers, other numbers as doubles. NaN becomes
+ * NULL in SQLite. Throws PARAMETER_TYPE, INTEGER_OUT_OF_RANGE or INVALID_ARGUMENT (too many, too
+ * large), naming the parameter.
  *
  * @example
  * encodeParameters([1, 'one', null])
@@ -144,8 +146,8 @@ export function encodeIntegerCell(value: number | bigint): Uint8Array {
 }
 
 /**
- * Rows as arrays of values. Throws INTEGER_OUT_OF_RANGE, naming the column, for an integer that `integers` cannot give,
- * and MALFORMED. Blobs are views of `cells`: copy what outlives the frame.
+ * Rows as arrays of values. Throws INTEGER_OUT_OF_RANGE, naming the column, for an integer that
+ * `integers` cannot give, and MALFORMED. Blobs are views of `cells`: copy what outlives the frame.
  */
 export function decodeRows(
   cells: Uint8Array,
@@ -249,7 +251,8 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
 }
 
 /**
- * Whether the buffer was transferred to another thread. It would otherwise be stored as an empty blob.
+ * Whether the buffer was transferred to another thread. It would otherwise be stored as an empty
+ * blob.
  */
 function isDetached(value: Uint8Array): boolean {
   if (value.length > 0) return false

@@ -6,9 +6,9 @@ const FREE = -1
 /**
  * A map for ascending ids with short-lived values, for example the requests in flight on a stream.
  *
- * The built-in Map allocates a new table after a number of insertions and deletions, and the old table refers to the new one.
- * When one of them is in V8's old generation, all later values are promoted to it too, which makes each request several
- * times as expensive.
+ * The built-in Map allocates a new table after a number of insertions and deletions, and the old
+ * table refers to the new one. When one of them is in V8's old generation, all later values are
+ * promoted to it too, which makes each request several times as expensive.
  */
 export class SequentialIdMap<Value> {
   #ids: number[] = slots(SLOTS_MIN, FREE)

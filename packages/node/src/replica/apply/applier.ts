@@ -53,8 +53,8 @@ export class Applier {
   }
 
   /**
-   * Calls `run` at a log position where no fragmented commit is open, and before anything else is applied. A snapshot taken
-   * inside such a commit would lack its first fragments.
+   * Calls `run` at a log position where no fragmented commit is open, and before anything else is
+   * applied. A snapshot taken inside such a commit would lack its first fragments.
    */
   atCommitBoundary(run: () => void): void {
     this.#atCommitBoundary.push(run)

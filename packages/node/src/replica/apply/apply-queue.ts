@@ -23,8 +23,9 @@ interface PostedChanges {
 }
 
 /**
- * Brings page changes of applied entries to the SQL worker, in log order. If more than `appliedAheadBytesMax` of them are not
- * published yet, the Raft node hands out no further entries: they wait in the log, where they need no memory.
+ * Brings page changes of applied entries to the SQL worker, in log order. If more than
+ * `appliedAheadBytesMax` of them are not published yet, the Raft node hands out no further entries:
+ * they wait in the log, where they need no memory.
  */
 export class ApplyQueue {
   readonly #sql: SqlClient
@@ -126,7 +127,8 @@ export class ApplyQueue {
     if (!pages) return
     this.#unmarkedBytes += pages.length
     if (fragmented) return this.#staging.complete(fragmented, pages.slice(), verify)
-    // Small commits are copied into the message anyway. The others must not be views of the log's memory.
+    // Small commits are copied into the message anyway. The others must not be views of the log's
+    // memory.
     const own = pages.length > PACKED_BYTES_MAX ? pages.slice() : pages
     this.#sql.send({ kind: 'applyCommit', database, pages: own, verify })
   }

@@ -5,8 +5,9 @@ import type { SqlClient } from '@quorumlite/sql'
 import type { FragmentedCommit } from '../state-machine/fragmented-commits.ts'
 
 /**
- * Sends fragments of commits of other nodes to the SQL worker as they are applied, so that little work is left for the last entry.
- * A leader does not stage its own commits. If it loses their speculative version meanwhile, it catches up from the log.
+ * Sends fragments of commits of other nodes to the SQL worker as they are applied, so that little
+ * work is left for the last entry. A leader does not stage its own commits. If it loses their
+ * speculative version meanwhile, it catches up from the log.
  */
 export class FragmentStaging {
   readonly #sql: SqlClient

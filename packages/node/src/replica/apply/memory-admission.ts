@@ -13,9 +13,10 @@ const GROWTH_RATIO = 1 / 64
 const COMMITS_MAX = 256
 
 /**
- * Holds committed entries back until the SQL worker has memory for them. A leader refuses writes when memory is short, but
- * followers cannot refuse committed entries. Changed databases cannot be evicted before a checkpoint has them, and no checkpoint
- * can be made while a commit waits for memory: so the entry waits before it is applied.
+ * Holds committed entries back until the SQL worker has memory for them. A leader refuses writes
+ * when memory is short, but followers cannot refuse committed entries. Changed databases cannot be
+ * evicted before a checkpoint has them, and no checkpoint can be made while a commit waits for
+ * memory: so the entry waits before it is applied.
  */
 export class MemoryAdmission {
   readonly #state: StateMachine

@@ -58,7 +58,8 @@ export class PageApplier {
         queue.push(result, verify)
         return epochs.delete(result.database.id)
       case 'rejected':
-        // Later commits of the same epoch build on the rejected one. They will be rejected, too, and belong to an old epoch then.
+        // Later commits of the same epoch build on the rejected one. They will be rejected, too,
+        // and belong to an old epoch then.
         if (isOwn) this.#abort(execution.database)
     }
   }

@@ -1,8 +1,9 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 
 /**
- * Pauses background work while clients write, so that it hardly slows them down. There are no pauses when no client writes, when another
- * component waits for the work, or when so much log accumulates that the work is late.
+ * Pauses background work while clients write, so that it hardly slows them down. There are no
+ * pauses when no client writes, when another component waits for the work, or when so much log
+ * accumulates that the work is late.
  */
 export class BackgroundThrottle {
   readonly #clock: Clock

@@ -20,8 +20,9 @@ const LATE_ANSWER_MS = 20
 const LATE_ANSWER_BATCHES = 4
 
 /**
- * Reads the changed pages of pinned versions, in batches for the disk. A batch may have pages of many databases: each is synced once,
- * which matters when thousands of databases have one changed page.
+ * Reads the changed pages of pinned versions, in batches for the disk. A batch may have pages of
+ * many databases: each is synced once, which matters when thousands of databases have one changed
+ * page.
  */
 export async function* readChangedPages(
   source: ChangedPageSource,
@@ -49,7 +50,8 @@ async function* readAnswers(
     const startMs = clock.nowMs()
     const range = { pin, database, sinceVersion, fromPgno, pagesMax }
     const pages = await sql.request({ kind: 'readPinnedPages', ...range }, 'pinnedPages')
-    // When the SQL worker is busy, there are few answers. Larger ones keep the checkpoint ahead of the writes.
+    // When the SQL worker is busy, there are few answers. Larger ones keep the checkpoint ahead of
+    // the writes.
     pagesMax = pagesPerBatch * (clock.nowMs() - startMs > LATE_ANSWER_MS ? LATE_ANSWER_BATCHES : 1)
     return pages
   }
@@ -60,7 +62,8 @@ async function* readAnswers(
     const { pages, next }: PinnedPages = await reading
     assertWanted()
     if (next === 0) position++
-    // Requests the next pages before these are written, since the SQL worker may be busy for a while.
+    // Requests the next pages before these are written, since the SQL worker may be busy for a
+    // while.
     reading = position < databases.length ? read(position, Math.max(1, next)) : undefined
     reading?.catch(() => undefined)
     yield pages.map((page) => toPageWrite(database, page))

@@ -7,9 +7,10 @@ type ScheduleLimits = Pick<NodeLimits, 'checkpointLogBytes' | 'checkpointInterva
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2
 
 /**
- * Decides when the next checkpoint starts: after a certain amount of log, or when the oldest entry since the last one has a certain
- * age. All nodes apply the same log, and writes would be slow if they wrote their checkpoints at the same time. So each node starts
- * the first checkpoint of a series earlier, by a share of its own, and the following ones keep that distance.
+ * Decides when the next checkpoint starts: after a certain amount of log, or when the oldest entry
+ * since the last one has a certain age. All nodes apply the same log, and writes would be slow if
+ * they wrote their checkpoints at the same time. So each node starts the first checkpoint of a
+ * series earlier, by a share of its own, and the following ones keep that distance.
  */
 export class CheckpointSchedule {
   readonly #clock: Clock

@@ -33,8 +33,9 @@ const PAUSE_MS_MAX = 1_000
 const LATE_LOG_RATIO = 1 / 4
 
 /**
- * LevelDB is asked to free deleted space if at most this much was written since the last check. Under heavier writes, its own
- * compaction does so: with 4 MiB/s to 100 MiB of pages, a directory stayed at 300 to 560 MiB.
+ * LevelDB is asked to free deleted space if at most this much was written since the last check.
+ * Under heavier writes, its own compaction does so: with 4 MiB/s to 100 MiB of pages, a directory
+ * stayed at 300 to 560 MiB.
  */
 const SPACE_CHECK_MS = 5_000
 const SPACE_WRITTEN_BYTES_MAX = 4 << 20
@@ -75,8 +76,9 @@ export interface CheckpointMetrics {
 }
 
 /**
- * Writes checkpoints: the pages that changed since the last one, read from a pinned version while writes continue; then the tables
- * and the log position in one batch. Afterwards the log is truncated. The cost depends on what has changed.
+ * Writes checkpoints: the pages that changed since the last one, read from a pinned version while
+ * writes continue; then the tables and the log position in one batch. Afterwards the log is
+ * truncated. The cost depends on what has changed.
  */
 export class Checkpointer {
   readonly #options: CheckpointerOptions
@@ -157,8 +159,9 @@ export class Checkpointer {
   }
 
   /**
-   * The SQL worker was just filled with the pages on disk: they need not be written again. Has to be called before further entries
-   * are applied. `unfinished`: databases of which the disk has pages of an interrupted checkpoint only.
+   * The SQL worker was just filled with the pages on disk: they need not be written again. Has to
+   * be called before further entries are applied. `unfinished`: databases of which the disk has
+   * pages of an interrupted checkpoint only.
    */
   async adopt(unfinished: readonly number[] = []): Promise<void> {
     const { sql } = this.#options
@@ -171,8 +174,8 @@ export class Checkpointer {
   }
 
   /**
-   * Writes corrupt pages on disk again, from memory, with the next checkpoint. Resolves when they are durable. Never resolves if the
-   * pages in memory are corrupt, too.
+   * Writes corrupt pages on disk again, from memory, with the next checkpoint. Resolves when they
+   * are durable. Never resolves if the pages in memory are corrupt, too.
    */
   rewrite(pages: readonly PagePosition[]): Promise<void> {
     return new Promise((resolve) => {
@@ -216,8 +219,9 @@ export class Checkpointer {
   }
 
   /**
-   * Takes tables and pages at the same log position. This function must stay synchronous: messages reach the SQL worker in order, so
-   * it pins the pages after all entries that are applied now, and before any later one.
+   * Takes tables and pages at the same log position. This function must stay synchronous: messages
+   * reach the SQL worker in order, so it pins the pages after all entries that are applied now, and
+   * before any later one.
    */
   #capture(): Capture {
     const { sql, state } = this.#options
@@ -269,8 +273,9 @@ export class Checkpointer {
   }
 
   /**
-   * Whether the disk has pages of an interrupted checkpoint. No snapshot can be sent from it, so the next checkpoint starts at the
-   * first possible moment: soon the log may end inside a fragmented commit whose rest needs the peer that waits for the snapshot.
+   * Whether the disk has pages of an interrupted checkpoint. No snapshot can be sent from it, so
+   * the next checkpoint starts at the first possible moment: soon the log may end inside a
+   * fragmented commit whose rest needs the peer that waits for the snapshot.
    */
   #isInterrupted(): boolean {
     const { storage, state } = this.#options
@@ -285,9 +290,10 @@ export class Checkpointer {
   }
 
   /**
-   * Databases that no checkpoint on disk has. They are written completely before `beginCheckpoint`: recovery cannot copy a database
-   * again after the pages of its source have changed (`restoreUnfinishedDatabases`). Databases that an interrupted checkpoint has
-   * written are not among them.
+   * Databases that no checkpoint on disk has. They are written completely before `beginCheckpoint`:
+   * recovery cannot copy a database again after the pages of its source have changed
+   * (`restoreUnfinishedDatabases`). Databases that an interrupted checkpoint has written are not
+   * among them.
    */
   #createdSinceCheckpoint({ databases }: StateMachine): ReadonlySet<number> {
     const { checkpoint, checkpointTarget } = this.#options.storage
@@ -323,7 +329,8 @@ export class Checkpointer {
     write: (pages: readonly PageWrite[]) => Promise<void>,
   ): Promise<void> {
     const { clock } = this.#options
-    // Most of many databases have not changed, and each request costs a message to the SQL worker and one back.
+    // Most of many databases have not changed, and each request costs a message to the SQL worker
+    // and one back.
     const changed = databases.flatMap((pinned) => {
       const sinceVersion = this.#checkpointed.get(pinned.database) ?? 0
       return sinceVersion === pinned.version ? [] : [{ ...pinned, sinceVersion }]
@@ -356,7 +363,8 @@ export class Checkpointer {
         { kind: 'readPinnedPages', pin, database, sinceVersion: 0, fromPgno: pgno, pagesMax: 1 },
         'pinnedPages',
       )
-      // The answer is the first page from `pgno` on. If it is another one, this page does not exist.
+      // The answer is the first page from `pgno` on. If it is another one, this page does not
+      // exist.
       const page = toPageWrite(database, pages.find((found) => found.pgno === pgno) ?? { pgno })
       this.#count([page])
       await storage.writePages([page])
@@ -366,8 +374,9 @@ export class Checkpointer {
   }
 
   /**
-   * Has evicted databases loaded, whose pages are not in memory. If a page turns out to be intact, the next checkpoint writes it;
-   * otherwise the SQL worker reports the corruption. Returns whether there are any.
+   * Has evicted databases loaded, whose pages are not in memory. If a page turns out to be intact,
+   * the next checkpoint writes it; otherwise the SQL worker reports the corruption. Returns whether
+   * there are any.
    */
   #loadEvicted(
     pages: readonly PagePosition[],

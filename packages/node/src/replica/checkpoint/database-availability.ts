@@ -2,9 +2,10 @@ import type { QuorumliteError } from '@quorumlite/wire'
 import type { Checkpointer } from './checkpointer.ts'
 
 /**
- * Whether the databases of this node can be used, and who may replace them. Two components do that: the installation of a snapshot
- * and the repair of corrupt databases. One of them runs at a time, and meanwhile no checkpoint is written. An installation replaces
- * everything, so it interrupts a repair.
+ * Whether the databases of this node can be used, and who may replace them. Two components do that:
+ * the installation of a snapshot and the repair of corrupt databases. One of them runs at a time,
+ * and meanwhile no checkpoint is written. An installation replaces everything, so it interrupts a
+ * repair.
  */
 export class DatabaseAvailability {
   readonly #checkpointer: Pick<Checkpointer, 'suspend' | 'resume'>
@@ -46,8 +47,9 @@ export class DatabaseAvailability {
   }
 
   /**
-   * Runs `replace` after the checkpoint that is in progress has ended. When an installation begins, `interrupt` is called, and
-   * `replace` has to end soon. Must not be called during an installation.
+   * Runs `replace` after the checkpoint that is in progress has ended. When an installation begins,
+   * `interrupt` is called, and `replace` has to end soon. Must not be called during an
+   * installation.
    */
   repair(replace: () => Promise<void>, interrupt: () => void): Promise<void> {
     this.#state = 'repairing'

@@ -9,8 +9,9 @@ export type OnRestoreProgress = (progress: {
 }) => void
 
 /**
- * Replaces the databases of the SQL worker by those on disk. `exact`: the pages are those of the checkpoint, and checksums must
- * match. Otherwise a checkpoint was interrupted, and the replay of the log makes the databases consistent.
+ * Replaces the databases of the SQL worker by those on disk. `exact`: the pages are those of the
+ * checkpoint, and checksums must match. Otherwise a checkpoint was interrupted, and the replay of
+ * the log makes the databases consistent.
  */
 export async function restoreDatabases(
   storage: GroupStorage,
@@ -43,8 +44,9 @@ export async function restoreDatabases(
 }
 
 /**
- * Loads databases that were created after the last checkpoint and that the interrupted one has written completely. Copies among
- * them cannot be made again from their sources, whose pages may be newer by now. The replay names them. Returns their ids.
+ * Loads databases that were created after the last checkpoint and that the interrupted one has
+ * written completely. Copies among them cannot be made again from their sources, whose pages may be
+ * newer by now. The replay names them. Returns their ids.
  */
 export async function restoreUnfinishedDatabases(
   storage: GroupStorage,

@@ -10,8 +10,8 @@ const LARGE_LOADS_MAX = 2
 const LARGE_PAGES = 1_024
 
 /**
- * Loads evicted databases from disk when the SQL worker needs them. The disk has their present content: an evicted database does not
- * change, and no checkpoint writes it.
+ * Loads evicted databases from disk when the SQL worker needs them. The disk has their present
+ * content: an evicted database does not change, and no checkpoint writes it.
  */
 export class EvictedDatabaseLoader {
   readonly #storage: Pick<GroupStorage, 'readPages'>

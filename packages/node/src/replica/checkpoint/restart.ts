@@ -12,8 +12,9 @@ import {
 const NO_BYTES = new Uint8Array(0)
 
 /**
- * Restores a consistent state from disk: the last checkpoint and, if the node ended while the next one was written, the log up to
- * the position of that one. Pages of the interrupted checkpoint may be newer than the tables. The replay makes them consistent.
+ * Restores a consistent state from disk: the last checkpoint and, if the node ended while the next
+ * one was written, the log up to the position of that one. Pages of the interrupted checkpoint may
+ * be newer than the tables. The replay makes them consistent.
  */
 export class Restart {
   readonly #storage: GroupStorage
@@ -55,8 +56,9 @@ export class Restart {
   }
 
   /**
-   * The log for the Raft node. Entries up to the interrupted checkpoint had been applied, so they are committed. The hard state
-   * may have a lower commit index, because that is not synced separately.
+   * The log for the Raft node. Entries up to the interrupted checkpoint had been applied, so they
+   * are committed. The hard state may have a lower commit index, because that is not synced
+   * separately.
    */
   get log(): RaftStorage {
     const storage = this.#storage

@@ -20,8 +20,9 @@ export interface DatabaseRebuildOptions {
 const REPLAYED_BYTES = 1 << 20
 
 /**
- * Rebuilds the databases of the SQL worker while the node runs, as a start does: from the pages of the last checkpoint and the log
- * after it. The SQL worker verifies the result against the checksums in the log.
+ * Rebuilds the databases of the SQL worker while the node runs, as a start does: from the pages of
+ * the last checkpoint and the log after it. The SQL worker verifies the result against the
+ * checksums in the log.
  */
 export class DatabaseRebuild {
   readonly #options: DatabaseRebuildOptions
@@ -32,8 +33,10 @@ export class DatabaseRebuild {
   }
 
   /**
-   * Resolves when the databases are verified and published, and the apply queue is open again. No checkpoint may run meanwhile.
-   * @throws QuorumliteError STORAGE_DAMAGED or DIVERGED if the data on disk is corrupt; the error that `stop` was called with
+   * Resolves when the databases are verified and published, and the apply queue is open again. No
+   * checkpoint may run meanwhile.
+   * @throws QuorumliteError STORAGE_DAMAGED or DIVERGED if the data on disk is corrupt; the error
+   * that `stop` was called with
    */
   async run(): Promise<void> {
     const { state, queue } = this.#options

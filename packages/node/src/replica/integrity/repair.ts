@@ -49,8 +49,9 @@ const REMEDY =
 type Source = Pick<RepairedEvent, 'from' | 'nodeId'>
 
 /**
- * Repairs the databases when the SQL worker finds corruption: from this node's disk, whose pages have hashes of their own, or from a
- * peer. Meanwhile this node answers no requests. Its log is intact, so it still follows the leader, votes and acknowledges entries.
+ * Repairs the databases when the SQL worker finds corruption: from this node's disk, whose pages
+ * have hashes of their own, or from a peer. Meanwhile this node answers no requests. Its log is
+ * intact, so it still follows the leader, votes and acknowledges entries.
  */
 export class Repair {
   readonly #options: RepairOptions

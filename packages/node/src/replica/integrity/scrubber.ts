@@ -22,8 +22,8 @@ export interface ScrubberOptions {
 const SLICE_PAGES = 256
 
 /**
- * Checks all pages in memory and on disk against their hashes, in a cycle and at a limited rate. So corruption of pages that are
- * rarely read is found while other nodes still have intact ones.
+ * Checks all pages in memory and on disk against their hashes, in a cycle and at a limited rate. So
+ * corruption of pages that are rarely read is found while other nodes still have intact ones.
  */
 export class Scrubber {
   readonly #options: ScrubberOptions

@@ -18,9 +18,9 @@ const GAP_FACTOR = 3
 const GAP_HALF_LIFE_MS = 30_000
 
 /**
- * Reports a leader that is silent for much longer than usual: after 0.8 s with the default timing and punctual heartbeats. Late
- * heartbeats raise this time, until only Raft's election timeout applies. One follower alone cannot depose the leader, because
- * the others ignore its pre-vote.
+ * Reports a leader that is silent for much longer than usual: after 0.8 s with the default timing
+ * and punctual heartbeats. Late heartbeats raise this time, until only Raft's election timeout
+ * applies. One follower alone cannot depose the leader, because the others ignore its pre-vote.
  */
 export class HeartbeatMonitor {
   readonly #options: HeartbeatMonitorOptions

@@ -8,9 +8,10 @@ const JITTER_MS = 50
 const ELECTION_MS = 100
 
 /**
- * Shortens the failover if the leader is suspected: its connection has closed and a new one is refused, or `HeartbeatMonitor` reports
- * it. The follower campaigns at once instead of waiting for the election timeout. It forgets the leader first, because a follower
- * with a leader ignores elections.
+ * Shortens the failover if the leader is suspected: its connection has closed and a new one is
+ * refused, or `HeartbeatMonitor` reports it. The follower campaigns at once instead of waiting for
+ * the election timeout. It forgets the leader first, because a follower with a leader ignores
+ * elections.
  */
 export class LeaderFailureDetector {
   readonly #raft: RawNode

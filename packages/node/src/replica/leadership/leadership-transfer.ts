@@ -34,8 +34,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Transfers the leadership to a voter; 0: to the one with the highest match index. Waits for open transactions, then holds new
-   * writes back and waits for those in flight; each for at most `transferDrainMs`. If the transfer fails, this node continues as the leader.
+   * Transfers the leadership to a voter; 0: to the one with the highest match index. Waits for open
+   * transactions, then holds new writes back and waits for those in flight; each for at most
+   * `transferDrainMs`. If the transfer fails, this node continues as the leader.
    */
   transfer(target: number): Promise<void> {
     const { adminQueue, raft, state, writes, limits } = this.#options
@@ -54,8 +55,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * For a node that stops: tries each other voter, after it has waited at most `drainMs` for open transactions. Does nothing on a
-   * follower, and never throws. It does not wait for changes of members, which the next leader continues.
+   * For a node that stops: tries each other voter, after it has waited at most `drainMs` for open
+   * transactions. Does nothing on a follower, and never throws. It does not wait for changes of
+   * members, which the next leader continues.
    */
   async resign(drainMs: number): Promise<void> {
     const { adminQueue, raft, timing } = this.#options

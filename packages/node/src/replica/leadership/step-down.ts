@@ -28,8 +28,9 @@ const DISK_TIMEOUTS_MAX = 5
 const LOW_DISK_PAUSE_MS = 60_000
 
 /**
- * Gives up the leadership when this node cannot serve writes: its databases are corrupt, its disk hangs, or its disk is nearly
- * full. If no other voter is reachable, it stays the leader, since an election without a majority would not help.
+ * Gives up the leadership when this node cannot serve writes: its databases are corrupt, its disk
+ * hangs, or its disk is nearly full. If no other voter is reachable, it stays the leader, since an
+ * election without a majority would not help.
  */
 export class StepDown {
   readonly #options: StepDownOptions
@@ -70,8 +71,8 @@ export class StepDown {
   }
 
   /**
-   * Whether a majority has synced entries for which this leader's disk takes much longer than usual. The leader applies and answers
-   * them only when its own disk has them.
+   * Whether a majority has synced entries for which this leader's disk takes much longer than
+   * usual. The leader applies and answers them only when its own disk has them.
    */
   #isDiskHung(): boolean {
     const { raft, loop, timing } = this.#options

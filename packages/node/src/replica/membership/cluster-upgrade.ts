@@ -23,8 +23,9 @@ export interface ClusterUpgradeOptions {
 const STABLE_MS = 10_000
 
 /**
- * On the leader: raises the cluster version when all members accept a higher one. Only open connections count, since a member that
- * is down may return with the previous release. If one does so too late, it stops at the entry, which it does not know.
+ * On the leader: raises the cluster version when all members accept a higher one. Only open
+ * connections count, since a member that is down may return with the previous release. If one does
+ * so too late, it stops at the entry, which it does not know.
  */
 export class ClusterUpgrade {
   readonly #options: ClusterUpgradeOptions
@@ -43,7 +44,8 @@ export class ClusterUpgrade {
     this.#acceptedSinceMs ??= clock.nowMs()
     if (clock.nowMs() - this.#acceptedSinceMs < STABLE_MS) return
     this.#acceptedSinceMs = undefined
-    // In the queue, no node joins between the check and the entry. It fails only with the leadership.
+    // In the queue, no node joins between the check and the entry. It fails only with the
+    // leadership.
     adminQueue.run(() => this.#raise()).catch(() => undefined)
   }
 

@@ -96,8 +96,8 @@ export class ConfChangeProposer {
   }
 
   /**
-   * Waits until a majority of the voters know that the change is committed. The others still use the old configuration, and
-   * might wait for votes of nodes that are gone.
+   * Waits until a majority of the voters know that the change is committed. The others still use
+   * the old configuration, and might wait for votes of nodes that are gone.
    */
   async waitUntilSpread(): Promise<void> {
     const { raft, state, adminQueue } = this.#options

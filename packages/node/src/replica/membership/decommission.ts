@@ -6,14 +6,16 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 /** A removed node shuts down after this time without a connection to another voter. */
 const DISCONNECTED_MS = 10_000
 /**
- * A removed node shuts down this long after the first refusal at the latest. The node that refused has told the other voters by
- * then. Otherwise two removed nodes that are still connected would keep each other running.
+ * A removed node shuts down this long after the first refusal at the latest. The node that refused
+ * has told the other voters by then. Otherwise two removed nodes that are still connected would
+ * keep each other running.
  */
 const REFUSED_MS = 60_000
 
 /**
- * Shuts a removed node down. Voters that do not know yet that the removal is committed still count on its vote, and may learn of
- * it only from this node. So it runs until a majority of the others refuses its connection, which means that they know.
+ * Shuts a removed node down. Voters that do not know yet that the removal is committed still count
+ * on its vote, and may learn of it only from this node. So it runs until a majority of the others
+ * refuses its connection, which means that they know.
  */
 export class Decommission {
   readonly #nodeId: number

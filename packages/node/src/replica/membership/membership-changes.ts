@@ -82,8 +82,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Adds a node with an empty directory as a standby or spare, or updates the record of a member. A repeated request returns
-   * the same id.
+   * Adds a node with an empty directory as a standby or spare, or updates the record of a member. A
+   * repeated request returns the same id.
    */
   async join(node: Applicant): Promise<Member> {
     const { state, writes, network, size } = this.#options
@@ -103,7 +103,8 @@ export class MembershipChanges {
         )
       if (known) {
         if (isUpToDate(known, applicant)) return known
-        // The role stays: the options of a restarted node do not undo a later promotion or demotion.
+        // The role stays: the options of a restarted node do not undo a later promotion or
+        // demotion.
         const { peerId, name, entry, failureDomain = '' } = applicant
         const moved = { ...known, peerId, name, entry, addresses, failureDomain }
         await this.#proposer.put(moved)
@@ -217,12 +218,14 @@ export class MembershipChanges {
   }
 
   /**
-   * Has the reconciler swap a voter for another member, if one can take its vote: the cluster then never lacks a voter.
+   * Has the reconciler swap a voter for another member, if one can take its vote: the cluster then
+   * never lacks a voter.
    * @throws QuorumliteError UNAVAILABLE while that member catches up
    */
   async #handOverVote(nodeId: number, fixedRole: FixedRole): Promise<void> {
     const { raft, state, observer, adminQueue, network, timing, transferLeadership } = this.#options
-    // A transfer waits for open transactions. The client then repeats its request at the next leader.
+    // A transfer waits for open transactions. The client then repeats its request at the next
+    // leader.
     if (nodeId === raft.id) await transferLeadership().catch(() => undefined)
     const findSuccessor = (): number | undefined => {
       const { voters } = state.confState

@@ -1,5 +1,5 @@
-// Decides which role each member has, and which members are removed. The functions are pure; `MembershipReconciler` executes their
-// decisions.
+// Decides which role each member has, and which members are removed. The functions are pure;
+// `MembershipReconciler` executes their decisions.
 
 import type { FixedRole, Member, Role, RoleSettings } from '@quorumlite/wire'
 
@@ -50,8 +50,9 @@ type Plan = MembershipStep | undefined
 type Placed = Pick<Member, 'failureDomain'>
 
 /**
- * The next change of the members; undefined if none is needed or possible. No step lowers the number of voters, or of those that
- * answer. Repairs come first. Mere improvements wait until the members are stable, and no later step undoes them.
+ * The next change of the members; undefined if none is needed or possible. No step lowers the
+ * number of voters, or of those that answer. Repairs come first. Mere improvements wait until the
+ * members are stable, and no later step undoes them.
  */
 export function planMembership(members: Members, policy: MembershipPolicy): Plan {
   return (
@@ -84,7 +85,8 @@ export function chooseSpread<T extends Placed>(nodes: readonly T[], count: numbe
 function addVoter(members: Members, policy: MembershipPolicy): Plan {
   const voters = withRole(members, 'voter')
   if (voters.length >= policy.voters) return undefined
-  // A successor waits for the joint change: with both ids as voters, one machine would count twice in the size of a majority.
+  // A successor waits for the joint change: with both ids as voters, one machine would count twice
+  // in the size of a majority.
   const next = candidatesFor(members, voters).find(
     (candidate) => !voters.some(({ entry, silentMs }) => silentMs > 0 && entry === candidate.entry),
   )
@@ -116,7 +118,8 @@ function confirmArrival(members: Members): Plan {
 }
 
 function removeObsolete(members: Members, policy: MembershipPolicy): Plan {
-  // A removal is final. Until a member answers at every listed address, the superseded one may only have moved.
+  // A removal is final. Until a member answers at every listed address, the superseded one may only
+  // have moved.
   const listed = members.filter(({ isListed, silentMs }) => isListed && silentMs === 0)
   const isCertain = listed.length >= Math.max(policy.size, withRole(members, 'voter').length)
   for (const member of members.filter(({ role }) => role !== 'voter')) {

@@ -1,6 +1,6 @@
 /**
- * Says what would happen if a voter was removed while others are down. Undefined if the cluster then tolerates as many further
- * failures as before.
+ * Says what would happen if a voter was removed while others are down. Undefined if the cluster
+ * then tolerates as many further failures as before.
  */
 export function findRemovalRisk(
   nodeId: number,

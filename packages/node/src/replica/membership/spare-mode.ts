@@ -30,8 +30,8 @@ export type ClusterView = Pick<StateMachine, 'members' | 'confState' | 'clusterV
 const POLL_MS = 2_000
 
 /**
- * The state of a spare is old or empty, because it gets no entries. So it refuses reads, and asks other nodes for the members. Both
- * last until it has caught up after a promotion.
+ * The state of a spare is old or empty, because it gets no entries. So it refuses reads, and asks
+ * other nodes for the members. Both last until it has caught up after a promotion.
  */
 export class SpareMode {
   readonly #options: SpareModeOptions

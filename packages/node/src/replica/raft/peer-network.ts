@@ -165,7 +165,8 @@ export class PeerNetwork {
   }
 
   /**
-   * Returns the addresses of a node, beginning with one at which this node has reached it, and the protocol version used there.
+   * Returns the addresses of a node, beginning with one at which this node has reached it, and the
+   * protocol version used there.
    *
    * @throws QuorumliteError UNAVAILABLE if it has addresses and answers at none
    */

@@ -33,11 +33,12 @@ interface AppendedProposal extends Omit<Proposal, 'payload' | 'orderingKey'> {
 }
 
 /**
- * The proposals of this leader: queued until the Raft node accepts them, then kept by log index until they are applied. All of
- * them end with the term, because followers do not forward proposals.
+ * The proposals of this leader: queued until the Raft node accepts them, then kept by log index
+ * until they are applied. All of them end with the term, because followers do not forward
+ * proposals.
  *
- * Fragmented commits let proposals of other databases pass. Only one of them is proposed at a time, so that the log has
- * positions without an open commit: checkpoints and snapshots need one.
+ * Fragmented commits let proposals of other databases pass. Only one of them is proposed at a time,
+ * so that the log has positions without an open commit: checkpoints and snapshots need one.
  */
 export class Proposals {
   readonly #raft: RawNode

@@ -17,8 +17,9 @@ import type { Counter, Histogram, MetricRegistry } from '../../monitoring/metric
 import { PeakDuration } from './peak-duration.ts'
 
 /**
- * After a commit, the leader tells the followers the commit index with the next entries. If none follow within this time, it sends
- * a message of its own. That saves two messages for each follower when writes come one at a time.
+ * After a commit, the leader tells the followers the commit index with the next entries. If none
+ * follow within this time, it sends a message of its own. That saves two messages for each follower
+ * when writes come one at a time.
  */
 const COMMIT_SHARE_DELAY_MS = 5
 /** While more writes are pending, the next entries are waited for at most this many times as long. */
@@ -48,9 +49,10 @@ export interface ReadyHandlers {
 }
 
 /**
- * Drives the Raft node of one group: takes its output (`Ready`) and processes it in the order that safety requires. Messages that
- * need no durable state are sent before the disk write begins; votes and acknowledgements are sent after it is synced. There is
- * one write at a time: entries that arrive meanwhile are written together by the next one (group commit).
+ * Drives the Raft node of one group: takes its output (`Ready`) and processes it in the order that
+ * safety requires. Messages that need no durable state are sent before the disk write begins; votes
+ * and acknowledgements are sent after it is synced. There is one write at a time: entries that
+ * arrive meanwhile are written together by the next one (group commit).
  */
 export class ReadyLoop {
   /** How long the disk took for recent writes to the log. */

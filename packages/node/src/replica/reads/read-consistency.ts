@@ -47,8 +47,9 @@ export class ReadConsistency {
   }
 
   /**
-   * Calls `run` as soon as the published state of this node satisfies the requirement, or `fail` if it does not in time. A node
-   * without contact to a leader fails after an election timeout with NO_LEADER, so that the client asks another one.
+   * Calls `run` as soon as the published state of this node satisfies the requirement, or `fail` if
+   * it does not in time. A node without contact to a leader fails after an election timeout with
+   * NO_LEADER, so that the client asks another one.
    * @throws QuorumliteError STALE, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
    */
   wait(
@@ -76,7 +77,8 @@ export class ReadConsistency {
 
   /**
    * Calls `run` when this node has published this position.
-   * @throws QuorumliteError UNAVAILABLE; INVALID_ARGUMENT or TIMELINE_CHANGED for a position that this node's log can never reach
+   * @throws QuorumliteError UNAVAILABLE; INVALID_ARGUMENT or TIMELINE_CHANGED for a position that
+   * this node's log can never reach
    */
   waitForPosition(
     position: LogPosition,

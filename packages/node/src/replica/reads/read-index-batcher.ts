@@ -15,8 +15,9 @@ const ROUND_TIMEOUT_MS = 500
 const SHARED_ROUND_MS = 5
 
 /**
- * Confirms linearizable reads by read index (Ongaro's dissertation, section 6.4). One round of messages confirms all reads that
- * wait when it begins; a follower forwards it to the leader. A read may run when the index of its round is published on this node.
+ * Confirms linearizable reads by read index (Ongaro's dissertation, section 6.4). One round of
+ * messages confirms all reads that wait when it begins; a follower forwards it to the leader. A
+ * read may run when the index of its round is published on this node.
  */
 export class ReadIndexBatcher {
   readonly #raft: RawNode
@@ -32,8 +33,9 @@ export class ReadIndexBatcher {
   #startedMs = -Infinity
 
   /**
-   * `firstContext` must be random: contexts must not repeat those of an earlier run of this node. `timeoutMs` is how long a read
-   * waits for its confirmation: after an election timeout, another node is more likely to have a leader.
+   * `firstContext` must be random: contexts must not repeat those of an earlier run of this node.
+   * `timeoutMs` is how long a read waits for its confirmation: after an election timeout, another
+   * node is more likely to have a leader.
    */
   constructor(raft: RawNode, clock: Clock, firstContext: number, timeoutMs: number) {
     this.#raft = raft

@@ -26,8 +26,9 @@ const PLAN_LINES_MAX = 32
 const HAS_PLAN = /^[; ]*(select|with|insert|replace|update|delete)\b/i
 
 /**
- * Keeps the recent slow statements of this node, and reports each run as an event. The plan is an ordinary query to the SQL worker,
- * so it has the limits of a query, and cannot disturb the transaction that was slow.
+ * Keeps the recent slow statements of this node, and reports each run as an event. The plan is an
+ * ordinary query to the SQL worker, so it has the limits of a query, and cannot disturb the
+ * transaction that was slow.
  */
 export class SlowStatementLog {
   readonly #options: SlowStatementLogOptions

@@ -23,8 +23,9 @@ export interface ChangesRequest {
 }
 
 /**
- * The difference between a checkpoint and the pages of a peer: changed pages, and numbers of pages that do not exist. The peer's
- * claims are not checked here. It verifies the checksums of all databases before it installs the result.
+ * The difference between a checkpoint and the pages of a peer: changed pages, and numbers of pages
+ * that do not exist. The peer's claims are not checked here. It verifies the checksums of all
+ * databases before it installs the result.
  */
 export async function* diffPages(
   pinned: PinnedCheckpoint,

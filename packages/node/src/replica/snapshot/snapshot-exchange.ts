@@ -91,8 +91,9 @@ export class SnapshotExchange {
   }
 
   /**
-   * Writes a checkpoint of what is applied now, at the next commit boundary. If none comes soon, the last checkpoint is used: the
-   * fragmented commit may wait for the very peer that needs the snapshot. The log after the last checkpoint is kept in any case.
+   * Writes a checkpoint of what is applied now, at the next commit boundary. If none comes soon,
+   * the last checkpoint is used: the fragmented commit may wait for the very peer that needs the
+   * snapshot. The log after the last checkpoint is kept in any case.
    */
   async #refreshCheckpoint(): Promise<void> {
     const { checkpointer, clock, storage, state, applier } = this.#options

@@ -67,9 +67,11 @@ class SnapshotRefused extends QuorumliteError {
 }
 
 /**
- * Receives snapshots into a staging area on disk: the pages that changed since this node's own checkpoint. The present state is served
- * until the new one is complete, verified and accepted. Transfers run one at a time. A stream of the same or a later term replaces the
- * present one; one of an earlier term is refused. Pages of a broken transfer are kept, and the next one continues from there.
+ * Receives snapshots into a staging area on disk: the pages that changed since this node's own
+ * checkpoint. The present state is served until the new one is complete, verified and accepted.
+ * Transfers run one at a time. A stream of the same or a later term replaces the present one; one
+ * of an earlier term is refused. Pages of a broken transfer are kept, and the next one continues
+ * from there.
  */
 export class SnapshotReceiver implements PeerPages {
   readonly #options: SnapshotReceiverOptions
@@ -109,8 +111,9 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   /**
-   * Replaces the pages on disk by those of a peer's checkpoint, to repair them. Log and tables stay. Resolves when the pages are
-   * durable and the log continues from them. No checkpoint may run meanwhile.
+   * Replaces the pages on disk by those of a peer's checkpoint, to repair them. Log and tables
+   * stay. Resolves when the pages are durable and the log continues from them. No checkpoint may
+   * run meanwhile.
    */
   async fetch(
     nodeId: number,
@@ -212,8 +215,8 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   /**
-   * Compares all databases with the checksums of the snapshot. On a mismatch the staged pages are deleted, and the next transfer
-   * brings all pages. `answered`: the sender has got the result.
+   * Compares all databases with the checksums of the snapshot. On a mismatch the staged pages are
+   * deleted, and the next transfer brings all pages. `answered`: the sender has got the result.
    */
   async #verify(
     staging: SnapshotStaging,
@@ -240,8 +243,9 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   /**
-   * Staged pages may be newer than any checkpoint that the present leader can send: it cannot write one while a fragmented commit is
-   * open, and the rest of that commit may need this node. Without the staged pages, its last checkpoint is recent enough.
+   * Staged pages may be newer than any checkpoint that the present leader can send: it cannot write
+   * one while a fragmented commit is open, and the rest of that commit may need this node. Without
+   * the staged pages, its last checkpoint is recent enough.
    */
   async #discardIfTooNew(staging: SnapshotStaging, cause: unknown): Promise<void> {
     if (!(cause instanceof SnapshotRefused) || staging.coverage.ranges.length === 0) return

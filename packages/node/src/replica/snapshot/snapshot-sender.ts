@@ -48,9 +48,9 @@ interface Failure {
 }
 
 /**
- * Sends snapshots while writes, checkpoints and heartbeats continue. A snapshot is the present checkpoint, read from disk, so it takes
- * no memory. Only pages that changed since the peer's own checkpoint are sent. If a transfer breaks, the next one continues it, also
- * from another node.
+ * Sends snapshots while writes, checkpoints and heartbeats continue. A snapshot is the present
+ * checkpoint, read from disk, so it takes no memory. Only pages that changed since the peer's own
+ * checkpoint are sent. If a transfer breaks, the next one continues it, also from another node.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions
@@ -184,7 +184,8 @@ export class SnapshotSender {
       progress.pagesDone += pages
     }
     const request = { coverage: coverageOf(want), corrupt, pageCounts, onScanned }
-    // A peer that lags by more than `trailingEntries` would need another snapshot: then the transfer takes no more pauses.
+    // A peer that lags by more than `trailingEntries` would need another snapshot: then the
+    // transfer takes no more pauses.
     const throttle = new TransferThrottle(clock, limits.trailingEntries, pagesTotal * PAGE_BYTES)
     const startIndex = storage.lastIndex()
     let pagesSent = 0

@@ -12,8 +12,8 @@ import {
 const STALLED_AFTER_MS = 30_000
 
 /**
- * The tables of a snapshot may be larger than a frame. They are sent as several `begin` frames with this much each, of which only the
- * last one has less.
+ * The tables of a snapshot may be larger than a frame. They are sent as several `begin` frames with
+ * this much each, of which only the last one has less.
  */
 export const STATE_CHUNK_BYTES: number = 4 << 20
 

@@ -9,9 +9,9 @@ import {
 const HASH_BYTES = 8
 
 /**
- * Reads the databases as they would be after the installation, and compares them with the checksums of the snapshot: pages that are
- * kept, and pages that were received. Pages beyond the end of a database are staged as deleted. Returns a description of the first
- * mismatch, or undefined.
+ * Reads the databases as they would be after the installation, and compares them with the checksums
+ * of the snapshot: pages that are kept, and pages that were received. Pages beyond the end of a
+ * database are staged as deleted. Returns a description of the first mismatch, or undefined.
  */
 export async function verifyStaging(
   staging: SnapshotStaging,

@@ -11,8 +11,9 @@ export interface FragmentedCommit {
 }
 
 /**
- * Open fragmented commits, at most one for each database. Their pages are not kept here: they are in the log, and staged by the
- * SQL worker. A checkpoint while a commit is open would lose its first fragments.
+ * Open fragmented commits, at most one for each database. Their pages are not kept here: they are
+ * in the log, and staged by the SQL worker. A checkpoint while a commit is open would lose its
+ * first fragments.
  */
 export class FragmentedCommits {
   readonly #commits = new Map<number, FragmentedCommit>()

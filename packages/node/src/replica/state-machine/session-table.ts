@@ -75,8 +75,9 @@ const BELOW_WATERMARK: RequestLookup = { kind: 'belowWatermark' }
 const UNKNOWN_SESSION: RequestLookup = { kind: 'unknownSession' }
 
 /**
- * Results of completed requests, by session and sequence number. They make writes exactly-once (Ongaro's dissertation, section
- * 6.3). The table changes only when entries are applied, and sessions expire by the log clock, so it is the same on every node.
+ * Results of completed requests, by session and sequence number. They make writes exactly-once
+ * (Ongaro's dissertation, section 6.3). The table changes only when entries are applied, and
+ * sessions expire by the log clock, so it is the same on every node.
  */
 export class SessionTable {
   /** The number of sessions of each principal, without those of the cluster secret. */
@@ -275,7 +276,8 @@ export class SessionTable {
     const { completed } = session
     if (lowWatermark <= session.lowWatermark) return
     if (session.lowWatermark === 1) this.#unused.delete(session.id)
-    // A client may send any watermark. The work is bounded by the number of records, not by that value.
+    // A client may send any watermark. The work is bounded by the number of records, not by that
+    // value.
     if (lowWatermark - session.lowWatermark > completed.size) {
       for (const [number] of completed.entries()) {
         if (number < lowWatermark) this.#delete(session, number)

@@ -90,9 +90,9 @@ const NO_MEMBERS: ConfState = {
 }
 
 /**
- * The replicated state of a group without the pages: sessions, databases and members. It is a pure function of the log: the
- * same entries give the same state and the same results on every node. `test/architecture-state-machine.test.ts` lists what
- * this folder may import.
+ * The replicated state of a group without the pages: sessions, databases and members. It is a pure
+ * function of the log: the same entries give the same state and the same results on every node.
+ * `test/architecture-state-machine.test.ts` lists what this folder may import.
  */
 export class StateMachine {
   clusterId: Uint8Array
@@ -229,9 +229,11 @@ export class StateMachine {
       return { kind: 'rejected', reason }
     }
     if (!database) return reject('unknownDatabase')
-    // Leaders propose a commit only in the term in which they executed it. This check does not rely on that.
+    // Leaders propose a commit only in the term in which they executed it. This check does not rely
+    // on that.
     if (commit.term !== entry.term) return reject('termMismatch')
-    // The commit was executed on a state that never came to be, because an earlier entry was rejected or replaced.
+    // The commit was executed on a state that never came to be, because an earlier entry was
+    // rejected or replaced.
     if (commit.baseSequence !== database.sequence) return reject('baseMismatch')
     const isOne = others.length === 0 && commit.count === 0
     const reason = isOne ? this.#whyNotNew(commit.request) : this.#whyNotAllNew(commit, others)

@@ -33,8 +33,9 @@ import { type ReplicaCore, restoreCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
 /**
- * Opens one Raft group on this node: restores the last checkpoint, replays the log and connects the peers. `Replica.start` has to be
- * called afterwards. Every object is complete when its constructor returns, and uses only those that are built before it.
+ * Opens one Raft group on this node: restores the last checkpoint, replays the log and connects the
+ * peers. `Replica.start` has to be called afterwards. Every object is complete when its constructor
+ * returns, and uses only those that are built before it.
  * @throws the cause if the state on disk cannot be restored
  */
 export async function openReplica(options: ReplicaOptions): Promise<Replica> {
@@ -317,7 +318,8 @@ async function connectPeers({
       if (!teardown.hasBegun) requests.messages.onFrame(peer, frame)
     },
     onConnected: () => {
-      // A new cluster need not wait for an election timeout. Only one founder campaigns, so that the votes are not split.
+      // A new cluster need not wait for an election timeout. Only one founder campaigns, so that
+      // the votes are not split.
       if (raft.term !== FOUNDING_TERM || state.confState.voters[0] !== raft.id) return
       raft.campaign()
       loop.wake()

@@ -101,7 +101,8 @@ function createRaftNode(
     maxUncommittedBytes: limits.uncommittedBytesMax,
     deferCommits: true,
     maxBytesPerMessage: MESSAGE_BYTES_MAX,
-    // Entries in flight have to fit into the peer's outbox. Otherwise a peer that catches up would lose them repeatedly.
+    // Entries in flight have to fit into the peer's outbox. Otherwise a peer that catches up would
+    // lose them repeatedly.
     maxInflightBytes: PEER_QUEUE_BYTES_MAX / 2,
   })
 }

@@ -115,8 +115,8 @@ export class CommitProposer {
   }
 
   /**
-   * Fails a write with an error that depends on the current state. The sequence number is recorded as not executed, so that a
-   * late copy does not run when the reason no longer holds.
+   * Fails a write with an error that depends on the current state. The sequence number is recorded
+   * as not executed, so that a late copy does not run when the reason no longer holds.
    */
   reject(write: PendingWrite, error: QuorumliteError): void {
     const { pending } = this.#options
@@ -183,8 +183,9 @@ function databaseDropped(): QuorumliteError {
 }
 
 /**
- * The clock of the log: its last value when this leader was activated, plus the monotonic time since. It does not depend on
- * wall clocks, so that a leader whose clock is a day ahead does not expire all sessions.
+ * The clock of the log: its last value when this leader was activated, plus the monotonic time
+ * since. It does not depend on wall clocks, so that a leader whose clock is a day ahead does not
+ * expire all sessions.
  */
 class LogClock {
   readonly #clock: Clock

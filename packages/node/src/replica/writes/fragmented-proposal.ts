@@ -68,8 +68,8 @@ export class FragmentedProposal implements FragmentSource {
   }
 
   /**
-   * Without a header, the commit was aborted. Its last entry then counts one fragment more than the log has: all nodes reject
-   * it and discard the fragments.
+   * Without a header, the commit was aborted. Its last entry then counts one fragment more than the
+   * log has: all nodes reject it and discard the fragments.
    */
   #encodeEnd(header: Uint8Array | undefined): Uint8Array {
     const { commit, commitId } = this.#options

@@ -18,8 +18,8 @@ export type WriteOutcome =
   | { readonly kind: 'failure'; readonly error: QuorumliteError }
 
 /**
- * Called once with the outcome of the request. Coalesced writes that were split have an outcome each; `position` is that of
- * the write in the request.
+ * Called once with the outcome of the request. Coalesced writes that were split have an outcome
+ * each; `position` is that of the write in the request.
  */
 export type Respond = (outcome: WriteOutcome, position?: number) => void
 
@@ -30,8 +30,8 @@ interface Waiter {
 }
 
 /**
- * A request between its arrival and its outcome: one write, or coalesced writes, which have consecutive sequence numbers and
- * share one outcome until they are split.
+ * A request between its arrival and its outcome: one write, or coalesced writes, which have
+ * consecutive sequence numbers and share one outcome until they are split.
  */
 export class PendingWrite {
   /** Of the first write. */
@@ -224,7 +224,8 @@ export class PendingWrites {
 
   #respondToOne(request: RequestKey, respond: Respond): void {
     if (this.respondFromLog(request, respond)) return
-    // Its result was recorded and is deleted: the session has ended, or the client acknowledged the result.
+    // Its result was recorded and is deleted: the session has ended, or the client acknowledged the
+    // result.
     respond({
       kind: 'failure',
       error: obsoleteRequest(this.#state, request) ?? sessionExpired(request),

@@ -13,8 +13,9 @@ import type { PendingWrite } from './pending-writes.ts'
 const SMALL_RESULT_BYTES = 128
 
 /**
- * Decides on the leader which results go into the log, from where every node stores them until the client acknowledges them. For
- * the others the log has only the outcome. No write is refused for this reason, and its first response has the whole result.
+ * Decides on the leader which results go into the log, from where every node stores them until the
+ * client acknowledges them. For the others the log has only the outcome. No write is refused for
+ * this reason, and its first response has the whole result.
  */
 export class ResultRetention {
   readonly #state: StateMachine

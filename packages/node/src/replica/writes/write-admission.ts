@@ -61,7 +61,8 @@ export class WriteAdmission {
       const message = `the cluster stores ${resultCount} results that clients have not acknowledged`
       return limitExceeded('TOO_MANY_REQUESTS', 'storedResultsMax', message)
     }
-    // The watermark in the log lags behind the client's by the requests in flight: hence twice the number that a client may have.
+    // The watermark in the log lags behind the client's by the requests in flight: hence twice the
+    // number that a client may have.
     if (sequenceNumber < lowWatermark + 2 * this.#limits.outstandingRequestsMax) return undefined
     return limitExceeded(
       'TOO_MANY_REQUESTS',

@@ -39,8 +39,9 @@ export interface WriteServiceOptions {
 }
 
 /**
- * Accepts writes on the leader and has the SQL worker run each of them once. `CommitProposer` brings the results into the log,
- * `PendingWrites` responds. Writes that arrive before the leader has applied the entries of its predecessors are held back.
+ * Accepts writes on the leader and has the SQL worker run each of them once. `CommitProposer`
+ * brings the results into the log, `PendingWrites` responds. Writes that arrive before the leader
+ * has applied the entries of its predecessors are held back.
  */
 export class WriteService {
   /** Ids of the interactive transactions that hold or wait for a writer. A change of the leader rolls them back. */
@@ -92,8 +93,9 @@ export class WriteService {
   }
 
   /**
-   * Runs a request unless it was executed before. Returns whether this very operation will run: not if its result is recorded,
-   * nor if it waits for a copy that is in progress. Throws MALFORMED if coalesced writes cannot be read.
+   * Runs a request unless it was executed before. Returns whether this very operation will run: not
+   * if its result is recorded, nor if it waits for a copy that is in progress. Throws MALFORMED if
+   * coalesced writes cannot be read.
    */
   submit(request: RequestKey, operation: WriteOperation, respond: Respond): boolean {
     const { raft, admission, pending } = this.#options
@@ -109,7 +111,8 @@ export class WriteService {
     const refusal = this.#sequenceRefusal(request) ?? admission.capacityRefusal(write)
     if (refusal) return refuse(refusal)
     pending.add(write)
-    // While the leader drains, it accepts COMMIT: pending writes may wait for the writer that this transaction holds.
+    // While the leader drains, it accepts COMMIT: pending writes may wait for the writer that this
+    // transaction holds.
     if (this.isOpen || (operation.kind === 'commit' && this.term > 0)) this.#run(write)
     else this.#held.push(write)
     return true

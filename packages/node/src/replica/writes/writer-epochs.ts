@@ -9,8 +9,9 @@ interface Writer {
 }
 
 /**
- * The term and the epochs in which the SQL worker executes. An execution of another term or epoch is built on commits that
- * were aborted: its result must not reach the log. Epochs are kept across terms, since late results of a term may still arrive.
+ * The term and the epochs in which the SQL worker executes. An execution of another term or epoch
+ * is built on commits that were aborted: its result must not reach the log. Epochs are kept across
+ * terms, since late results of a term may still arrive.
  */
 export class WriterEpochs {
   readonly #writers = new Map<number, Writer>()

@@ -50,7 +50,8 @@ export class Authenticator {
       // A spare does not learn of revocations.
       if (this.#replica.membership.spare.isActive) throw cannotVerify()
       let result = this.#verify(channel, id, isProven)
-      // The token may be newer than the state of this node. All refusals wait, so that they cannot be told apart.
+      // The token may be newer than the state of this node. All refusals wait, so that they cannot
+      // be told apart.
       if ('reason' in result) {
         await this.#catchUp()
         result = this.#verify(channel, id, isProven)

@@ -1,4 +1,5 @@
-// What each request requires. The switches are exhaustive: a new kind of request does not compile without its rule.
+// What each request requires. The switches are exhaustive: a new kind of request does not compile
+// without its rule.
 
 import {
   ALL_DATABASES,

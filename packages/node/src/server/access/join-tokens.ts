@@ -7,8 +7,9 @@ import type { Login } from './login.ts'
 const NO_SESSION = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
 
 /**
- * Answers a node that has proven a join token. It gets the cluster secrets only after the log has bound the token to its key, so
- * that under any leader one node at most gets them, and that node again after a crash.
+ * Answers a node that has proven a join token. It gets the cluster secrets only after the log has
+ * bound the token to its key, so that under any leader one node at most gets them, and that node
+ * again after a crash.
  */
 export async function answerJoinToken(
   channel: Channel,

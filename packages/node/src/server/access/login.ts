@@ -9,8 +9,9 @@ export interface Login {
   readonly tokenId?: string
   readonly principal: Principal
   /**
-   * The stream of a token was closed, by a revocation or otherwise. Later revocations do not reach it, so its waiting writes must not
-   * run. The driver sends them again, and they are authorized again.
+   * The stream of a token was closed, by a revocation or otherwise. Later revocations do not reach
+   * it, so its waiting writes must not run. The driver sends them again, and they are authorized
+   * again.
    */
   readonly hasEnded: boolean
 }

@@ -12,8 +12,9 @@ import { hasRole, type Login } from './login.ts'
 const EXPIRY_CHECK_MS = 10_000
 
 /**
- * The open streams of token holders. A stream is closed when its token ends or its principal loses a right. That ends its
- * transactions, queries, exports and waiting writes, so a right is checked only when such work begins.
+ * The open streams of token holders. A stream is closed when its token ends or its principal loses
+ * a right. That ends its transactions, queries, exports and waiting writes, so a right is checked
+ * only when such work begins.
  */
 export class Logins {
   readonly #clock: Clock

@@ -4,8 +4,9 @@ import { Tally } from '@quorumlite/wire'
 export const QUERIES_PER_STREAM_MAX = 32
 
 /**
- * Lets further queries of a stream wait, in order: each running one holds a connection, a snapshot and some chunks. As many slots
- * again are kept for databases with less than their share, so that long queries of one database do not stop those of the others.
+ * Lets further queries of a stream wait, in order: each running one holds a connection, a snapshot
+ * and some chunks. As many slots again are kept for databases with less than their share, so that
+ * long queries of one database do not stop those of the others.
  */
 export class QuerySlots {
   /** With the id of its database. */

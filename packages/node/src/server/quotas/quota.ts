@@ -17,8 +17,9 @@ const GUARANTEED_RATIO = 1 / 32
 const ANY_DATABASE = 0
 
 /**
- * Counts a resource that client streams share. The limit of the node refuses only those who have their fair share: it is divided
- * equally between the principals that use the resource, and each part between the databases in which that principal does.
+ * Counts a resource that client streams share. The limit of the node refuses only those who have
+ * their fair share: it is divided equally between the principals that use the resource, and each
+ * part between the databases in which that principal does.
  */
 export class Quota {
   readonly #resource: Resource

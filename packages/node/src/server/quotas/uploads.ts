@@ -5,8 +5,9 @@ import type { NodeLimits } from '../../api/limits.ts'
 const SMALL_UPLOAD_BYTES_MAX = 4 << 20
 
 /**
- * The bytes of one upload. A large one gets a buffer of the maximum size, so that this thread never copies it as a whole. The system
- * provides memory only for the part that is written, and takes it back when the buffer is freed.
+ * The bytes of one upload. A large one gets a buffer of the maximum size, so that this thread never
+ * copies it as a whole. The system provides memory only for the part that is written, and takes it
+ * back when the buffer is freed.
  */
 class Upload {
   bytes = 0
@@ -34,8 +35,9 @@ class Upload {
 }
 
 /**
- * Bounds the memory of a set of uploads. The largest one is not counted and never refused: otherwise uploads that do not fit
- * together could all fail and start again forever. It is not the oldest, because a client could keep that place with a single byte.
+ * Bounds the memory of a set of uploads. The largest one is not counted and never refused:
+ * otherwise uploads that do not fit together could all fail and start again forever. It is not the
+ * oldest, because a client could keep that place with a single byte.
  */
 export class UploadQuota {
   readonly #limit: keyof NodeLimits

@@ -1,5 +1,6 @@
-// A process of the demo that writes orders and records which were acknowledged. Each order has its own number. The table has no
-// unique constraint, so that a lost or duplicated order would be found.
+// A process of the demo that writes orders and records which were acknowledged. Each order has its
+// own number. The table has no unique constraint, so that a lost or duplicated order would be
+// found.
 
 import { connect } from '@quorumlite/client'
 import type { OrderWriterReport, OrderWriterSettings } from './order-messages.ts'

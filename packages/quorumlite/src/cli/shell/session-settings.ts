@@ -17,8 +17,8 @@ export function parseSetting(sql: string): SettingPragma | undefined {
 }
 
 /**
- * The settings of a shell. On a node they end with their transaction, so the shell sends them again with each one: they then last
- * as long as in the sqlite3 shell.
+ * The settings of a shell. On a node they end with their transaction, so the shell sends them again
+ * with each one: they then last as long as in the sqlite3 shell.
  */
 export class SessionSettings {
   #changes: SettingPragma[] = []

@@ -21,8 +21,8 @@ export interface ShellOptions extends SessionOptions {
 }
 
 /**
- * Runs the interactive shell, or a script if the input is not a terminal. A script ends at its first error; the shell continues.
- * Resolves with the exit code: 0, or 1 for a script that failed.
+ * Runs the interactive shell, or a script if the input is not a terminal. A script ends at its
+ * first error; the shell continues. Resolves with the exit code: 0, or 1 for a script that failed.
  */
 export async function runShell(options: ShellOptions): Promise<number> {
   const shell = new Shell(options)

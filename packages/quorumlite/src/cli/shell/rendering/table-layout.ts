@@ -8,8 +8,8 @@ const GAP = '  '
 const COLUMN_WIDTH_MIN = 4
 
 /**
- * Chooses the widths of columns by the first rows, and by the width of the terminal. Later values are truncated to fit, so that a
- * table of any length can be printed while its rows are received.
+ * Chooses the widths of columns by the first rows, and by the width of the terminal. Later values
+ * are truncated to fit, so that a table of any length can be printed while its rows are received.
  */
 export class TableLayout {
   /** The names of the columns, and a rule below them. */
