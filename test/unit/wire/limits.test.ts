@@ -4,6 +4,7 @@ import {
   decodeClientRequest,
   decodeEntryPayload,
   decodeRaftFrame,
+  decodeWrites,
   encodeClientRequest,
   encodeEntryPayload,
   encodeParameters,
@@ -125,6 +126,12 @@ describe('limits', () => {
     })
     expect(request.length).toBeLessThanOrEqual(REQUEST_BYTES_MAX)
     expect(decodeClientRequest(request).id).toBe(largest)
+  })
+
+  test('refuse too many statements before any is decoded', () => {
+    const undecodable = Buffer.from([0x12, 1, 0xff])
+    const statements = Buffer.alloc(3 * (BATCH_STATEMENTS_MAX + 1), undecodable)
+    expect(() => decodeWrites({ count: 1, statements })).toThrow('statements; at most')
   })
 
   test('allow the largest batch as a request', () => {

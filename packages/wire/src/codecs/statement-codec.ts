@@ -38,11 +38,12 @@ export function decodeWrites({
   count,
   statements: bytes,
 }: Pick<EncodedWrites, 'count' | 'statements'>): StatementBatch[] {
-  const { statements, foreignKeysOff, migration } = decodeMessage(pb.ExecuteBatch, bytes)
-  if (statements.length > BATCH_STATEMENTS_MAX) {
-    const message = `a batch of ${statements.length} statements; at most ${BATCH_STATEMENTS_MAX}`
+  const length = decodeMessage(STATEMENT_COUNT, bytes)
+  if (length > BATCH_STATEMENTS_MAX) {
+    const message = `a batch of ${length} statements; at most ${BATCH_STATEMENTS_MAX}`
     throw new QuorumliteError('INVALID_ARGUMENT', message)
   }
+  const { statements, foreignKeysOff, migration } = decodeMessage(pb.ExecuteBatch, bytes)
   for (const statement of statements) checked(statement)
   if (count === 1) return [{ statements, foreignKeysOff, migration }]
   if (statements.length !== count || statements[0]?.sql === '') {
@@ -104,6 +105,19 @@ const OPAQUE_BATCH = {
     const statements = reader.raw(reader.pos, reader.len)
     if (database === '' || statements[0] === DATABASE_TAG) return undefined
     return { database, count: 1, statements }
+  },
+}
+
+/** Counts the statements of an ExecuteBatch. Decoded, one of two bytes would take a hundred. */
+const STATEMENT_COUNT = {
+  decode(reader: protobuf.Reader): number {
+    let count = 0
+    while (reader.pos < reader.len) {
+      const tag = reader.uint32()
+      if (tag === STATEMENTS_TAG) count++
+      reader.skipType(tag & 7)
+    }
+    return count
   },
 }
 
