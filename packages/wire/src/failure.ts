@@ -43,9 +43,11 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }
   const known = isErrorCode(failure.code)
+  // The state machine records this failure, so its text there cannot change.
+  const message = failure.message.replace(/(?<=\(limit accessRecordsMax)\)$/, ', fixed)')
   return new QuorumliteError(
     known ? failure.code : 'INTERNAL',
-    known ? failure.message : `${failure.code}: ${failure.message}`,
+    known ? message : `${failure.code}: ${message}`,
     { hint: failure.hint, retryable: failure.retryable, details },
   )
 }

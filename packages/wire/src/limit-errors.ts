@@ -22,9 +22,9 @@ export function limitExceeded(
 
 /** Gives the name under which a limit can be set, or says that it is fixed. */
 export function describeLimit(name: string): string {
-  if (name in STABLE_LIMITS) return `limit ${name}`
+  // The hint of `databaseFull` says how to set its limit.
+  if (name in STABLE_LIMITS || name === 'databaseBytesMax') return `limit ${name}`
   if (name in EXPERIMENTAL_LIMITS) return `limit experimental.${name}`
-  if (name === 'databaseBytesMax') return `limit ${name}, set by setSizeLimit`
   const value = FIXED_LIMITS[name as keyof typeof FIXED_LIMITS]
   if (typeof value !== 'object') return `limit ${name}, fixed`
   return `limit ${name}, fixed at ${value.factor} times the ${describeLimit(value.of)}`

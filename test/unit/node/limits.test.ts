@@ -7,6 +7,7 @@ import {
 } from '@quorumlite/node'
 import {
   CONSTANT_LIMITS,
+  databaseFull,
   describeLimit,
   EXPERIMENTAL_LIMITS,
   FIXED_LIMITS,
@@ -49,8 +50,27 @@ test('a text names a limit without describeLimit only if that is a stable one', 
   const files = filesBelow('packages', '.ts')
     .filter((path) => /^packages\/[^/]+\/src\//.test(path))
     .filter((path) => named.test(read(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, '')))
-  // It repeats the name that `setTimeLimit` has got.
-  expect(files).toEqual(['packages/sqlite/src/module/interrupts.ts'])
+  expect(files.toSorted()).toEqual([
+    // `failureToError` completes the text that the state machine records.
+    'packages/node/src/replica/state-machine/access-table.ts',
+    // It repeats the name that `setTimeLimit` has got.
+    'packages/sqlite/src/module/interrupts.ts',
+    'packages/wire/src/failure.ts',
+  ])
+})
+
+test('an idle time that the total time would cut short is refused', () => {
+  expect(() => resolve({ transactionIdleMs: 60_000, transactionTotalMs: 1_000 })).toThrow(
+    /transactionTotalMs.*transactionIdleMs/,
+  )
+})
+
+test('the error for a full database, which the state machine records, is that of 0.2.0', () => {
+  expect(databaseFull('a', 512, 256)).toMatchObject({
+    message:
+      "database 'a' has reached its limit: 2.0 MiB (512 pages) of at most 1.0 MiB (256 pages) (limit databaseBytesMax)",
+    hint: "Delete rows (then VACUUM makes it smaller), or raise the limit: 'quorumlite databases limit SIZE a', or setSizeLimit() of a client.",
+  })
 })
 
 test('every default is a positive integer', () => {

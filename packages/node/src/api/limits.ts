@@ -36,6 +36,8 @@ export function resolveNodeLimits({ experimental, ...stable }: LimitOptions = {}
   const limits = values as NodeLimits
   const aboveImport = rule.atLeast(limits.importBytesMax + 1, 'importBytesMax + 1')
   checkOption('limits.experimental.pendingBytesMax', limits.pendingBytesMax, aboveImport)
+  const aboveIdle = rule.atLeast(stable.transactionIdleMs ?? 1, 'transactionIdleMs')
+  checkOption('limits.transactionTotalMs', limits.transactionTotalMs, aboveIdle)
   return limits
 }
 
@@ -59,10 +61,14 @@ export function parseLimit(setting: string, limits: LimitOptions = {}): LimitOpt
 function ruleOf(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS, nested = {}): OptionRule {
   const rules = Object.entries(table).map(([name, [, min, max]]) => [name, rule.integer(min, max)])
   const all = { ...STABLE_LIMITS, ...EXPERIMENTAL_LIMITS, ...FIXED_LIMITS }
-  const known = [...Object.keys(all), ...CONSTANT_LIMITS, 'databaseBytesMax']
+  const known = [...Object.keys(all), ...CONSTANT_LIMITS]
   return {
     ...rule.object({ ...Object.fromEntries(rules), ...nested }),
-    whyRefused: (name) =>
-      known.includes(name) ? `cannot be set here: it is the ${describeLimit(name)}` : undefined,
+    whyRefused(name) {
+      if (name === 'databaseBytesMax') return 'cannot be set here: it is set by setSizeLimit'
+      return known.includes(name)
+        ? `cannot be set here: it is the ${describeLimit(name)}`
+        : undefined
+    },
   }
 }

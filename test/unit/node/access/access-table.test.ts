@@ -2,6 +2,8 @@ import {
   ACCESS_RECORDS_MAX,
   decodeClientResponse,
   encodeClientResponse,
+  errorToFailure,
+  failureToError,
   FRAME_BYTES_MAX,
   type AccessChange,
   type TokenState,
@@ -38,7 +40,14 @@ test('a full table can be listed, allows lower roles, and accepts tokens again w
   expect(Buffer.from(frame).includes(Buffer.from(KEY))).toBe(false)
   expect(decodeClientResponse(frame).body.kind).toBe('access')
 
-  expect(apply({ kind: 'createToken', value: token(0) })).toBe('TOO_MANY_ACCESS_RECORDS')
+  const refusal = table.apply({ kind: 'createToken', value: token(0) }, 2, new DatabaseCatalog())
+  // Replicas of 0.2.0 record the same.
+  expect(refusal).toMatchObject({
+    code: 'TOO_MANY_ACCESS_RECORDS',
+    message: 'the cluster has 100000 principals, grants and tokens (limit accessRecordsMax)',
+    hint: 'Remove principals and revoke tokens that are no longer needed.',
+  })
+  expect(failureToError(errorToFailure(refusal)).message).toContain('accessRecordsMax, fixed')
   expect(apply({ kind: 'grant', value: { principal: 'new', database: '*', role: 'read' } })).toBe(
     'TOO_MANY_ACCESS_RECORDS',
   )

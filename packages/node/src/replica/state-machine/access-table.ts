@@ -1,7 +1,6 @@
 import {
   ACCESS_RECORDS_MAX,
   ALL_DATABASES,
-  limitExceeded,
   QuorumliteError,
   type AccessChange,
   type AccessChanges,
@@ -181,11 +180,9 @@ export class AccessTable {
   #capacityRefusal(added: number): QuorumliteError | undefined {
     const count = this.#principals.size + this.#grantCount + this.#tokens.size
     if (count + added <= ACCESS_RECORDS_MAX) return undefined
-    return limitExceeded(
-      'TOO_MANY_ACCESS_RECORDS',
-      'accessRecordsMax',
-      `the cluster has ${count} principals, grants and tokens`,
-    )
+    // The text is replicated state, and so the same in each release.
+    const message = `the cluster has ${count} principals, grants and tokens (limit accessRecordsMax)`
+    return new QuorumliteError('TOO_MANY_ACCESS_RECORDS', message)
   }
 }
 
