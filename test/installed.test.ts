@@ -17,6 +17,8 @@ test.each([
   ['a generated Prisma Client works on the adapter', 'test/prisma/run.mjs'],
 ])(
   '%s (node %s)',
-  (_, file) => promisify(execFile)(process.execPath, [file], { cwd: ROOT, env }),
+  async (_, file) => {
+    await promisify(execFile)(process.execPath, [file], { cwd: ROOT, env })
+  },
   TIMEOUT_MS,
 )

@@ -256,8 +256,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a failed sync is treated as success': [
     'storage/src/write-sequencer.ts',
-    'Never retried.\n      job.reject(this.fail(error))\n      return\n',
-    'Never retried.\n',
+    '      job.reject(this.fail(error))\n      return\n    }\n    assert(number',
+    '    }\n    assert(number',
   ],
   'a failed sync of the journal is treated as success': [
     'storage/src/journal/journal.ts',
