@@ -54,6 +54,7 @@ describe('little disk space', () => {
         .catch((error: unknown) => error as QuorumliteError),
     )
     expect(refused).toMatchObject({ code: 'DISK_LOW', retryable: true })
+    expect(refused).toHaveProperty('message', expect.stringContaining('(limit diskReserveBytes)'))
     expect(cluster.clock.nowMs() - beganMs).toBeLessThan(5_000)
     expect(await cluster.run(codeOf(client.begin()))).toBe('DISK_LOW')
     expect(await cluster.run(codeOf(client.createDatabase('other')))).toBe('DISK_LOW')

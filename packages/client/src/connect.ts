@@ -1,6 +1,6 @@
 import { systemClock, systemRandom } from '@quorumlite/runtime'
 import { openLibp2pTransport, toMultiaddr } from '@quorumlite/transport'
-import { checkDatabaseName, QuorumliteError, checkOptions, OptionError } from '@quorumlite/wire'
+import { QuorumliteError, checkOptions, OptionError } from '@quorumlite/wire'
 import { CONNECT_RULE } from './api/check-options.ts'
 import type { Client } from './api/client.ts'
 import type { ConnectOptions } from './api/options.ts'
@@ -44,7 +44,6 @@ const dialsOfProcess = new Semaphore(DIALS_MAX)
 export async function connect(options: ConnectOptions): Promise<Client> {
   checkOptions(options, CONNECT_RULE)
   const { addresses, database = DEFAULT_DATABASE, timeoutMs = OPERATION_TIMEOUT_MS } = options
-  checkDatabaseName(database)
   if (addresses.length === 0) throw new OptionError('addresses', 'needs at least one address')
   const seeds = addresses.map(toMultiaddr)
   const { clock = systemClock, random = systemRandom } = options

@@ -117,10 +117,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   async setSizeLimit(bytes: number | null, options: SizeLimitOptions = {}): Promise<void> {
     // The empty name stands for all databases; a caller that gives it has made a mistake.
-    const { database = '' } = options
+    const { database = '', ...call } = options
     if (database !== '' || 'database' in options) checkDatabaseName(database)
     const pagesMax = bytes === null ? 0 : toPages(bytes)
-    await this.#write({ kind: 'setSizeLimit', value: { database, pagesMax } }, options)
+    await this.#write({ kind: 'setSizeLimit', value: { database, pagesMax } }, call)
   }
 
   async databases(options: OperationOptions = {}): Promise<readonly DatabaseInfo[]> {
@@ -230,8 +230,9 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return assembler.finish(position)
   }
 
-  close({ drainMs = 0 }: CloseOptions = {}): Promise<void> {
-    this.#closing ??= this.#close(drainMs)
+  async close(options: CloseOptions = {}): Promise<void> {
+    checkCallOptions(options)
+    this.#closing ??= this.#close(options.drainMs ?? 0)
     return this.#closing
   }
 

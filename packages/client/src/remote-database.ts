@@ -11,6 +11,7 @@ import {
   type SqlParameters,
   type Statement,
   UPLOADED_BATCH_BYTES_MAX,
+  limitExceeded,
 } from '@quorumlite/wire'
 import { callError } from './api/call-error.ts'
 import { checkCallOptions } from './api/check-options.ts'
@@ -95,7 +96,7 @@ export class RemoteDatabase implements Database {
     if (statements.length === 0) return []
     if (statements.length > BATCH_STATEMENTS_MAX) {
       const message = `a batch of ${statements.length} statements exceeds ${BATCH_STATEMENTS_MAX}`
-      throw new QuorumliteError('INVALID_ARGUMENT', message)
+      throw limitExceeded('INVALID_ARGUMENT', 'batchStatementsMax', message)
     }
     const encoded: Statement[] = []
     try {
@@ -239,8 +240,9 @@ export class RemoteDatabase implements Database {
   #executeUploaded(write: EncodedWrites, deadline: Deadline): Promise<ExecutedWrite> {
     const encoded = encodeBatch(write)
     if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {
-      throw new QuorumliteError(
+      throw limitExceeded(
         'INVALID_ARGUMENT',
+        'batchBytesMax',
         `the batch takes ${encoded.length} bytes, more than ${UPLOADED_BATCH_BYTES_MAX}`,
         { hint: 'Split it, or execute its statements one by one in a transaction.' },
       )

@@ -2,7 +2,6 @@ import { accessRequestsOf, type Client, type OperationOptions } from '@quorumlit
 import {
   generateToken,
   loadToken,
-  looksLikeKey,
   generateJoinToken,
   loadJoinToken,
   type ScramKeys,
@@ -17,6 +16,7 @@ import {
   type AccessRole,
   type Grant,
   JOIN_PRINCIPAL,
+  looksLikeKey,
 } from '@quorumlite/wire'
 
 export interface PrincipalInfo {

@@ -22,7 +22,8 @@ export async function migrate(
   { $client: database }: { readonly $client: Database },
   config: MigrationConfig & OperationOptions,
 ): Promise<void> {
-  const options = { timeoutMs: MIGRATION_TIMEOUT_MS, ...config }
+  const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = config
+  const options = { timeoutMs, ...(signal && { signal }) }
   const migrations = readMigrationFiles(config)
   const names = readNames(config.migrationsFolder)
   const table = `"${(config.migrationsTable ?? '__drizzle_migrations').replaceAll('"', '""')}"`

@@ -98,7 +98,7 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
   /** Within a transaction it nests, by a savepoint. */
   transaction<T>(
     work: TransactionWork<S, T>,
-    config: QuorumliteTransactionConfig = {},
+    { behavior: _behavior, ...config }: QuorumliteTransactionConfig = {},
   ): Promise<T> {
     const context = { ...this.#context, options: { ...this.#context.options, ...config } }
     return this.#target.transaction((tx) => {

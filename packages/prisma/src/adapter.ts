@@ -54,7 +54,7 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
         "timestampFormat must be 'iso8601' or 'unixepoch-ms'",
       )
     }
-    this.#adapter = new Adapter(database, { ...withReadFrom(options), timestampFormat })
+    this.#adapter = new Adapter(database, { options: withReadFrom(options), timestampFormat })
   }
 
   async connect(): Promise<SqlDriverAdapter> {
@@ -62,7 +62,8 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
   }
 }
 
-interface Settings extends AdapterOptions {
+interface Settings {
+  readonly options: AdapterOptions
   readonly timestampFormat: TimestampFormat
 }
 
@@ -93,7 +94,7 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     const params = args.map((arg, i) =>
       toParameter(arg, argTypes[i], this.settings.timestampFormat),
     )
-    const options = { ...this.settings, values: true, integers: 'mixed' } as const
+    const options = { ...this.settings.options, values: true, integers: 'mixed' } as const
     return runStatement<SqlValue[]>(this.target, sql, params, options).catch(throwForPrisma)
   }
 }
@@ -102,7 +103,7 @@ class Adapter extends Queryable<Database> implements SqlDriverAdapter {
   async startTransaction(level: IsolationLevel = 'SERIALIZABLE'): Promise<Transaction> {
     if (level !== 'SERIALIZABLE')
       throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level })
-    const transaction = await this.target.begin(this.settings).catch(throwForPrisma)
+    const transaction = await this.target.begin(this.settings.options).catch(throwForPrisma)
     return new AdapterTransaction(transaction, this.settings)
   }
 

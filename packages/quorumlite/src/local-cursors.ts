@@ -4,6 +4,7 @@ import {
   type IntegerMode,
   type SqlParameters,
   type SqlValue,
+  limitExceeded,
 } from '@quorumlite/wire'
 
 const OPEN_MAX = 64
@@ -49,7 +50,7 @@ export class LocalCursors {
     if (request.inSnapshot) return this.#openInSnapshot(request.inSnapshot, request)
     if (this.#open >= OPEN_MAX) {
       const message = `${OPEN_MAX} iterations of this database are open`
-      throw new QuorumliteError('TOO_MANY_REQUESTS', message)
+      throw limitExceeded('TOO_MANY_REQUESTS', 'localIterationsMax', message)
     }
     const connection = this.#acquire()
     this.#open++

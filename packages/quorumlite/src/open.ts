@@ -28,10 +28,10 @@ import {
   QuorumliteError,
   type SqlParameters,
   spareRefusal,
-  checkDatabaseName,
   checkOptions,
   type OptionRules,
   rule,
+  DATABASE_NAME_RULE,
 } from '@quorumlite/wire'
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
@@ -49,7 +49,7 @@ export interface OpenOptions extends NodeOptions {
 
 export const OPEN_RULES: OptionRules<OpenOptions> = {
   ...NODE_RULES,
-  database: rule.text,
+  database: DATABASE_NAME_RULE,
   client: rule.object(CLIENT_RULES),
   local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
 }
@@ -106,8 +106,7 @@ export interface Quorumlite extends AsyncDisposable {
  */
 export async function open(options: OpenOptions): Promise<Quorumlite> {
   checkOptions(options, rule.object(OPEN_RULES))
-  const { database = DEFAULT_DATABASE, client: _client, local: _local, ...nodeOptions } = options
-  checkDatabaseName(database)
+  const { database: _database, client: _client, local: _local, ...nodeOptions } = options
   const opening = openNode(nodeOptions)
   // Created while the workers start. Its error is thrown below, where the node can be stopped.
   const identity = createIdentity()
@@ -279,7 +278,7 @@ class EmbeddedNode implements Quorumlite {
 
   async #close(options: Required<StopOptions>): Promise<void> {
     this.#node.announceStop()
-    await this.client.close(options)
+    await this.client.close({ drainMs: options.drainMs })
     this.#localDatabases.close()
     await this.#release()
     await this.#node.stop(options)

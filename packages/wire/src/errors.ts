@@ -31,7 +31,7 @@ export const ERROR_CODES = {
   },
   INTERRUPTED: {
     retryable: false,
-    hint: 'Make the statement cheaper, or run it as a read on a node that is not the leader.',
+    hint: 'Make the statement cheaper, for example by an index, or raise the limit that the message names.',
   },
   ENGINE_FAILED: {
     retryable: false,
@@ -183,7 +183,7 @@ export const ERROR_CODES = {
   },
   MEMORY_LOW: {
     retryable: false,
-    hint: 'Delete rows, drop databases, or move some to another cluster: all of a node share 4 GiB. Nothing was lost.',
+    hint: 'Delete rows, drop databases, move some to another cluster, or raise memoryBytesMax if it was lowered. Nothing was lost.',
   },
   UNSUPPORTED_DATABASE_FILE: {
     retryable: false,

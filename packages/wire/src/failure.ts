@@ -43,8 +43,10 @@ export function failureToError(failure: Failure): QuorumliteError {
     ...(failure.leaderAddresses.length > 0 && { leaderAddresses: failure.leaderAddresses }),
   }
   const known = isErrorCode(failure.code)
-  // The state machine records this failure, so its text there cannot change.
-  const message = failure.message.replace(/(?<=\(limit accessRecordsMax)\)$/, ', fixed)')
+  // The state machine records these failures, so their texts there cannot change.
+  const message = failure.message
+    .replace(/(?<=\(limit accessRecordsMax)\)$/, ', fixed)')
+    .replace(/^the cluster has \d+ databases$/, '$& (limit databasesMax, fixed)')
   return new QuorumliteError(
     known ? failure.code : 'INTERNAL',
     known ? message : `${failure.code}: ${message}`,

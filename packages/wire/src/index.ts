@@ -74,7 +74,7 @@ export { encodeFrame, encodeFrames, frameParts, FrameReader, ownFrame } from './
 export * from './limits.ts'
 export { flattenMetric, toPrometheusText } from './monitoring/prometheus-text.ts'
 export { redactSql } from './monitoring/redact-sql.ts'
-export { checkDatabaseName, checkPrincipalName, isValidDatabaseName } from './names.ts'
+export * from './names.ts'
 export { SequentialIdMap } from './collections/sequential-id-map.ts'
 export { parsePragma, type Pragma } from './sql/parse-pragma.ts'
 export * from './sql/tokenizer.ts'

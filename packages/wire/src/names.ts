@@ -3,6 +3,7 @@
 
 import { QuorumliteError } from './errors.ts'
 import { DATABASE_NAME_CHARS_MAX } from './limits.ts'
+import { type OptionRule, where } from './options/option-rules.ts'
 
 const DATABASE_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/
 
@@ -12,9 +13,20 @@ export function isValidDatabaseName(name: string): boolean {
   )
 }
 
+export const DATABASE_NAME_RULE: OptionRule = where(
+  `1 to ${DATABASE_NAME_CHARS_MAX} letters, digits, dots, dashes and underscores, beginning with none of ".-"`,
+  (it) => isValidDatabaseName(it as string),
+)
+
+/** Whether a word of a text looks like a secret or token, which an error must not repeat. */
+export function looksLikeKey(text: string): boolean {
+  return /(?<!\S)ql[a-z]_[\w-]{40,}(?!\S)/.test(text)
+}
+
 /** Throws INVALID_NAME. */
 export function checkDatabaseName(name: string): void {
   if (isValidDatabaseName(name)) return
+  if (looksLikeKey(name)) throw new QuorumliteError('INVALID_NAME', 'a secret is no database name')
   const shown =
     typeof name !== 'string'
       ? String(name)

@@ -39,7 +39,7 @@ test('tokens are created, used, replaced and revoked on the command line, over T
 
   const token = await run('tokens', 'create', 'app')
   await expect(run('sql', '--token', token, 'select 1')).rejects.toThrow(
-    /^quorumlite: the token was given instead of the name of its file \(/,
+    /^quorumlite: option token was given instead of the name of its file \(/,
   )
   vi.stubEnv('QUORUMLITE_TOKEN', token)
   await expect(run('sql', 'delete from t')).rejects.toThrow('(PERMISSION_DENIED)')

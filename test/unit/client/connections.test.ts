@@ -94,7 +94,7 @@ describe('connecting', () => {
     const none = connect({ addresses: [], secret: generateSecret() })
     await expect(none).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     const bad = cluster.connecting({ database: '../x' })
-    await expect(bad).rejects.toMatchObject({ code: 'INVALID_NAME' })
+    await expect(bad).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', option: 'database' })
   })
 
   it('is aborted by its signal', async () => {

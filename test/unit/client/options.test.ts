@@ -38,6 +38,9 @@ const WRONG: [string, object][] = [
   ['timeoutMs', { timeoutMs: NaN }],
   ['timeoutMs', { timeoutMs: -1 }],
   ['timeoutMs', { timeoutMs: '1s' }],
+  ['timeoutMs', { timeout: 1 }],
+  ['readOnly', { readonly: true }],
+  ['readOnly', { readOnly: 'true' }],
   ['signal', { signal: 5 }],
   ['consistency', { consistency: 'eventual' }],
   ['readFrom', { readFrom: 'follower' }],
@@ -69,6 +72,17 @@ describe('a time limit', () => {
     expect(await cluster.settle(first)).toEqual({ x: 1 })
   })
 })
+
+it.each(['query', 'execute'] as const)(
+  '%s of a transaction rejects an unknown option',
+  async (name) => {
+    const client = await cluster.connect()
+    const work = client.transaction(async (tx) =>
+      tx[name]('select 1', [], { value: true } as never),
+    )
+    expect(await cluster.failure(work)).toMatchObject({ nearest: 'values' })
+  },
+)
 
 it('waitFor rejects an invalid position', async () => {
   const client = await cluster.connect()

@@ -62,12 +62,44 @@ test.each<[keyof typeof CALLS, string, unknown]>([
   ['connect', 'addresses', 'db-1:4100'],
   ['connect', 'addresses', undefined],
   ['connect', 'tracing', 0],
+  ['connect', 'timeoutMs', 0],
+  ['connect', 'database', 'a b'],
+  ['open', 'database', 'a b'],
   ['createTestCluster', 'nodes', 8],
   ['createTestCluster', 'timing.electionTimeoutMs', 100],
   ['createTestDatabase', 'limits.transactionIdleMs', -1],
 ])('%s refuses %s: %o', async (call, option, value) => {
   const options = option.split('.').reduceRight((inner, name) => ({ [name]: inner }), value)
   expect(await refusal(call, options as object)).toMatchObject({ option, value })
+})
+
+test.each<[keyof typeof CALLS, object, string]>([
+  ['open', { secret: '' }, 'not empty'],
+  ['connect', { token: 'a' }, 'together with secret'],
+  ['open', { limits: new Map() }, 'a plain object'],
+  ['open', { limits: { 'experimental.sessionsMax': 5 } }, '{ experimental: { sessionsMax: ... } }'],
+  ['open', { readerThreads: 0, limits: { readerTimeLimitMs: 5 } }, 'if readerThreads is 0'],
+])('%s refuses %o', async (call, options, reason) => {
+  const error = await refusal(call, options)
+  expect(error).toBeInstanceOf(OptionError)
+  expect(String(error)).toContain(reason)
+})
+
+test('errors name the limit that a statement exceeds', async () => {
+  await using ql = await open({
+    dataDir: join(root, 'limits'),
+    bootstrap: true,
+    local: { timeLimitMs: 1 },
+  })
+  const { db } = ql
+  await expect(db.batch(Array(5_000).fill('select 1'))).rejects.toThrow('batchStatementsMax, fixed')
+  await expect(db.query(' '.repeat(2e6))).rejects.toThrow('sqlTextBytesMax, fixed')
+  await expect(db.query('select zeroblob(1e8)')).rejects.toHaveProperty(
+    'hint',
+    expect.stringContaining('rowBytesMax, fixed'),
+  )
+  const endless = 'with recursive c as (select 1 union all select 1 from c) select count(*) from c'
+  expect(() => db.local.get(endless)).toThrow('(limit local.timeLimitMs)')
 })
 
 test('a logger needs all methods', async () => {
@@ -93,6 +125,10 @@ test.each<[keyof typeof CALLS, object]>([
   ['open', { secret: { text: secret } }],
   ['open', { joinToken: [secret] }],
   ['open', { bootstrap: secret }],
+  ['open', { secret: { file: secret } }],
+  ['open', { secret: { file: `${secret}\n${secret}` } }],
+  ['open', { dataDir: secret }],
+  ['open', { database: `${secret}\n` }],
   ['open', { client: { token: secret } }],
   ['connect', { addresses: [secret] }],
   ['connect', { signal: { secret } }],

@@ -65,6 +65,16 @@ test('an idle time that the total time would cut short is refused', () => {
   )
 })
 
+test('the contended idle time raises the times around it, unless they are set', () => {
+  const given = { contendedTransactionIdleMs: 20_000 }
+  expect(resolve(given)).toMatchObject({ transactionIdleMs: 20_000, transactionTotalMs: 120_000 })
+  for (const name of ['transactionIdleMs', 'transactionTotalMs']) {
+    expect(() => resolve({ ...given, [name]: 19_999 })).toThrow(
+      `${name} must be at least contended`,
+    )
+  }
+})
+
 test('the error for a full database, which the state machine records, is that of 0.2.0', () => {
   expect(databaseFull('a', 512, 256)).toMatchObject({
     message:
@@ -113,7 +123,7 @@ test.each([
   ['transactionIdleMs', 'must be NAME=VALUE'],
   ['diskReserveBytes=', "must be an integer from 0, not ''"],
   ['diskReserveBytes=Infinity', 'must be an integer from 0, not Infinity'],
-  ['experimental=1', 'must be an object'],
+  ['experimental=1', 'must be a plain object'],
   ['__proto__=1', 'is unknown'],
   ['sessionMax=1', 'the nearest known one is experimental.sessionsMax'],
   ['databaseBytesMax=1', 'set by setSizeLimit'],

@@ -9,6 +9,8 @@ import {
   type OptionRules,
   QuorumliteError,
   rule,
+  checkOptions,
+  DATABASE_NAME_RULE,
 } from '@quorumlite/wire'
 import type { ClientOptions, ConnectOptions } from './options.ts'
 
@@ -16,7 +18,7 @@ const isCount = rule.integer(0).accepts
 const isId = rule.integer(1).accepts
 
 export const CLIENT_RULES: OptionRules<ClientOptions> = {
-  timeoutMs: rule.number(0),
+  timeoutMs: rule.number(1),
   waitForMajority: rule.boolean,
   outcomeGraceMs: rule.number(0),
   integers: rule.oneOf('number', 'bigint', 'mixed'),
@@ -33,12 +35,16 @@ export const CONNECT_RULE: OptionRule = rule.object<ConnectOptions>({
   addresses: rule.required(rule.array(ADDRESS_RULE)),
   secret: KEY_SOURCE_RULE,
   token: KEY_SOURCE_RULE,
-  database: rule.text,
+  database: DATABASE_NAME_RULE,
   transport: rule.withMethods('open', 'close'),
 })
 
+/** Every call accepts the options of all calls, so that one object can serve for several. */
 const CALL_RULES: Readonly<Record<string, OptionRule>> = {
-  ...CLIENT_RULES,
+  timeoutMs: rule.number(0),
+  signal: rule.signal,
+  integers: CLIENT_RULES.integers,
+  rowsBytesMax: CLIENT_RULES.rowsBytesMax,
   consistency: rule.oneOf('linearizable', 'session', 'stale'),
   position: rule.where('a position of a result or a client', isPosition),
   maxStalenessMs: rule.number(0),
@@ -49,13 +55,24 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   window: rule.integer(1, CHUNK_CREDIT_MAX),
   commit: rule.oneOf('all', 'chunk'),
   chunkRows: rule.integer(1),
+  onCommit: rule.callback,
+  retries: rule.integer(0, Infinity),
+  drainMs: rule.number(0),
+  values: rule.boolean,
+  readOnly: rule.boolean,
+  foreignKeysOff: rule.boolean,
+  migration: rule.boolean,
+  ifNotExists: rule.boolean,
+  ifExists: rule.boolean,
+  create: rule.boolean,
+  force: rule.boolean,
 }
 
-/** Ignores unknown names, because adapters pass their own options on. @throws OptionError */
+/** Visits only the given names, because every call pays for this. @throws OptionError */
 export function checkCallOptions(options: object): void {
   checkOption('argument', options, rule.anyObject)
   for (const name in options) {
-    if (!Object.hasOwn(CALL_RULES, name)) continue
+    if (!Object.hasOwn(CALL_RULES, name)) return checkOptions(options, rule.object(CALL_RULES))
     checkOption(name, (options as Record<string, unknown>)[name], CALL_RULES[name]!)
   }
 }

@@ -1,5 +1,5 @@
 import { type InitiateOptions, loadToken, openSecretRing } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { OptionError } from '@quorumlite/wire'
 import type { ConnectOptions } from '../api/options.ts'
 
 /** Called before each handshake, because a file may have a new content. If it cannot be read, the last one is used. */
@@ -24,11 +24,6 @@ export async function openCredentialSource({
       return { role: 'client', key }
     }
   }
-  const given =
-    token === undefined
-      ? 'neither a token nor the secret is given'
-      : 'both a token and the secret are given'
-  throw new QuorumliteError('INVALID_ARGUMENT', given, {
-    hint: 'Give one of the options token and secret, as text, bytes or { file }.',
-  })
+  if (token === undefined) throw new OptionError('token', 'or secret is needed')
+  throw new OptionError('token', 'cannot be given together with secret')
 }

@@ -6,6 +6,7 @@ import {
   SQL_TEXT_BYTES_MAX,
   type SqlParameters,
   type Statement,
+  limitExceeded,
 } from '@quorumlite/wire'
 import type { StatementInput } from '../api/statement.ts'
 
@@ -14,8 +15,9 @@ export function encodeQuery(input: StatementInput, params?: SqlParameters): Stat
   const statement = encodeStatement(input, params)
   const bytes = statement.parameters.cells.length
   if (bytes > INLINE_PARAMETERS_BYTES_MAX) {
-    throw new QuorumliteError(
+    throw limitExceeded(
       'INVALID_ARGUMENT',
+      'queryParameterBytesMax',
       `the parameters of the query take ${bytes} bytes, more than ${INLINE_PARAMETERS_BYTES_MAX}`,
       { hint: 'Write them to a table first, and read them from there.' },
     )
@@ -39,7 +41,7 @@ export function encodeStatement(input: StatementInput, params?: SqlParameters): 
   }
   if (Buffer.byteLength(sql) > SQL_TEXT_BYTES_MAX) {
     const message = `a statement has more than ${SQL_TEXT_BYTES_MAX} bytes of text`
-    throw new QuorumliteError('INVALID_ARGUMENT', message)
+    throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)
   }
   return { sql, parameters: given === undefined ? NO_PARAMETERS : encodeParameters(given) }
 }

@@ -8,6 +8,7 @@ import {
   type StatementResult,
 } from '@quorumlite/wire'
 import { callError } from '../api/call-error.ts'
+import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions, RowOptions } from '../api/options.ts'
 import type { ExecuteManyResult, ExecuteResult, Row, Rows } from '../api/result.ts'
 import type { RowSource, StatementInput } from '../api/statement.ts'
@@ -59,7 +60,7 @@ export abstract class TransactionLevel implements Transaction {
     params?: SqlParameters,
     options?: RowOptions,
   ): Promise<ExecuteResult<T>> {
-    return this.#enqueueStatement(statement, params, (result) => {
+    return this.#enqueueStatement(statement, params, options, (result) => {
       const format = this.#format(options)
       return decodeStatementResult(result, this.position, format) as ExecuteResult<T>
     })
@@ -96,7 +97,7 @@ export abstract class TransactionLevel implements Transaction {
     params?: SqlParameters,
     options?: RowOptions,
   ): Promise<Rows<T>> {
-    return this.#enqueueStatement(statement, params, (result) => {
+    return this.#enqueueStatement(statement, params, options, (result) => {
       const { columns } = result
       const rows = formatRows(result, columns, this.#format(options)) as T[]
       return toRows(rows, { columns, position: this.position, nodeId: this.#context.begun.nodeId })
@@ -120,10 +121,12 @@ export abstract class TransactionLevel implements Transaction {
   #enqueueStatement<T>(
     input: StatementInput,
     params: SqlParameters | undefined,
+    options: RowOptions | undefined,
     decode: (result: StatementResult) => T,
   ): Promise<T> {
     let statement: Uint8Array
     try {
+      if (options !== undefined) checkCallOptions(options)
       // Encoded now, because the caller may change the parameters while the statement waits.
       statement = encodeForWire(encodeStatement(input, params))
     } catch (error) {

@@ -3,6 +3,7 @@ import {
   QuorumliteError,
   type Statement,
   UPLOADED_BATCH_BYTES_MAX,
+  limitExceeded,
 } from '@quorumlite/wire'
 import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions } from '../api/options.ts'
@@ -74,8 +75,9 @@ function locate(error: unknown, chunks: readonly RowChunk[]): unknown {
 }
 
 function tooLarge(): QuorumliteError {
-  return new QuorumliteError(
+  return limitExceeded(
     'TRANSACTION_TOO_LARGE',
+    'batchBytesMax',
     `the rows take more than ${UPLOADED_BATCH_BYTES_MAX} bytes or ${BATCH_STATEMENTS_MAX} chunks`,
     { hint: "Use `commit: 'chunk'`, which takes any number of rows. Nothing was written." },
   )

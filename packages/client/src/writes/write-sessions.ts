@@ -1,5 +1,10 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
-import { OUTSTANDING_REQUESTS_MAX, QuorumliteError, type RequestKey } from '@quorumlite/wire'
+import {
+  OUTSTANDING_REQUESTS_MAX,
+  type QuorumliteError,
+  type RequestKey,
+  limitExceeded,
+} from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Router } from '../connections/router.ts'
 import { SESSION_DOUBT_RATIO, SESSION_TTL_MS } from '../limits.ts'
@@ -296,8 +301,9 @@ export class WriteSessions {
 }
 
 function tooManyIncomplete(): QuorumliteError {
-  return new QuorumliteError(
+  return limitExceeded(
     'TOO_MANY_REQUESTS',
+    'outstandingRequestsMax',
     `${OUTSTANDING_REQUESTS_MAX} earlier writes of this client have not been answered`,
   )
 }

@@ -36,8 +36,12 @@ export function resolveNodeLimits({ experimental, ...stable }: LimitOptions = {}
   const limits = values as NodeLimits
   const aboveImport = rule.atLeast(limits.importBytesMax + 1, 'importBytesMax + 1')
   checkOption('limits.experimental.pendingBytesMax', limits.pendingBytesMax, aboveImport)
-  const aboveIdle = rule.atLeast(stable.transactionIdleMs ?? 1, 'transactionIdleMs')
-  checkOption('limits.transactionTotalMs', limits.transactionTotalMs, aboveIdle)
+  // A time that is given would have no effect within a shorter one.
+  for (const outer of ['transactionIdleMs', 'transactionTotalMs'] as const) {
+    for (const inner of ['transactionIdleMs', 'contendedTransactionIdleMs'] as const) {
+      checkOption(`limits.${outer}`, limits[outer], rule.atLeast(stable[inner] ?? 1, inner))
+    }
+  }
   return limits
 }
 

@@ -7,6 +7,7 @@ import {
   OptionError,
   type OptionRules,
   rule,
+  looksLikeKey,
 } from '@quorumlite/wire'
 import {
   resolveAddressOptions,
@@ -67,9 +68,9 @@ export interface NodeOptions extends AddressOptions {
   readonly threads?: 'workers' | 'inline'
   /**
    * Maximum number of threads for the long queries of one client in one database;
-   * `limits.readerThreadsReserve` adds some for others. Each is started when it is needed. Default:
-   * one less than the number of cores, but at least 1 and at most 16. 0: long queries run in time
-   * slices between the writes, and are interrupted after a second.
+   * `limits.experimental.readerThreadsReserve` adds some for others. Each is started when it is
+   * needed. Default: one less than the number of cores, but at least 1 and at most 16. 0: long
+   * queries run in time slices between the writes, under `limits.statementTimeLimitMs`.
    */
   readonly readerThreads?: number
   readonly timing?: Partial<RaftTiming>
@@ -125,7 +126,9 @@ const FAILURE_DOMAIN_LENGTH_MAX = 128
 const INTERVAL_RULE = rule.integer(1, 3_600_000)
 
 export const NODE_RULES: OptionRules<NodeOptions> = {
-  dataDir: rule.required(rule.where('a path', (it) => typeof it === 'string' && it !== '')),
+  dataDir: rule.required(
+    rule.where('a path', (it) => typeof it === 'string' && it !== '' && !looksLikeKey(it)),
+  ),
   peers: rule.array(ADDRESS_RULE),
   size: rule.integer(1, MEMBERS_MAX),
   bootstrap: rule.boolean,
@@ -168,6 +171,13 @@ export function resolveNodeOptions(
     throw new OptionError('joinToken', 'needs the address of a member in peers')
   }
   const { metrics = true, limits } = options
+  if (options.readerThreads === 0) {
+    const unset = rule.where('left out if readerThreads is 0', () => false)
+    checkOption('limits.readerTimeLimitMs', limits?.readerTimeLimitMs, unset)
+    for (const name of ['readerMemoryBytesMax', 'readerThreadsReserve'] as const) {
+      checkOption(`limits.experimental.${name}`, limits?.experimental?.[name], unset)
+    }
+  }
   return {
     dataDir: options.dataDir,
     ...resolveAddressOptions(options),

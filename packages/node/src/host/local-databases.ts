@@ -81,7 +81,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     }
     const engine = await openReader(answer)
     if (this.#closed || requestId !== this.#attempt) return engine[Symbol.dispose]()
-    engine.setTimeLimit(this.#timeLimitMs)
+    engine.setTimeLimit(this.#timeLimitMs, 'local.timeLimitMs')
     this.#current = new SharedMemoryDatabases(
       engine,
       answer.reader,

@@ -8,6 +8,7 @@ import {
   type KeepSessions,
   type RequestKey,
   type WriteRequest,
+  limitExceeded,
 } from '@quorumlite/wire'
 import { notLeader } from '../replica/raft/not-leader.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -148,7 +149,7 @@ export class WriteHandler {
     const count = Math.max(ids.length, lowWatermarks.length)
     if (count > limits.keptSessionsMax) {
       const message = `${count} sessions in one request; at most ${limits.keptSessionsMax}`
-      throw new QuorumliteError('INVALID_ARGUMENT', message)
+      throw limitExceeded('INVALID_ARGUMENT', 'keptSessionsMax', message)
     }
     const missing = writes.isOpen ? ids.find((id) => !state.sessions.has(id)) : undefined
     if (missing !== undefined) {

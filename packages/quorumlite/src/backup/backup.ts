@@ -51,9 +51,9 @@ export async function backup(
       hint: 'Name a new directory: a backup never replaces another one.',
     })
   }
-  const { stale, timeoutMs = TIMEOUT_MS } = options
+  const { stale, timeoutMs = TIMEOUT_MS, onProgress: _onProgress, clock: _clock, ...call } = options
   const consistency = stale ? 'stale' : 'linearizable'
-  await using stream = streamBackup(client, { ...options, timeoutMs, consistency })
+  await using stream = streamBackup(client, { ...call, timeoutMs, consistency })
   const parent = dirname(resolve(directory))
   let partial: string | undefined
   try {

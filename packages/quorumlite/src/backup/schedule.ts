@@ -40,7 +40,8 @@ export async function runBackupSchedule(
   parent: string,
   options: BackupScheduleOptions,
 ): Promise<void> {
-  const { everyMs, keep = Infinity, clock = systemClock, signal, onBackup, onError } = options
+  const { everyMs, keep = Infinity, onBackup, onError, ...ofBackup } = options
+  const { clock = systemClock, signal } = ofBackup
   if (!(everyMs >= EVERY_MS_MIN && keep >= 1)) {
     const message = 'a schedule has an interval of at least a second, and keeps at least one backup'
     throw new QuorumliteError('INVALID_ARGUMENT', message)
@@ -56,7 +57,7 @@ export async function runBackupSchedule(
     let manifest: BackupManifest | undefined
     try {
       await deletePartial(parent)
-      manifest = await backup(client, join(parent, name), options)
+      manifest = await backup(client, join(parent, name), ofBackup)
       await deleteOld(parent, name, manifest, keep)
     } catch (cause) {
       if (!signal.aborted) onError(toWriteError(parent, cause))

@@ -30,9 +30,9 @@ export interface ExportedFile {
 export async function exportToFile(
   database: Database,
   file: string,
-  options: ExportFileOptions = {},
+  { replace, onProgress, ...options }: ExportFileOptions = {},
 ): Promise<ExportedFile> {
-  if (!options.replace && existsSync(file)) throw fileExists(file)
+  if (!replace && existsSync(file)) throw fileExists(file)
   const partial = `${file}.tmp`
   await using stream = database.export(options)
   // Requested before the file is created, so that an error leaves no file.
@@ -50,7 +50,7 @@ export async function exportToFile(
       for await (const chunk of stream) {
         await output.writeFile(chunk)
         bytes += chunk.length
-        options.onProgress?.(bytes, bytesTotal)
+        onProgress?.(bytes, bytesTotal)
       }
       await promisify(fsync)(output.fd)
     } finally {
@@ -58,7 +58,7 @@ export async function exportToFile(
       await output.close()
     }
     if (!ownsName) throw replacedByOther(file)
-    await (options.replace ? rename : renameExclusively)(partial, file)
+    await (replace ? rename : renameExclusively)(partial, file)
     await syncDirectory(dirname(file))
   } catch (cause) {
     if (ownsName) await rm(partial, { force: true })

@@ -63,10 +63,11 @@ class Subcommand extends Command {
   override parseOptions(args: string[]): ParseOptionsResult {
     const find = (flag: string) =>
       this.options.find((each) => [each.short, each.long].includes(flag))
-    // Commander would read `--data $UNSET --bootstrap` as a directory named --bootstrap.
     for (const [i, flag] of args.entries()) {
       if (flag === '--') break
-      if (find(flag)?.required && /^-\D/.test(args[i + 1] ?? '')) {
+      if (find('--db')) args[i] = flag.replace(/^--database(?==|$)/, '--db')
+      // Commander would read `--data $UNSET --bootstrap` as a directory named --bootstrap.
+      if (find(args[i]!)?.required && /^-\D/.test(args[i + 1] ?? '')) {
         throw usage(`option '${flag}' needs a value, and is followed by an option`)
       }
     }
@@ -75,7 +76,12 @@ class Subcommand extends Command {
     if (this.commands.length > 0 && operands.length + unknown.length === 0) operands.push('list')
     // Commander finds the nearest name only without `=value`.
     const [name] = unknown[0]?.split('=') ?? []
-    return { operands, unknown: name && !find(name) ? unknown.with(0, name) : unknown }
+    if (!name || find(name)) return { operands, unknown }
+    // Nor does it find one of which a word was left out, as in --role for --fixed-role.
+    const longer = this.options.find(({ long }) => `${long}-`.includes(`-${name.slice(2)}-`))
+    if (longer && /^--\w/.test(name))
+      throw usage(`unknown option '${name}'. Did you mean ${longer.long}?`)
+    return { operands, unknown: unknown.with(0, name) }
   }
 }
 

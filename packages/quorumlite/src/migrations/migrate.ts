@@ -88,9 +88,10 @@ export async function dryRunMigrations(
   source: MigrationSource,
   { database = client.name, ...options }: DryRunOptions = {},
 ): Promise<MigrateResult> {
+  const { onApplied: _onApplied, ...call } = options
   const copy = `dry-run-${randomUUID()}`
   try {
-    await client.copyDatabase(database, copy, options)
+    await client.copyDatabase(database, copy, call)
     return await migrate(client.database(copy), source, options)
   } finally {
     await client.dropDatabase(copy, { ifExists: true })

@@ -1,5 +1,5 @@
 import assert from 'node:assert'
-import type { Failure, NodeLimits } from '@quorumlite/wire'
+import { type Failure, type NodeLimits, errorToFailure, limitExceeded } from '@quorumlite/wire'
 import { diverged, failure, isOutOfMemory } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { SendReport, SqlCommand } from '../protocol/messages.ts'
@@ -396,9 +396,10 @@ function hasChanges({ evicted, held }: Absent): boolean {
 }
 
 function tooMany(count: number): Failure {
-  return failure('TOO_MANY_REQUESTS', `${count} requests wait for the database to be loaded`)
+  const message = `${count} requests wait for the database to be loaded`
+  return errorToFailure(limitExceeded('TOO_MANY_REQUESTS', 'heldCommandsMax', message))
 }
 
 function noMemory(): Failure {
-  return failure('MEMORY_LOW', 'there is no memory to load the database into')
+  return failure('MEMORY_LOW', 'there is no memory to load the database (limit memoryBytesMax)')
 }

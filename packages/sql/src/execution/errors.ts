@@ -7,6 +7,7 @@ import {
   type ErrorCode,
   type Failure,
   describeLimit,
+  limitExceeded,
 } from '@quorumlite/wire'
 import { READ_ONLY_HINT, refusalHint } from './refusal-hints.ts'
 
@@ -53,6 +54,7 @@ const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
 const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (${describeLimit('readerMemoryBytesMax')}).`
+const ROW_SIZE_HINT = `One row takes at most ${ROW_BYTES_MAX} bytes (${describeLimit('rowBytesMax')}).`
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 
@@ -130,7 +132,7 @@ export function connectOrRefuse<T>(connect: () => T): T {
   } catch (error) {
     if (!isOutOfMemory(error)) throw error
     const message = 'there is no memory for a connection to the database'
-    throw new QuorumliteError('MEMORY_LOW', message, { cause: error })
+    throw limitExceeded('MEMORY_LOW', 'memoryBytesMax', message, { cause: error })
   }
 }
 
@@ -188,7 +190,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     case SQLITE_INTERRUPT:
       return refuse('INTERRUPTED')
     case SQLITE_TOOBIG:
-      return refuse('SQL_ERROR', `One row takes at most ${ROW_BYTES_MAX} bytes.`)
+      return refuse('SQL_ERROR', ROW_SIZE_HINT)
     case SQLITE_CONSTRAINT:
       return refuse(constraintCode(error.code, error.message))
     case SQLITE_FULL:

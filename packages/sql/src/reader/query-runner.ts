@@ -4,6 +4,7 @@ import {
   QuorumliteError,
   type Statement as StatementText,
   ROWS_CHUNK_BYTES,
+  limitExceeded,
 } from '@quorumlite/wire'
 import type { ConnectionPool } from './connection-pool.ts'
 import { areNamesShort, transferable } from '../execution/result-encoding.ts'
@@ -167,8 +168,9 @@ export class QueryRunner {
     // Read after stepping: SQLite compiles the statement again if the schema has changed.
     const { columns } = statement
     if (!areNamesShort(columns)) {
-      throw new QuorumliteError(
+      throw limitExceeded(
         'RESULT_TOO_LARGE',
+        'columnNamesBytesMax',
         'the names of the columns are too long together',
       )
     }

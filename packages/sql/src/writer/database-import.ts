@@ -1,5 +1,5 @@
 import { PageStoreError, type PageStore } from '@quorumlite/sqlite'
-import { QuorumliteError, memoryLow, sizeOf, type Failure } from '@quorumlite/wire'
+import { memoryLow, sizeOf, type Failure, limitExceeded } from '@quorumlite/wire'
 import {
   contentPages,
   readSqliteFile,
@@ -50,12 +50,12 @@ function checkSize(services: WriterServices, database: number, { pageCount }: Da
     const message = `${size}, more than the ${sizeOf(pagesMax)} (${pagesMax} pages) that the database may have`
     const hint =
       "Raise the limit first: 'quorumlite databases limit', or setSizeLimit() of a client."
-    throw new QuorumliteError('DATABASE_FULL', message, { hint })
+    throw limitExceeded('DATABASE_FULL', 'databaseBytesMax', message, { hint })
   }
   if (pageCount > transactionPagesMax) {
     const message = `${size}, more than the ${sizeOf(transactionPagesMax)} (${transactionPagesMax} pages) of one commit`
     const hint = 'Create the schema, and copy the rows in several transactions.'
-    throw new QuorumliteError('TRANSACTION_TOO_LARGE', message, { hint })
+    throw limitExceeded('TRANSACTION_TOO_LARGE', 'transactionBytesMax', message, { hint })
   }
   // The old pages are freed only after the new ones were written.
   memory.reserve(pageCount)
@@ -80,7 +80,7 @@ function toRefusal(error: unknown): unknown {
   return error.code === 'NO_MEMORY' ? outOfMemory() : error
 }
 
-function outOfMemory(): QuorumliteError {
+function outOfMemory(): Error {
   const message = 'the memory of the leader does not hold the old and the new content together'
-  return new QuorumliteError('MEMORY_LOW', message)
+  return limitExceeded('MEMORY_LOW', 'memoryBytesMax', message)
 }

@@ -7,13 +7,12 @@
 import { createHash } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import type { Random } from '@quorumlite/runtime'
-import { QuorumliteError, type OptionRule } from '@quorumlite/wire'
+import { QuorumliteError, type OptionRule, looksLikeKey } from '@quorumlite/wire'
 import { readPrivateFile } from './private-file.ts'
 
 const RANDOM_BYTES = 32
 const CHECKSUM_BYTES = 4
-/** A key of any kind. */
-const KEY_TEXT = /^\s*ql[a-z]_[\w-]{40,}\s*$/
+const MISPLACED = 'was given instead of the name of its file'
 
 export interface KeyKind {
   /** Lets people and secret scanners recognise a key. */
@@ -28,22 +27,19 @@ export interface KeyKind {
 export type KeySource = string | Uint8Array | { readonly file: string }
 
 export const KEY_SOURCE_RULE: OptionRule = {
-  expected: 'text, bytes or { file }',
+  expected: 'text, bytes or { file }, and not empty',
   isSecret: true,
   accepts(value) {
-    if (!isKeyFile(value as KeySource)) return true
+    if (!isKeyFile(value as KeySource)) return (value as string | Uint8Array).length > 0
     const { file, ...others } = (value ?? {}) as Record<string, unknown>
-    return typeof file === 'string' && Object.keys(others).length === 0
+    return typeof file === 'string' && file !== '' && Object.keys(others).length === 0
   },
+  problemOf: (value) =>
+    looksLikeKey((value as { file?: string }).file ?? '') ? MISPLACED : undefined,
 }
 
 export function generateKey(kind: KeyKind, random: Random): string {
   return format(kind, random.bytes(RANDOM_BYTES))
-}
-
-/** Whether a text looks like a secret or token, and so must not be repeated in an error. */
-export function looksLikeKey(text: string): boolean {
-  return KEY_TEXT.test(text)
 }
 
 /** @throws QuorumliteError INVALID_ARGUMENT if `generateKey` did not make it, or the file is missing or open to others */
@@ -68,13 +64,9 @@ async function read({ name, hint }: KeyKind, source: KeySource): Promise<string>
     throw new QuorumliteError('INVALID_ARGUMENT', `the ${name} has to be text, bytes or { file }`)
   }
   if (looksLikeKey(source.file)) {
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      `the ${name} was given instead of the name of its file`,
-      {
-        hint: 'Write it to a file with mode 600.',
-      },
-    )
+    throw new QuorumliteError('INVALID_ARGUMENT', `the ${name} ${MISPLACED}`, {
+      hint: 'Write it to a file with mode 600.',
+    })
   }
   const bytes = await readPrivateFile(source.file)
   if (bytes === undefined) {

@@ -6,7 +6,7 @@ import { chmod, chown, link, open, readFile, realpath, rename, rm, stat } from '
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { syncDirectory } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, looksLikeKey } from '@quorumlite/wire'
 
 /**
  * The file's bytes, or undefined if there is none.
@@ -50,6 +50,9 @@ export async function readPrivateFile(file: string): Promise<Uint8Array | undefi
  * @throws QuorumliteError INVALID_ARGUMENT if its directory cannot be written to.
  */
 export async function createPrivateFile(file: string, bytes: Uint8Array): Promise<boolean> {
+  if (looksLikeKey(file)) {
+    throw new QuorumliteError('INVALID_ARGUMENT', 'a secret or token was given as a file name')
+  }
   try {
     // Unlike rename(), link() fails if the file exists, so that only one of two processes creates
     // it.

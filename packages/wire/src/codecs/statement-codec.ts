@@ -3,7 +3,8 @@
 
 import protobuf from 'protobufjs/minimal.js'
 import * as pb from '../../generated/messages.js'
-import { malformed, QuorumliteError } from '../errors.ts'
+import { malformed } from '../errors.ts'
+import { limitExceeded } from '../limit-errors.ts'
 import { BATCH_STATEMENTS_MAX, SQL_TEXT_BYTES_MAX } from '../limits.ts'
 import type {
   EncodedWrites,
@@ -41,7 +42,7 @@ export function decodeWrites({
   const length = decodeMessage(STATEMENT_COUNT, bytes)
   if (length > BATCH_STATEMENTS_MAX) {
     const message = `a batch of ${length} statements; at most ${BATCH_STATEMENTS_MAX}`
-    throw new QuorumliteError('INVALID_ARGUMENT', message)
+    throw limitExceeded('INVALID_ARGUMENT', 'batchStatementsMax', message)
   }
   const { statements, foreignKeysOff, migration } = decodeMessage(pb.ExecuteBatch, bytes)
   for (const statement of statements) checked(statement)
@@ -130,5 +131,5 @@ function checked(statement: Statement): Statement {
   const bytes = Buffer.byteLength(sql)
   if (bytes <= SQL_TEXT_BYTES_MAX) return statement
   const message = `a statement of ${bytes} bytes; at most ${SQL_TEXT_BYTES_MAX}`
-  throw new QuorumliteError('INVALID_ARGUMENT', message)
+  throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)
 }

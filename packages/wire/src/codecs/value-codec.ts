@@ -7,6 +7,7 @@ import assert from 'node:assert'
 import { isUint8Array } from 'node:util/types'
 import type { Parameters } from '../../generated/messages.js'
 import { malformed, QuorumliteError } from '../errors.ts'
+import { limitExceeded } from '../limit-errors.ts'
 import { PARAMETERS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { EMPTY_BYTES, plainView } from './protobuf.ts'
 
@@ -195,8 +196,9 @@ function isPositional(parameters: SqlParameters): parameters is readonly SqlPara
 
 function encodeCounted(values: readonly SqlParameter[], naming: Naming): Uint8Array {
   if (values.length > PARAMETERS_MAX) {
-    throw new QuorumliteError(
+    throw limitExceeded(
       'INVALID_ARGUMENT',
+      'parametersMax',
       `${values.length} parameters are more than the ${PARAMETERS_MAX} that a statement can have`,
     )
   }
@@ -266,8 +268,9 @@ function isDetached(value: Uint8Array): boolean {
 
 function checkLength(bytes: number, naming: Naming, i: number): number {
   if (bytes <= VALUE_BYTES_MAX) return bytes
-  throw new QuorumliteError(
+  throw limitExceeded(
     'INVALID_ARGUMENT',
+    'valueBytesMax',
     `${naming(i)} has ${bytes} bytes, more than ${VALUE_BYTES_MAX}`,
   )
 }

@@ -39,6 +39,8 @@ export function checkOptions(options: unknown, rule: OptionRule): void {
 export function checkOption(name: string, value: unknown, rule: OptionRule): void {
   if (value === undefined && !rule.isRequired) return
   if (!rule.accepts(value)) throw wrongValue(name, value, rule)
+  const problem = rule.problemOf?.(value)
+  if (problem) throw new OptionError(name, problem)
   if (rule.fields) checkFields(`${name}.`, value as Record<string, unknown>, rule)
   if (!rule.items) return
   for (const [i, item] of (value as unknown[]).entries()) {
@@ -56,7 +58,11 @@ function checkFields(prefix: string, given: Record<string, unknown>, parent: Opt
     const why = whyRefused?.(name)
     if (why) throw new OptionError(prefix + name, shown + why, facts)
     const [nearest, { expected }] = nearestTo(name, optionsOf(prefix, fields))
-    const problem = `${shown}is unknown; the nearest known one is ${nearest} (${expected})`
+    const nested = nearest.split('.').reduceRight((inner, key) => `{ ${key}: ${inner} }`, '...')
+    const problem =
+      nearest === prefix + name
+        ? `must be nested: ${nested}`
+        : `${shown}is unknown; the nearest known one is ${nearest} (${expected})`
     throw new OptionError(prefix + name, problem, { ...facts, expected, nearest })
   }
   for (const [name, rule] of Object.entries(fields)) checkOption(prefix + name, given[name], rule)
@@ -85,7 +91,7 @@ function optionsOf(prefix: string, fields: Rules): NamedRule[] {
 }
 
 function nearestTo(name: string, known: readonly NamedRule[]): NamedRule {
-  const given = name.toLowerCase()
+  const given = name.split('.').at(-1)!.toLowerCase()
   const cost = ([path]: NamedRule): number => {
     const last = path.split('.').at(-1)!.toLowerCase()
     // A word that was left out, as in `role` for `fixedRole`, counts less than one wrong letter.

@@ -40,10 +40,10 @@ export const STABLE_LIMITS = {
   statementTimeLimitMs: [1_000, 1, DAY] as Setting,
   /** The same for VACUUM, REINDEX, ANALYZE, CREATE INDEX and migrations. */
   maintenanceTimeLimitMs: [times(1, 'statementTimeLimitMs', 60_000), 1, DAY] as Setting,
-  /** Time between the statements of a write transaction. */
-  transactionIdleMs: [5_000, 1, DAY] as Setting,
-  /** The same while another client waits for its database. */
+  /** Time between the statements of a write transaction, while another client waits for it. */
   contendedTransactionIdleMs: [1_500, 1, DAY] as Setting,
+  /** The same while none waits. */
+  transactionIdleMs: [times(1, 'contendedTransactionIdleMs', 5_000), 1, DAY] as Setting,
   /** Duration of a write transaction. Other writes to its database wait for it. */
   transactionTotalMs: [times(6, 'transactionIdleMs', 30_000), 1, DAY] as Setting,
   /** Run time of a query until its next chunk of rows. Other queries of its thread wait for it. */
@@ -186,14 +186,25 @@ export const FIXED_LIMITS = {
 /** The names that errors have for constants. */
 export const CONSTANT_LIMITS = [
   'accessRecordsMax',
+  'batchBytesMax',
+  'batchStatementsMax',
+  'columnNamesBytesMax',
+  'databasesMax',
   'keptResultBytesMax',
+  'localIterationsMax',
+  'membersMax',
   'metricsPerStreamMax',
+  'parametersMax',
+  'queryParameterBytesMax',
   'relayedStreamsMax',
   'requestsPerStreamMax',
   'resultBytesMax',
+  'rowBytesMax',
+  'sqlTextBytesMax',
   'stepsPerTransactionMax',
   'transactionBytesMax',
   'transactionsPerStreamMax',
+  'valueBytesMax',
 ] as const
 
 type Numbers<Table> = { readonly [Name in keyof Table]: number }

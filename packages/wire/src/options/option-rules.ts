@@ -3,6 +3,8 @@ export interface OptionRule {
   /** Completes "must be" in an error. */
   readonly expected: string
   readonly accepts: (value: unknown) => boolean
+  /** For an accepted value: what else is wrong with it. */
+  readonly problemOf?: (value: unknown) => string | undefined
   readonly isRequired?: boolean
   /** Errors do not repeat the value. */
   readonly isSecret?: boolean
@@ -66,6 +68,7 @@ export const boolean: OptionRule = where('true or false', (value) => typeof valu
 export const text: OptionRule = where('a text', (value) => typeof value === 'string')
 export const callback: OptionRule = where('a function', (value) => typeof value === 'function')
 export const signal: OptionRule = where('an AbortSignal', withMethods('addEventListener').accepts)
+/** Not an array or a Map, whose entries would be ignored. */
 export const anyObject: OptionRule = required(
-  where('an object', (it) => typeof it === 'object' && it !== null && !Array.isArray(it)),
+  where('a plain object', (it) => typeof it === 'object' && !!it && !(Symbol.iterator in it)),
 )

@@ -15,6 +15,7 @@ import {
   toPlacement,
   type FixedRole,
   type SetPolicyRequest,
+  limitExceeded,
 } from '@quorumlite/wire'
 import type { RaftTiming } from '../../api/options.ts'
 import { notLeader } from '../raft/not-leader.ts'
@@ -114,7 +115,7 @@ export class MembershipChanges {
       if (voterTarget === 1) throw singleNode()
       if (members.all().length >= MEMBERS_MAX) {
         const message = `the cluster already has ${MEMBERS_MAX} members`
-        throw new QuorumliteError('TOO_MANY_MEMBERS', message)
+        throw limitExceeded('TOO_MANY_MEMBERS', 'membersMax', message)
       }
       const member = { ...applicant, addresses, nodeId: members.nextNodeId, provisional: true }
       if (node.staysSpare) requireClusterVersion(state, ROLES_VERSION, 'spares')

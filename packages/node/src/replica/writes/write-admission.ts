@@ -1,4 +1,4 @@
-import { QuorumliteError, limitExceeded, type RequestKey } from '@quorumlite/wire'
+import { type QuorumliteError, limitExceeded, type RequestKey } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -75,8 +75,9 @@ export class WriteAdmission {
   diskRefusal(kind: WriteOperation['kind'] | 'begin'): QuorumliteError | undefined {
     const { isLow, freeBytes, reserveBytes } = this.#disk
     if (!isLow || ACCEPTED_ON_LOW_DISK.has(kind)) return undefined
-    return new QuorumliteError(
+    return limitExceeded(
       'DISK_LOW',
+      'diskReserveBytes',
       `the leader's disk has ${freeBytes} bytes left, and keeps ${reserveBytes} in reserve`,
     )
   }

@@ -1,10 +1,11 @@
-import { looksLikeKey, tokenIdOf } from '@quorumlite/transport'
+import { tokenIdOf } from '@quorumlite/transport'
 import {
   ALL_DATABASES,
   checkDatabaseName,
   checkPrincipalName,
   QuorumliteError,
   type AccessChange,
+  looksLikeKey,
 } from '@quorumlite/wire'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
 

@@ -1,10 +1,11 @@
 import type { Clock } from '@quorumlite/runtime'
-import { looksLikeKey, tokenIdOf } from '@quorumlite/transport'
+import { tokenIdOf } from '@quorumlite/transport'
 import {
   decodeRecordedResult,
   type ClientRequestBody,
   type ClientResponseBody,
   type WriteOperation,
+  looksLikeKey,
 } from '@quorumlite/wire'
 import { toAuditEvent, type AuditFacts } from '../../api/audit-event.ts'
 import type { AuditEvent, NodeEventListener } from '../../api/events.ts'

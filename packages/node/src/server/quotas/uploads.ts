@@ -110,8 +110,9 @@ export class Uploads {
     }
     const { importBytesMax } = this.#limits
     if (upload.bytes + data.length > importBytesMax) {
-      const message = `the file is larger than ${importBytesMax} bytes`
-      throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message)
+      const message = `the upload is larger than ${importBytesMax} bytes`
+      const hint = 'Send less at once: the limit applies to imported files and to large writes.'
+      throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message, { hint })
     }
     if (data.length === 0) return
     for (const quota of this.#quotas) quota.check(upload, data.length)

@@ -12,9 +12,9 @@ transaction. They are named like 001-create-accounts.sql, and numbered from 1 wi
 that was changed after it was applied is refused. Without --timeout-ms, the command waits three
 minutes for each file.`)
     .argument('<DIRECTORY>')
-    .option('--database <NAME>', 'the database', databaseName, 'main')
+    .option('--db <NAME>', 'the database', databaseName, 'main')
     .option('--dry-run', 'applies them to a copy of the database, and drops the copy')
-    .action(async (directory, { database, json, dryRun = false, ...options }) => {
+    .action(async (directory, { db: database, json, dryRun = false, ...options }) => {
       await using client = await connectBy(options, { database, signal: io.signal })
       const result = await (dryRun ? dryRunMigrations : migrate)(client, directory, {
         timeoutMs: options.timeoutMs ?? MIGRATION_TIMEOUT_MS,

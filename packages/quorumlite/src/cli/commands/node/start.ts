@@ -145,7 +145,7 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option(
       '--memory-mib <N>',
-      'memory for all databases (default: 4096); they can grow to 7/8 of it. Must be the same on all nodes',
+      'memory for all databases (default: 4096); an eighth is kept in reserve, and SQLite takes 17 MiB and its caches. Must be the same on all nodes',
       integer(32, 4096),
     )
     .option(
@@ -200,5 +200,9 @@ function toLimits(options: StartFlags): LimitOptions {
     ...(diskReserveMib !== undefined && { diskReserveBytes: diskReserveMib * MIB }),
     ...(scrubKib !== undefined && { experimental: { scrubBytesPerSecond: scrubKib * 1_024 } }),
   }
+  const twice = Object.keys({ ...limits, ...limits.experimental }).find((name) =>
+    options.limit?.some((setting) => setting.split(/[.=]/).at(-2) === name),
+  )
+  if (twice) throw usage(`${twice} is set both by --limit and by its own option`)
   return (options.limit ?? []).reduce((all, setting) => parseLimit(setting, all), limits)
 }
