@@ -170,7 +170,11 @@ class Pair {
   }
 }
 
-async function runPair(seed: number, steps: number, pipeline: boolean): Promise<Pair> {
+const COMMITS_MIN = 50
+const STEPS_MIN = 800
+const STEPS_MAX = 50_000
+
+async function runPair(seed: number, pipeline: boolean): Promise<Pair> {
   const random = createSeededRandom(seed)
   const clock = createVirtualClock()
   const delayMs = (): number => Math.floor(random.next() * 4)
@@ -179,7 +183,8 @@ async function runPair(seed: number, steps: number, pipeline: boolean): Promise<
   const pair = new Pair(random, clock, [await open(), await open()])
   for (const worker of pair.workers) worker.createDatabase()
   pair.elect(0)
-  for (let step = 0; step < steps; step++) {
+  for (let step = 0; step < STEPS_MIN || pair.log.length <= COMMITS_MIN; step++) {
+    if (step === STEPS_MAX) throw new Error(`only ${pair.log.length} commits in ${step} steps`)
     const dice = pair.below(100)
     if (dice < 60) pair.work()
     else if (dice < 75) await clock.advance(pair.below(6))
@@ -221,10 +226,7 @@ async function expectEqual(pair: Pair): Promise<void> {
 test.each(seeds(3))(
   'two workers have the same content after random requests, seed %i',
   async (seed) => {
-    // Without pipelining, each commit takes a round trip, so more steps are needed for as many commits.
-    const pipeline = seed % 3 !== 0
-    const pair = await runPair(seed, pipeline ? 800 : 2_400, pipeline)
-    expect(pair.log.length).toBeGreaterThan(50)
+    const pair = await runPair(seed, seed % 3 !== 0)
     await expectEqual(pair)
   },
 )
