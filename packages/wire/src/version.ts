@@ -2,7 +2,7 @@ import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 
 /** The highest protocol version of this code. */
-export const PROTOCOL_VERSION = 3
+export const PROTOCOL_VERSION = 4
 /** The lowest one that it accepts from a peer. */
 export const PROTOCOL_VERSION_MIN = 2
 
@@ -116,37 +116,45 @@ export function requireKnownRequest(
   if (protocol === PROTOCOL_VERSION) return
   const kind = body.kind === 'write' ? body.value.operation.kind : body.kind
   const hasNewRole = body.kind === 'changeRole' && !['voter', 'standby'].includes(body.value.role)
-  if (REQUESTS_OF_PROTOCOL_2.has(kind) && !hasNewRole) return
+  if (protocol >= Math.max(FIRST_PROTOCOL_OF[kind], hasNewRole ? 3 : 0)) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-const REQUESTS_OF_PROTOCOL_2 = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
-  'openSession',
-  'keepSessions',
-  'closeSession',
-  'query',
-  'begin',
-  'step',
-  'commit',
-  'rollback',
-  'outcome',
-  'cancel',
-  'listDatabases',
-  'status',
-  'join',
-  'changeRole',
-  'removeNode',
-  'transferLeadership',
-  'importChunk',
-  'waitFor',
-  'export',
-  'grantCredit',
-  'execute',
-  'createDatabase',
-  'dropDatabase',
-  'copyDatabase',
-  'import',
-  'executeUploaded',
-  'setSizeLimit',
-])
+type RequestKind = Exclude<ClientRequestBody['kind'], 'write'> | WriteOperation['kind']
+
+/** The protocol version that introduced each request. */
+const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
+  openSession: 2,
+  keepSessions: 2,
+  closeSession: 2,
+  query: 2,
+  begin: 2,
+  step: 2,
+  commit: 2,
+  rollback: 2,
+  outcome: 2,
+  cancel: 2,
+  listDatabases: 2,
+  status: 2,
+  join: 2,
+  changeRole: 2,
+  removeNode: 2,
+  transferLeadership: 2,
+  importChunk: 2,
+  waitFor: 2,
+  export: 2,
+  grantCredit: 2,
+  execute: 2,
+  createDatabase: 2,
+  dropDatabase: 2,
+  copyDatabase: 2,
+  import: 2,
+  executeUploaded: 2,
+  setSizeLimit: 2,
+  listAccess: 3,
+  changeAccess: 3,
+  metrics: 3,
+  backup: 3,
+  setPolicy: 3,
+}
