@@ -59,6 +59,6 @@ test('policy, role, status and health work on processes, and SIGTERM drains a no
   expect(await cluster.nodes[0]!.exited).toBe(0)
   expect(await run('health', health, 'live')).toMatch(/^1 not live: .*ECONNREFUSED/)
   await expect
-    .poll(() => admin('status'), PATIENT)
+    .poll(() => admin('status', '--verbose'), PATIENT)
     .toContain('node 1 is removed: this was requested')
 }, 240_000)

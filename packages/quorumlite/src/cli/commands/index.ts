@@ -10,7 +10,11 @@ type CommandEntry = readonly [
 export const COMMANDS: readonly CommandEntry[] = [
   ['secret', 'generates the secret of a new cluster', () => import('./access/secret.ts')],
   ['start', 'runs a node', () => import('./node/start.ts')],
-  ['status', 'shows the state of all nodes', () => import('./cluster/status.ts')],
+  [
+    'status',
+    'shows whether the cluster is healthy, and its nodes',
+    () => import('./cluster/status.ts'),
+  ],
   ['health', 'checks whether one node is live, ready or leads', () => import('./node/health.ts')],
   ['top', 'shows load, latencies and slow statements, live', () => import('../top/top.ts')],
   ['sql', 'runs SQL, or opens a shell', () => import('./data/sql.ts')],

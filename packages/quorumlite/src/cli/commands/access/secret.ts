@@ -16,7 +16,7 @@ with mode 600, or prints it. An existing file is never replaced.
 Nodes and clients accept only generated secrets, because a chosen phrase could be guessed.
 
 To rotate the secret: --add, and copy FILE to all nodes and to the clients that use it. When
-'quorumlite status' shows the new fingerprint for every node, wait a minute, --retire the old one,
+'quorumlite status -v' shows the new fingerprint for all nodes, wait a minute, --retire the old one,
 and copy FILE again. Nothing has to be restarted.`)
     .argument('[FILE]')
     .option('--add', 'appends a new secret to FILE')

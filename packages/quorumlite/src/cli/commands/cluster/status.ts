@@ -1,4 +1,4 @@
-import { clusterOf, type ClusterStatus, type FaultTolerance } from '@quorumlite/cluster'
+import { clusterOf, type ClusterStatus } from '@quorumlite/cluster'
 import {
   type NodeStatus,
   type SnapshotProgress,
@@ -7,20 +7,28 @@ import {
 } from '@quorumlite/wire'
 import type { DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
-import { toJson } from '../../output.ts'
+import { printable, toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
 import { pagesToMib, toMib } from '../../size.ts'
 import { describePolicy } from './policy.ts'
+import {
+  describeMember,
+  describeTolerance,
+  describeVerdict,
+  MEMBER_COLUMNS,
+  summarizeStatus,
+} from './status-summary.ts'
 
 export const define: DefineCommand = (command, io, setExitCode) => {
   withConnection(command)
-    .description(`Asks every member of the cluster, and shows which losses it would survive and
-why roles have changed. The exit code is 1 if there is no leader, or if two nodes have different
-data.`)
+    .description(`Asks every member of the cluster. Shows on one screen whether it is healthy, its
+problems, its nodes, and which losses it would survive. The exit code is 1 if it is not healthy.`)
+    .option('-v, --verbose', 'also roles, disk, memory, keys, versions and databases of each node')
     .action(async (options) => {
       await using client = await connectBy(options)
       const status = await clusterOf(client).status()
-      io.out(options.json ? toJson(status) : describeStatus(status))
+      const describe = options.verbose ? describeStatus : summarizeStatus
+      io.out(options.json ? toJson(status) : describe(status))
       if (!status.healthy) setExitCode(1)
     })
 }
@@ -93,37 +101,21 @@ function nodeTable({ nodes }: ClusterStatus, columns: readonly Column[]): string
 /** Keeps the table of nodes visible with thousands of databases. Checksums are compared for all of them. */
 const DATABASE_ROWS_MAX = 60
 
-/** Nodes, databases and problems, as tables. */
+/** The verdict and all problems, then tables of nodes and databases. */
 export function describeStatus(cluster: ClusterStatus): string {
-  const columns = [
-    'node',
-    'name',
-    'role',
-    'state',
-    'domain',
-    'term',
-    'commit',
-    'applied',
-    'address',
-  ]
-  const rows = cluster.nodes.map(({ member, role, fixedRole, status }) => [
-    member.nodeId,
-    member.name,
-    role === fixedRole ? `${role} (fixed)` : role,
-    status ? (member.provisional ? 'joining' : status.role) : 'unreachable',
-    member.failureDomain ?? '',
-    status?.term ?? null,
-    status?.commitIndex ?? null,
-    status?.appliedIndex ?? null,
-    member.addresses[0] ?? '',
+  const rows = cluster.nodes.map((node) => [
+    ...describeMember(node),
+    node.status?.commitIndex ?? null,
+    node.member.addresses[0] ?? '',
   ])
+  const problems = cluster.problems.map((problem) => `! ${printable(problem)}`)
   return [
-    table(columns, rows),
+    [describeVerdict(cluster), ...problems].join('\n'),
+    table([...MEMBER_COLUMNS, 'commit', 'address'], rows),
     describeRoles(cluster),
     ...[STORAGE, MEMORY, INTEGRITY, KEYS, VERSIONS].map((group) => nodeTable(cluster, group)),
     ...describeDatabases(cluster),
     ...describeTransfers(cluster),
-    ...cluster.problems.map((problem) => `! ${problem}`),
   ].join('\n\n')
 }
 
@@ -138,19 +130,6 @@ function describeRoles({ tolerates, policy, roleChanges }: ClusterStatus): strin
     ...(policy ? [describePolicy(policy)] : []),
     ...changes,
   ].join('\n')
-}
-
-function describeTolerance({ nodes, domains, criticalNodes }: FaultTolerance): string {
-  if (nodes < 0) return 'the cluster has no majority'
-  if (nodes === 0)
-    return `the cluster does not survive the loss of node ${criticalNodes.join(' or ')}`
-  const any = (count: number, unit: string): string =>
-    count > 1 ? `any ${count} ${unit}s` : `any one ${unit}`
-  const ofNodes = `the cluster survives the loss of ${any(nodes, 'node')}`
-  if (domains === undefined) return ofNodes
-  return domains > 0
-    ? `${ofNodes}, or of ${any(domains, 'failure domain')}`
-    : `${ofNodes}, but not of every failure domain`
 }
 
 function describeDatabases({ nodes }: ClusterStatus): string[] {

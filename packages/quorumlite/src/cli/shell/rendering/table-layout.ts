@@ -77,8 +77,12 @@ function isNumber(value: SqlValue | undefined): boolean {
   return typeof value === 'number' || typeof value === 'bigint'
 }
 
-/** A text table with aligned columns. Control characters are escaped. */
-export function table(names: readonly string[], rows: readonly (readonly SqlValue[])[]): string {
-  const layout = new TableLayout(names, rows, Infinity, formatValue)
+/** A text table with aligned columns. Control characters are escaped. The widest columns are truncated to fit `width`. */
+export function table(
+  names: readonly string[],
+  rows: readonly (readonly SqlValue[])[],
+  width: number = Infinity,
+): string {
+  const layout = new TableLayout(names, rows, width, formatValue)
   return (layout.head + rows.map((row) => layout.row(row)).join('')).slice(0, -1)
 }

@@ -1,0 +1,124 @@
+import type { ClusterStatus, FaultTolerance, NodeReport } from '@quorumlite/cluster'
+import type { SqlValue } from '@quorumlite/wire'
+import { printable } from '../../output.ts'
+import { displayWidth, fit } from '../../shell/rendering/display-width.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
+import { pagesToMib } from '../../size.ts'
+
+const SCREEN_COLUMNS = 100
+/** Of 24, the next prompt takes one. */
+const SCREEN_ROWS = 23
+/** The verdict, the head of the table, and the empty lines around the table. */
+const FRAME_ROWS = 5
+/** Rows that problems leave to the table of nodes. */
+const NODE_ROWS_MIN = 4
+
+/** The verdict, the problems and the nodes, on one screen. What does not fit is counted. */
+export function summarizeStatus(cluster: ClusterStatus): string {
+  const footer = [
+    describeTolerance(cluster.tolerates),
+    ...describeSize(cluster),
+    '--verbose shows more',
+  ].map((line) => fit(line, SCREEN_COLUMNS))
+  const rows = SCREEN_ROWS - FRAME_ROWS - footer.length
+  const problems = listProblems(cluster, rows - Math.min(cluster.nodes.length, NODE_ROWS_MIN))
+  const nodes = listNodes(cluster, rows - problems.length)
+  return [describeVerdict(cluster), ...problems, '', nodes, '', ...footer].join('\n')
+}
+
+export function describeVerdict({ healthy, problems, leaderId, nodes }: ClusterStatus): string {
+  const count = problems.length === 0 ? '' : `, ${counted(problems.length, 'problem')}`
+  const answering = nodes.filter(({ status }) => status).length
+  const leader = leaderId === undefined ? 'no leader' : `node ${leaderId} leads`
+  const verdict = healthy ? 'healthy' : 'NOT HEALTHY'
+  return `${verdict}${count}: ${leader}, ${answering} of ${nodes.length} nodes answer`
+}
+
+export const MEMBER_COLUMNS: readonly string[] = [
+  'node',
+  'name',
+  'role',
+  'state',
+  'domain',
+  'term',
+  'applied',
+]
+
+/** The cells of `MEMBER_COLUMNS`. */
+export function describeMember({ member, role, fixedRole, status }: NodeReport): SqlValue[] {
+  return [
+    member.nodeId,
+    member.name,
+    role === fixedRole ? `${role} (fixed)` : role,
+    status ? (member.provisional ? 'joining' : status.role) : 'unreachable',
+    member.failureDomain ?? '',
+    status?.term ?? null,
+    status?.appliedIndex ?? null,
+  ]
+}
+
+export function describeTolerance({ nodes, domains, criticalNodes }: FaultTolerance): string {
+  if (nodes < 0) return 'the cluster has no majority'
+  if (nodes === 0)
+    return `the cluster does not survive the loss of node ${criticalNodes.join(' or ')}`
+  const any = (count: number, unit: string): string =>
+    count > 1 ? `any ${count} ${unit}s` : `any one ${unit}`
+  const ofNodes = `the cluster survives the loss of ${any(nodes, 'node')}`
+  if (domains === undefined) return ofNodes
+  return domains > 0
+    ? `${ofNodes}, or of ${any(domains, 'failure domain')}`
+    : `${ofNodes}, but not of every failure domain`
+}
+
+/** Problems are shown whole or not at all, because their end says what to do. */
+function listProblems({ problems }: ClusterStatus, rowsMax: number): string[] {
+  const wrapped = problems.map((problem) => wrap(printable(problem)))
+  if (wrapped.flat().length <= rowsMax) return wrapped.flat()
+  const lines = wrapped[0]!.slice(0, rowsMax - 1)
+  let shown = 1
+  while (shown < wrapped.length && lines.length + wrapped[shown]!.length < rowsMax)
+    lines.push(...wrapped[shown++]!)
+  const left = problems.length - shown
+  return [...lines, left > 0 ? `! and ${counted(left, 'more problem')}` : '  …']
+}
+
+function wrap(problem: string): string[] {
+  const lines: string[] = []
+  let line = '!'
+  for (const word of problem.split(' ')) {
+    if (line.length > 1 && displayWidth(`${line} ${word}`) > SCREEN_COLUMNS) {
+      lines.push(line)
+      line = ' '
+    }
+    line = fit(`${line} ${word}`, SCREEN_COLUMNS)
+  }
+  return [...lines, line]
+}
+
+/** If not all fit: the leader, then the voters, then other nodes that do not answer. */
+function listNodes({ nodes, leaderId }: ClusterStatus, rowsMax: number): string {
+  const rank = ({ member, voter, status }: NodeReport): number =>
+    member.nodeId === leaderId ? 0 : (voter ? 1 : 3) + (status ? 1 : 0)
+  const count = nodes.length <= rowsMax ? nodes.length : rowsMax - 1
+  const shown = new Set(nodes.toSorted((a, b) => rank(a) - rank(b)).slice(0, count))
+  const rows = nodes
+    .filter((node) => shown.has(node))
+    .map((node) => [...describeMember(node), node.member.addresses[0]?.split('/p2p/')[0] ?? ''])
+  const text = table([...MEMBER_COLUMNS, 'address'], rows, SCREEN_COLUMNS)
+  return count < nodes.length ? `${text}\nand ${counted(nodes.length - count, 'more node')}` : text
+}
+
+/** By the leader, or else by the node that has applied most. */
+function describeSize({ nodes, leaderId }: ClusterStatus): string[] {
+  const statuses = nodes.flatMap(({ status }) => status ?? [])
+  const known =
+    statuses.find(({ nodeId }) => nodeId === leaderId) ??
+    statuses.toSorted((a, b) => b.appliedIndex - a.appliedIndex)[0]
+  if (!known) return []
+  const pages = known.databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
+  return [`${counted(known.databases.length, 'database')}, ${pagesToMib(pages)} MiB`]
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
