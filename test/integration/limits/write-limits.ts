@@ -63,6 +63,15 @@ export const WRITE_LIMITS: LimitCases = {
     exceed: (scene) => holdOwnDatabase(scene, NODE.transactionIdleMs - 100),
   },
 
+  uploadIdleMs: {
+    ...lowered('uploadIdleMs', 500),
+    async exceed(scene) {
+      const raw = await scene.openRaw()
+      await raw.ask(chunk(1, 1))
+      await wait(scene, 501)
+      await raw.ask(chunk(1, 1, 1))
+    },
+  },
   uploadsPerStreamMax: {
     value: NODE.uploadsPerStreamMax,
     async exceed({ openRaw }) {

@@ -2,6 +2,7 @@ import type { Clock } from '@quorumlite/runtime'
 import {
   decodeStatementResult as decodeFromWire,
   type ErrorCode,
+  INLINE_PARAMETERS_BYTES_MAX,
   QuorumliteError,
   type StatementResult,
   type StepRequest,
@@ -145,9 +146,11 @@ export class InteractiveTransaction extends TransactionLevel {
     deadline: Deadline,
     execute: (sent: StepRequest['statement']) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
-    if (statement.length <= INLINE_BATCH_BYTES) return execute(statement)
+    const { connection, readOnly } = this.#context
+    // Readers may not upload. They can send as much as with a query.
+    const inlineBytes = readOnly ? INLINE_PARAMETERS_BYTES_MAX : INLINE_BATCH_BYTES
+    if (statement.length <= inlineBytes) return execute(statement)
     const source = toRereadable(statement)
-    const { connection } = this.#context
     return withUpload({ connection, purpose: 'steps', source, deadline }, (upload) =>
       execute({ upload }),
     )

@@ -89,7 +89,7 @@ export class ClientConnection {
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
     })
-    this.#uploads = new Uploads(quotas.uploadsOf(login.principal.id), replica.limits)
+    this.#uploads = new Uploads(quotas.uploadsOf(login.principal.id), replica.limits, replica.clock)
     this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
     this.#reads = new ReadHandler(replica, quotas)
     this.#transactions = new TransactionHandler(

@@ -92,6 +92,8 @@ export const EXPERIMENTAL_LIMITS = {
   importCheckMs: [20_000, 1, DAY] as Setting,
   /** Uploads to a node besides the largest, until their writes are answered. */
   uploadBytesMax: [times(1 / 16, 'memoryBytesMax'), 1] as Setting,
+  /** An upload that gets no data for this time is discarded. */
+  uploadIdleMs: [30_000, 1, DAY] as Setting,
   /** Open sessions of the cluster. A client usually needs two. */
   sessionsMax: [65_536, 1] as Setting,
   /** Open sessions of one peer id. */

@@ -37,6 +37,7 @@ export function authorize(
         needsSession(principal, value.request.session, sessions)
       )
     case 'openSession':
+    case 'importChunk':
       return needsWriter(principal)
     case 'commit':
       // A read-only transaction has no session.
@@ -58,7 +59,6 @@ export function authorize(
     case 'rollback':
     case 'cancel':
     case 'grantCredit':
-    case 'importChunk':
       return undefined
     // `redact` removes other databases from the response.
     case 'status':

@@ -1,3 +1,4 @@
+import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, limitExceeded, type ImportChunk, type LimitUsage } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 
@@ -11,6 +12,8 @@ const SMALL_UPLOAD_BYTES_MAX = 4 << 20
  */
 class Upload {
   bytes = 0
+  /** Set until the upload is taken. */
+  expiry: Timer | undefined
   readonly #bytesMax: number
   #buffer = new Uint8Array(0)
 
@@ -87,13 +90,16 @@ export class UploadQuota {
   }
 }
 
-/** Files and large requests that a client uploads on one stream, in consecutive chunks. They are kept until they are taken. */
+/** Files and large requests that a client uploads on one stream, in consecutive chunks. They are kept until they are taken, or stop growing. */
 export class Uploads {
   readonly #quotas: readonly UploadQuota[]
   readonly #limits: NodeLimits
-  readonly #uploads = new Map<number, Upload>()
+  readonly #clock: Clock
+  /** An expired one keeps its number, so that the client learns what has happened to it. */
+  readonly #uploads = new Map<number, Upload | 'expired'>()
 
-  constructor(shared: readonly UploadQuota[], limits: NodeLimits) {
+  constructor(shared: readonly UploadQuota[], limits: NodeLimits, clock: Clock) {
+    this.#clock = clock
     this.#quotas = [
       new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesPerStreamMax),
       ...shared,
@@ -101,10 +107,10 @@ export class Uploads {
     this.#limits = limits
   }
 
-  /** A chunk at offset 0 replaces what was uploaded under the same number. @throws QuorumliteError if a limit is exceeded */
+  /** A chunk at offset 0 replaces what was uploaded under the same number. @throws QuorumliteError if a limit is exceeded; TIMEOUT if the upload has expired */
   append({ upload: id, offset, data }: ImportChunk): void {
     if (offset === 0) this.#discard(id)
-    const upload = this.#uploads.get(id) ?? this.#begin(id)
+    const upload = this.#find(id) ?? this.#begin(id)
     if (offset !== upload.bytes) {
       throw new QuorumliteError('INVALID_ARGUMENT', `chunk at ${offset}, expected ${upload.bytes}`)
     }
@@ -118,12 +124,14 @@ export class Uploads {
     for (const quota of this.#quotas) quota.check(upload, data.length)
     upload.append(data)
     for (const quota of this.#quotas) quota.add(upload, data.length)
+    this.#renew(id, upload)
   }
 
-  /** Removes and returns the whole upload. It counts until `request` is answered. @throws QuorumliteError INVALID_ARGUMENT */
+  /** Removes and returns the whole upload. It counts until `request` is answered. @throws QuorumliteError INVALID_ARGUMENT, TIMEOUT */
   take(id: number, request: { whenAnswered(then: () => void): void }): Uint8Array<ArrayBuffer> {
-    const upload = this.#uploads.get(id)
+    const upload = this.#find(id)
     if (!upload) throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is not on this stream`)
+    upload.expiry?.cancel()
     this.#uploads.delete(id)
     request.whenAnswered(() => this.#release(upload))
     return upload.content
@@ -136,7 +144,25 @@ export class Uploads {
   #discard(id: number): void {
     const upload = this.#uploads.get(id)
     this.#uploads.delete(id)
-    if (upload) this.#release(upload)
+    if (upload === undefined || upload === 'expired') return
+    upload.expiry?.cancel()
+    this.#release(upload)
+  }
+
+  #find(id: number): Upload | undefined {
+    const upload = this.#uploads.get(id)
+    if (upload !== 'expired') return upload
+    const message = `the upload got no data for ${this.#limits.uploadIdleMs} ms, and was discarded`
+    const hint = 'Send it again, without long pauses.'
+    throw limitExceeded('TIMEOUT', 'uploadIdleMs', message, { hint })
+  }
+
+  #renew(id: number, upload: Upload): void {
+    upload.expiry?.cancel()
+    upload.expiry = this.#clock.setTimer(this.#limits.uploadIdleMs, () => {
+      this.#release(upload)
+      this.#uploads.set(id, 'expired')
+    })
   }
 
   #release(upload: Upload): void {
