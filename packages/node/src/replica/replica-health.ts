@@ -7,9 +7,11 @@ import type { DatabaseAvailability } from './checkpoint/database-availability.ts
 import type { SpareMode } from './membership/spare-mode.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
 import type { ReadIndexBatcher } from './reads/read-index-batcher.ts'
+import type { StateMachine } from './state-machine/state-machine.ts'
 
 export interface ReplicaHealthOptions {
   readonly raft: RawNode
+  readonly state: StateMachine
   readonly spare: SpareMode
   readonly network: PeerNetwork
   readonly readIndexes: ReadIndexBatcher
@@ -56,8 +58,12 @@ export class ReplicaHealth {
   }
 
   #awaitCatchUp(): void {
-    const { readIndexes, published, wake } = this.#options
+    const { readIndexes, published, state, wake } = this.#options
     const onPublished = (): void => {
+      // The first leader creates the default database after its election.
+      const first = state.databases.get(1)?.createdIndex ?? 0
+      const needed = state.databases.isNew ? published.index + 1 : first
+      if (published.index < needed) return published.whenPublished(needed, onPublished)
       this.#catchUp = 'done'
       this.refresh()
     }

@@ -8,6 +8,7 @@ import {
   type CommitRequest,
   type StepRequest,
 } from '@quorumlite/wire'
+import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -105,6 +106,7 @@ export class TransactionHandler {
     const start = (): void => this.#start(request, timeoutMs, responder)
     if (!request.readOnly) {
       this.#replica.writes.assertCanBegin()
+      assertFormed(this.#replica.state)
       return start()
     }
     this.#replica.reads.wait(request, timeoutMs, start, (error) => responder.fail(error))

@@ -31,7 +31,7 @@ export class LeaderActivation {
     const isReady = role === 'leader' && this.#state.appliedTerm === term
     if (!isReady || this.#writes.term > 0 || this.#databases.corruption) return
     this.#writes.beginTerm(term)
-    if (this.#state.databases.nextId > 1) return
+    if (!this.#state.databases.isNew) return
     // If the term ends first, the next leader creates it.
     this.#writes.createInternally(DEFAULT_DATABASE).catch(() => undefined)
   }

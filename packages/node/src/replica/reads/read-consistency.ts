@@ -122,6 +122,7 @@ export class ReadConsistency {
     const error = this.#options.outOfService()
     if (error) return fail(error)
     try {
+      assertFormed(this.#options.state)
       run()
     } catch (cause) {
       fail(cause)
@@ -162,6 +163,13 @@ export class ReadConsistency {
     const message = `this node's state is of ${age}, more than the ${stalenessMaxMs} ms allowed`
     throw new QuorumliteError('STALE', message)
   }
+}
+
+/** @throws QuorumliteError UNAVAILABLE, which drivers retry, until a new cluster has its default database */
+export function assertFormed({ databases }: StateMachine): void {
+  if (!databases.isNew) return
+  const message = 'the cluster is new, and this node does not have its first database yet'
+  throw new QuorumliteError('UNAVAILABLE', message)
 }
 
 /** For a read whose index was not published in time. */

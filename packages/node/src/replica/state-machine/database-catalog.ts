@@ -31,6 +31,11 @@ export class DatabaseCatalog {
     return this.#nextId
   }
 
+  /** The first leader has not created the default database yet. */
+  get isNew(): boolean {
+    return this.#nextId === 1
+  }
+
   get size(): number {
     return this.#byId.size
   }

@@ -158,6 +158,7 @@ function buildCluster(
   })
   const health = new ReplicaHealth({
     raft,
+    state,
     spare: membership.spare,
     network,
     readIndexes,
