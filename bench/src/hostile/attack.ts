@@ -6,7 +6,7 @@ import { RawClient } from './raw-client.ts'
 /** What a hostile or careless client does. It runs in a process of its own, whose exit closes its connections. */
 export interface Attack {
   readonly name: string
-  /** Left out of the mixed run, because no client can cause it in an unchanged build. */
+  /** Left out of the mixed run, because it needs a changed build, or other data. */
   readonly isAloneOnly?: boolean
   /** Connections stay open until the time of the measurement is over, also if this resolves earlier. */
   readonly run: (target: Target) => Promise<unknown>
@@ -47,10 +47,10 @@ export class Target {
   }
 
   /** Opens a stream to the leader, as a new peer. Tries again until the time is over: other attacks may delay the handshake. */
-  async connectRaw(): Promise<RawClient> {
+  async connectRaw(token?: string): Promise<RawClient> {
     for (;;) {
       try {
-        return await RawClient.open(await this.leaderAddress(), this.secretFile)
+        return await RawClient.open(await this.leaderAddress(), this.secretFile, token)
       } catch (error) {
         if (performance.now() >= this.#endsAtMs) throw error
       }

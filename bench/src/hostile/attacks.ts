@@ -1,6 +1,12 @@
 import type { Attack } from './attack.ts'
 import { ENGINE_ATTACKS } from './engine-attacks.ts'
 import { PEER_ATTACKS } from './peer-attacks.ts'
+import { REQUEST_ATTACKS } from './request-attacks.ts'
 import { RESOURCE_ATTACKS } from './resource-attacks.ts'
 
-export const ATTACKS: readonly Attack[] = [PEER_ATTACKS, RESOURCE_ATTACKS, ENGINE_ATTACKS].flat()
+export const ATTACKS: readonly Attack[] = [
+  PEER_ATTACKS,
+  RESOURCE_ATTACKS,
+  ENGINE_ATTACKS,
+  REQUEST_ATTACKS,
+].flat()

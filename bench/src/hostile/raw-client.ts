@@ -3,6 +3,7 @@ import {
   CLIENT_PROTOCOL,
   initiateHandshake,
   loadSecret,
+  loadToken,
   openLibp2pTransport,
   type Channel,
 } from '@quorumlite/transport'
@@ -39,13 +40,16 @@ export class RawClient {
     })
   }
 
-  static async open(address: string, secretFile: string): Promise<RawClient> {
+  /** Proves `token`, or else the secret. */
+  static async open(address: string, secretFile: string, token?: string): Promise<RawClient> {
     const transport = await openLibp2pTransport()
     const channel = await transport.open(address, CLIENT_PROTOCOL)
     await initiateHandshake(channel, {
       localPeer: transport.peerId,
       side: { clusterId: new Uint8Array(0), nodeId: 0, storageId: '' },
-      credential: { role: 'member', key: await loadSecret({ file: secretFile }) },
+      credential: token
+        ? { role: 'client', token: await loadToken(token) }
+        : { role: 'member', key: await loadSecret({ file: secretFile }) },
       clock: systemClock,
       random: systemRandom,
     })

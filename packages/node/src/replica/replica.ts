@@ -52,6 +52,8 @@ export interface Replica {
   /** Set while corrupt pages are repaired: the node then answers only requests about the cluster. */
   readonly outOfService: QuorumliteError | undefined
   status(options?: StatusRequest): NodeStatus
+  /** With the figures of the last `memory.refresh`. */
+  readonly currentMetrics: () => NodeMetrics
   /** May never resolve after the replica has ended. */
   collectMetrics(): Promise<NodeMetrics>
   /** Starts a turn of the Ready loop. */

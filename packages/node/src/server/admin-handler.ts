@@ -22,10 +22,11 @@ export function handleAdminRequest(
     )
     return
   }
-  const respond = (): void => {
-    const limits = body.value.withoutDatabases ? [] : quotas.usage()
-    responder.send({ kind: 'status', value: { ...replica.status(body.value), limits } })
-  }
+  const respond = (): void =>
+    responder.sendInTurn(() => {
+      const limits = body.value.withoutDatabases ? [] : quotas.usage()
+      return { kind: 'status', value: { ...replica.status(body.value), limits } }
+    })
   // Many clients send this request at the same time when the leader is lost: it must be cheap.
   if (body.value.withoutDatabases) replica.leadership.waiters.wait(body.value, respond)
   else replica.memory.refresh(respond)

@@ -33,7 +33,9 @@ export class BackupStream {
     const pinned = await snapshots.pinCheckpoint(stale ? 0 : state.appliedIndex)
     try {
       const position = reads.positionAt(pinned.checkpoint.index)
-      const { bytesTotal, chunks } = encodeBackup(pinned)
+      const { bytesTotal, chunks } = await this.#responder.stream.tasks.run(() =>
+        encodeBackup(pinned),
+      )
       let offset = 0
       for await (const data of chunks) {
         await this.#takeCredit()

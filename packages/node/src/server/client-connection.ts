@@ -15,6 +15,7 @@ import { isAdministrative, type AuditLog } from './access/audit-log.ts'
 import { authorize } from './access/authorization.ts'
 import { SECRET_HOLDER, type Login } from './access/login.ts'
 import { handleAdminRequest } from './admin-handler.ts'
+import type { ClientTurns } from './client-turns.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
@@ -39,6 +40,7 @@ export interface ClientConnectionOptions {
   readonly replica: Replica
   readonly transactions: TransactionRegistry
   readonly quotas: ClientQuotas
+  readonly turns: ClientTurns
   readonly metrics: RequestMetrics | undefined
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
@@ -57,7 +59,6 @@ export class ClientConnection {
   readonly #writes: WriteHandler
   readonly #reads: ReadHandler
   readonly #transactions: TransactionHandler
-  #isClosed = false
   #metricsInFlight = 0
   #isDraining = false
 
@@ -69,6 +70,7 @@ export class ClientConnection {
     replica,
     transactions,
     quotas,
+    turns,
     metrics,
     isInProcess,
   }: ClientConnectionOptions) {
@@ -84,6 +86,7 @@ export class ClientConnection {
       login,
       isInProcess,
       clock: replica.clock,
+      turns,
       metrics,
       requests: quotas.requests,
       unreadBytes: quotas.unreadBytes,
@@ -99,7 +102,11 @@ export class ClientConnection {
       quotas,
       this.#responses,
     )
-    channel.onFrame((frame) => this.#onFrame(frame))
+    channel.onFrame((received) => {
+      // Requests wait in queues: they must not share memory with the network buffer.
+      const frame = ownFrame(received)
+      this.#responses.tasks.schedule(() => this.#onFrame(frame), frame.length)
+    })
     void channel.closed.then(() => this.#onClosed())
   }
 
@@ -121,11 +128,11 @@ export class ClientConnection {
   }
 
   #onFrame(frame: Uint8Array): void {
+    if (this.#responses.isClosed) return
     let request: ClientRequest
     let responder: Responder
     try {
-      // Requests wait in queues: they must not share memory with the network buffer.
-      request = decodeClientRequest(ownFrame(frame))
+      request = decodeClientRequest(frame)
       // Has no response.
       if (request.body.kind === 'grantCredit') return this.#reads.grantCredit(request.body.value)
       responder = this.#responses.open(request.id, requestCountOf(request))
@@ -147,7 +154,7 @@ export class ClientConnection {
   #admitOfPrincipal({ body }: ClientRequest, { count, stream }: Responder): void {
     // This request is counted already.
     const refusal = this.#quotas.requests.refusal(stream.principal, -count)
-    if (refusal && BEGINS_WORK.has(body.kind)) throw refusal
+    if (refusal && (BEGINS_WORK.has(body.kind) || isWaitingStatus(body))) throw refusal
   }
 
   #admitLarge({ body }: ClientRequest, bytes: number, responder: Responder): void {
@@ -166,7 +173,8 @@ export class ClientConnection {
     const { principal, hasEnded } = this.#login
     const { body, timeoutMs } = request
     if (this.#responses.requestsInFlight > STREAM_REQUESTS_MAX) throw tooManyRequests()
-    if (this.#isClosed || hasEnded) throw new QuorumliteError('CLOSED', 'the stream was closed')
+    if (this.#responses.isClosed || hasEnded)
+      throw new QuorumliteError('CLOSED', 'the stream was closed')
     // A spare does not learn of revocations.
     const spareRefusal = principal !== SECRET_HOLDER && this.#replica.membership.spare.refusal
     if (spareRefusal) throw spareRefusal
@@ -183,9 +191,8 @@ export class ClientConnection {
         this.#authorize(request, responder, true)
         this.#replica.wake()
       }
-      return reads.wait(LINEARIZABLE, timeoutMs, again, (cause) =>
-        this.#refuse(request, responder, cause),
-      )
+      const refuse = (cause: unknown): void => this.#refuse(request, responder, cause)
+      return reads.wait(LINEARIZABLE, timeoutMs, again, refuse, this.#responses.tasks.schedule)
     }
     if (refusal) throw refusal
     if (isAct) this.#auditWhenAnswered(body, responder)
@@ -270,10 +277,8 @@ export class ClientConnection {
     }
     this.#metricsInFlight++
     responder.whenAnswered(() => this.#metricsInFlight--)
-    this.#replica
-      .collectMetrics()
-      .then((value) => responder.send({ kind: 'metrics', value }))
-      .catch((cause: unknown) => responder.fail(cause))
+    const { memory, currentMetrics } = this.#replica
+    memory.refresh(() => responder.sendInTurn(() => ({ kind: 'metrics', value: currentMetrics() })))
   }
 
   /** A follower answers writes with the address of the leader, which is more useful than a refusal. */
@@ -284,7 +289,6 @@ export class ClientConnection {
   }
 
   #onClosed(): void {
-    this.#isClosed = true
     this.#reads.close()
     this.#transactions.close()
     this.#uploads.close()
@@ -303,7 +307,14 @@ const BEGINS_WORK: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'export',
   'begin',
   'waitFor',
+  'listDatabases',
+  'listAccess',
 ])
+
+/** A brief status that is answered at once is the driver's probe. */
+function isWaitingStatus({ kind, value }: ClientRequest['body']): boolean {
+  return kind === 'status' && (!value.withoutDatabases || Boolean(value.waitForLeaderMs))
+}
 
 /** Requests that a node answers also while its pages are repaired. */
 const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([

@@ -9,7 +9,7 @@ import type { Replica } from '../replica/replica.ts'
 import { BackupStream } from './backup-stream.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { QuerySlots } from './quotas/query-slots.ts'
-import type { Responder } from './responder.ts'
+import type { Responder, ResponseBody } from './responder.ts'
 import { ResultStream, type StreamedRead } from './result-stream.ts'
 
 type Body =
@@ -35,6 +35,7 @@ export class ReadHandler {
 
   handle(requestId: number, body: Body, timeoutMs: number, responder: Responder): void {
     const { reads } = this.#replica
+    const { schedule } = responder.stream.tasks
     const fail = (error: unknown): void => responder.fail(error)
     switch (body.kind) {
       case 'query':
@@ -44,16 +45,19 @@ export class ReadHandler {
         return this.#backup(requestId, body.value, timeoutMs, responder)
       case 'waitFor': {
         const { position } = body.value
-        const done = (): void => responder.send({ kind: 'done', value: { position } })
-        return reads.waitForPosition(position, timeoutMs, done, fail)
+        const done = (): void => responder.sendInTurn(() => ({ kind: 'done', value: { position } }))
+        const failInTurn = (error: unknown): void => schedule(() => fail(error))
+        return reads.waitForPosition(position, timeoutMs, done, failInTurn)
       }
       case 'listAccess': {
         const list = (): void =>
-          responder.send({ kind: 'access', value: this.#replica.state.access.list() })
-        return reads.wait(LINEARIZABLE, timeoutMs, list, fail)
+          responder.sendInTurn(() => ({ kind: 'access', value: this.#replica.state.access.list() }))
+        return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
       }
-      case 'listDatabases':
-        return reads.wait(LINEARIZABLE, timeoutMs, () => this.#listDatabases(responder), fail)
+      case 'listDatabases': {
+        const list = (): void => responder.sendInTurn(() => this.#listDatabases())
+        return reads.wait(LINEARIZABLE, timeoutMs, list, fail, schedule)
+      }
     }
   }
 
@@ -83,7 +87,8 @@ export class ReadHandler {
     this.#streams.set(requestId, stream)
     const fail = (error: unknown): void => stream.fail(error)
     try {
-      this.#replica.reads.wait(read.value, timeoutMs, () => stream.run(), fail)
+      const { schedule } = responder.stream.tasks
+      this.#replica.reads.wait(read.value, timeoutMs, () => stream.run(), fail, schedule)
     } catch (cause) {
       stream.fail(cause)
     }
@@ -106,11 +111,11 @@ export class ReadHandler {
     stream.run(timeoutMs).catch((cause: unknown) => responder.fail(cause))
   }
 
-  #listDatabases(responder: Responder): void {
+  #listDatabases(): ResponseBody {
     const { state, reads } = this.#replica
     const databases = state.databases.encode()
     const { defaultPagesMax: databasePagesMax } = state.databases
     const position = reads.positionAt(state.appliedIndex)
-    responder.send({ kind: 'databases', value: { databases, databasePagesMax, position } })
+    return { kind: 'databases', value: { databases, databasePagesMax, position } }
   }
 }

@@ -5,6 +5,7 @@ import {
   encodeClientResponse,
   errorToFailure,
   malformed,
+  QuorumliteError,
   limitExceeded,
   type ClientResponse,
 } from '@quorumlite/wire'
@@ -13,6 +14,7 @@ import type { RequestMetrics } from '../monitoring/request-metrics.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Login } from './access/login.ts'
 import { redact } from './access/redaction.ts'
+import { type ClientTurns, StreamTasks } from './client-turns.ts'
 import type { PrincipalQuota } from './quotas/principal-quota.ts'
 import type { Quota } from './quotas/quota.ts'
 
@@ -40,6 +42,18 @@ export class Responder {
 
   send(body: ResponseBody): void {
     void this.stream.send(this.#id, this.count, body, true)
+  }
+
+  /** Builds the response in a turn of the stream. For a request that has waited: many of them can become due together. */
+  sendInTurn(build: () => ResponseBody): void {
+    this.stream.tasks.schedule(() => {
+      try {
+        if (this.stream.isClosed) throw new QuorumliteError('CLOSED', 'the stream was closed')
+        this.send(build())
+      } catch (cause) {
+        this.fail(cause)
+      }
+    })
   }
 
   /** Returns a promise to wait for before the next chunk; undefined if the stream accepts more. */
@@ -72,6 +86,7 @@ export interface ResponseStreamOptions {
   readonly login: Login
   readonly isInProcess: boolean
   readonly clock: Clock
+  readonly turns: ClientTurns
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
   readonly requests: PrincipalQuota
@@ -86,18 +101,26 @@ export class ResponseStream implements WriteOrigin {
   readonly id: number
   readonly principal: number
   readonly isInProcess: boolean
+  readonly tasks: StreamTasks
   readonly #options: ResponseStreamOptions
   /** Requests without their last response, and what is called after it. */
   readonly #inFlight = new SequentialIdMap<readonly AnswerListener[]>()
   #drained: Promise<void> | undefined
   /** Sent since the channel is above its high-water mark. */
   #unreadBytes = 0
+  #isClosed = false
 
   constructor(options: ResponseStreamOptions) {
     this.id = options.id
     this.principal = options.login.principal.id
     this.isInProcess = options.isInProcess
+    this.tasks = new StreamTasks(options.turns, this.principal, options.channel)
     this.#options = options
+    void options.channel.closed.then(() => (this.#isClosed = true))
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
   }
 
   get hasLoginEnded(): boolean {
@@ -152,19 +175,16 @@ export class ResponseStream implements WriteOrigin {
 
   async #waitUntilDrained(): Promise<void> {
     const { channel, clock, unreadBytes, unreadTimeoutMs } = this.#options
-    channel.pause()
+    this.tasks.setHeld(true)
     const timer = clock.setTimer(unreadTimeoutMs, () => {
       const message = `the client has left responses unread for ${unreadTimeoutMs} ms`
       channel.abort(limitExceeded('TIMEOUT', 'unreadTimeoutMs', message))
     })
-    const isOpen = await channel.drained().then(
-      () => true,
-      () => false,
-    )
+    await channel.drained().catch(() => undefined)
     timer.cancel()
     unreadBytes.release(this, this.#unreadBytes)
     this.#unreadBytes = 0
     this.#drained = undefined
-    if (isOpen) channel.resume()
+    this.tasks.setHeld(false)
   }
 }

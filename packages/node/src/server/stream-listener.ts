@@ -17,6 +17,7 @@ import type { Login } from './access/login.ts'
 import type { Logins } from './access/logins.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
+import { ClientTurns } from './client-turns.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
 import { TransactionRegistry } from './transaction-registry.ts'
 
@@ -34,6 +35,7 @@ export class StreamListener {
   readonly quotas: ClientQuotas
   readonly #options: StreamListenerOptions
   readonly #authenticator: Authenticator
+  readonly #turns: ClientTurns
   readonly #connections = new Set<ClientConnection>()
   readonly #metrics: RequestMetrics | undefined
   #nextStreamId = 1
@@ -45,6 +47,7 @@ export class StreamListener {
     const { replica, network, logins, audit } = options
     const { sql, metrics, clock } = replica
     this.quotas = new ClientQuotas(options.replica)
+    this.#turns = new ClientTurns(clock)
     this.#authenticator = new Authenticator(
       replica,
       network,
@@ -102,6 +105,7 @@ export class StreamListener {
       replica,
       transactions,
       quotas,
+      turns: this.#turns,
       metrics: this.#metrics,
       isInProcess,
     }

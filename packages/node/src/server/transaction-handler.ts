@@ -109,7 +109,8 @@ export class TransactionHandler {
       assertFormed(this.#replica.state)
       return start()
     }
-    this.#replica.reads.wait(request, timeoutMs, start, (error) => responder.fail(error))
+    const fail = (error: unknown): void => responder.fail(error)
+    this.#replica.reads.wait(request, timeoutMs, start, fail, responder.stream.tasks.schedule)
   }
 
   #start(

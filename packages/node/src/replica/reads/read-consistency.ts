@@ -47,20 +47,23 @@ export class ReadConsistency {
   }
 
   /**
-   * Calls `run` as soon as the published state of this node satisfies the requirement, or `fail` if
+   * Calls `run` as soon as the published state of this node satisfies the requirement, or `onError` if
    * it does not in time. A node without contact to a leader fails after an election timeout with
-   * NO_LEADER, so that the client asks another one.
+   * NO_LEADER, so that the client asks another one. Thousands of reads can become due together, so
+   * both calls go through `schedule`.
    * @throws QuorumliteError STALE, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
    */
   wait(
     { consistency, minimum, stalenessMaxMs }: ReadRequirement,
     timeoutMs: number,
     run: () => void,
-    fail: (error: unknown) => void,
+    onError: (error: unknown) => void,
+    schedule: (task: () => void) => void = (task) => task(),
   ): void {
     const { readIndexes, whenLoaded } = this.#options
     this.#assertReplicates()
-    const runLoaded = (): void => whenLoaded(() => this.#runOrFail(run, fail))
+    const runLoaded = (): void => schedule(() => whenLoaded(() => this.#runOrFail(run, onError)))
+    const fail = (error: unknown): void => schedule(() => onError(error))
     if (consistency === 'linearizable') {
       const deadlineMs = this.#deadlineMs(timeoutMs)
       const onConfirmed = (index: number): void =>

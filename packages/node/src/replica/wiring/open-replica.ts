@@ -386,6 +386,10 @@ function createReplica(parts: Parts): Replica {
   }
   registerStateMetrics(sources)
   const slow = new SlowStatementLog({ sql, state, clock, onEvent })
+  const currentMetrics: Replica['currentMetrics'] = () => ({
+    metrics: metrics.collect(),
+    slowStatements: slow.statements,
+  })
   return {
     group,
     nodeId,
@@ -411,10 +415,9 @@ function createReplica(parts: Parts): Replica {
       return databases.corruption
     },
     status: ({ withoutDatabases = false } = {}) => describeStatus(sources, withoutDatabases),
-    collectMetrics: async () => {
-      await new Promise<void>((resolve) => memory.refresh(resolve))
-      return { metrics: metrics.collect(), slowStatements: slow.statements }
-    },
+    currentMetrics,
+    collectMetrics: () =>
+      new Promise<void>((resolve) => memory.refresh(resolve)).then(currentMetrics),
     wake: () => core.loop.wake(),
     start: () => Promise.race([teardown.failed, start(parts)]),
     checkpoint: () => checkpointer.checkpoint(),

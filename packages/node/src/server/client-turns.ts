@@ -1,0 +1,133 @@
+// The thread that serves clients also runs Raft. So all work for clients runs in time slices, between
+// which timers fire and messages of peers are read.
+
+import type { Clock } from '@quorumlite/runtime'
+import type { Channel } from '@quorumlite/transport'
+
+/** Work for clients in one turn of the event loop. A commit takes several turns. */
+const SLICE_MS = 5
+/** The turn of one stream. It is a time, because requests differ in cost by a factor of 1,000. */
+const TURN_MS = 1
+/** A stream is not read while its waiting tasks hold more. */
+const BACKLOG_BYTES_MAX = 256 * 1024
+/** What a task counts as, besides its frame. */
+const TASK_BYTES = 1024
+
+/** Shares the thread between the client streams of a node. When a slice is used up, principals take turns, and so do the streams of each. */
+export class ClientTurns {
+  readonly #clock: Clock
+  /** By principal. Both levels are in the order of their next turns. */
+  readonly #waiting = new Map<number, Set<StreamTasks>>()
+  /** Undefined until the first task of this turn of the event loop. */
+  #sliceEndMs: number | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Whether a task may run at once. */
+  get isFree(): boolean {
+    return this.#waiting.size === 0 && this.#hasTime()
+  }
+
+  /** Gives the stream a turn, after those that wait already. */
+  add(stream: StreamTasks): void {
+    const streams = this.#waiting.get(stream.principal) ?? new Set()
+    this.#waiting.set(stream.principal, streams.add(stream))
+    if (this.#sliceEndMs === undefined) this.#beginSlice()
+  }
+
+  #hasTime(): boolean {
+    if (this.#sliceEndMs !== undefined) return this.#clock.nowMs() < this.#sliceEndMs
+    this.#beginSlice()
+    return true
+  }
+
+  #beginSlice(): void {
+    this.#sliceEndMs = this.#clock.nowMs() + SLICE_MS
+    this.#clock.setImmediate(this.#runWaiting)
+  }
+
+  readonly #runWaiting = (): void => {
+    this.#sliceEndMs = undefined
+    // Iterators also visit what is added meanwhile.
+    for (const [principal, streams] of this.#waiting) {
+      if (!this.#hasTime()) return
+      const stream = streams.values().next().value!
+      streams.delete(stream)
+      this.#waiting.delete(principal)
+      if (streams.size > 0) this.#waiting.set(principal, streams)
+      const endMs = this.#clock.nowMs() + TURN_MS
+      do stream.runNext()
+      while (stream.hasNext && this.#clock.nowMs() < endMs)
+      if (stream.hasNext) this.add(stream)
+    }
+  }
+}
+
+/** The work for one client stream, in the order in which it became due. */
+export class StreamTasks {
+  readonly principal: number
+  readonly #turns: ClientTurns
+  readonly #channel: Pick<Channel, 'pause' | 'resume'>
+  readonly #tasks: { readonly run: () => void; readonly bytes: number }[] = []
+  #backlogBytes = 0
+  #isRunning = false
+  #isHeld = false
+  #isPaused = false
+
+  constructor(turns: ClientTurns, principal: number, channel: Pick<Channel, 'pause' | 'resume'>) {
+    this.#turns = turns
+    this.principal = principal
+    this.#channel = channel
+  }
+
+  get hasNext(): boolean {
+    return this.#tasks.length > 0 && !this.#isHeld
+  }
+
+  /** Runs `task` at once if the thread has time, otherwise in a turn of this stream. `bytes` is the memory that it holds. */
+  readonly schedule = (task: () => void, bytes: number = 0): void => {
+    if (this.#isRunning || (this.#tasks.length === 0 && this.#turns.isFree)) return task()
+    this.#tasks.push({ run: task, bytes: TASK_BYTES + bytes })
+    this.#backlogBytes += TASK_BYTES + bytes
+    this.#adjustFlow()
+    if (this.hasNext) this.#turns.add(this)
+  }
+
+  /** As `schedule`, and resolves with the result of `task`. */
+  run<T>(task: () => T): Promise<T> {
+    // An async function runs synchronously, and turns an exception into a rejection.
+    const settle = async (): Promise<T> => task()
+    return new Promise((resolve) => this.schedule(() => resolve(settle())))
+  }
+
+  /** While the client does not read its responses, the stream is not read and gets no turns. */
+  setHeld(isHeld: boolean): void {
+    this.#isHeld = isHeld
+    this.#adjustFlow()
+    if (this.hasNext) this.#turns.add(this)
+  }
+
+  runNext(): void {
+    if (!this.hasNext) return
+    const { run, bytes } = this.#tasks.shift()!
+    this.#backlogBytes -= bytes
+    this.#isRunning = true
+    try {
+      run()
+    } finally {
+      this.#isRunning = false
+    }
+    this.#adjustFlow()
+  }
+
+  #adjustFlow(): void {
+    const limit = this.#isPaused ? BACKLOG_BYTES_MAX / 2 : BACKLOG_BYTES_MAX
+    const isPaused = this.#isHeld || this.#backlogBytes > limit
+    if (isPaused === this.#isPaused) return
+    this.#isPaused = isPaused
+    if (isPaused) this.#channel.pause()
+    else this.#channel.resume()
+  }
+}
