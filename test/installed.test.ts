@@ -14,7 +14,7 @@ const env = Object.fromEntries(
 
 test.each([
   ['bundlers, test runners and package managers can use the packages', 'test/consumers/run.mjs'],
-  ['a generated Prisma Client works on the adapter', 'test/prisma/run.mjs'],
+  ['the adapters work with their tools from npm, as on better-sqlite3', 'test/adapters/run.mjs'],
 ])(
   '%s (node %s)',
   async (_, file) => {

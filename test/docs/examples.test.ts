@@ -11,7 +11,7 @@ const fences = pages()
   .filter((page) => page.startsWith('docs/') || !page.includes('/'))
   .flatMap((page) => fencesOf(page))
 const code = [
-  // The example for Prisma needs a generated client: test/prisma/run.mjs runs it.
+  // The example for Prisma needs a generated client: test/adapters/run.mjs runs it.
   ...fences.filter(
     ({ language, info }) => (language === 'ts' || language === 'js') && info !== 'prisma',
   ),

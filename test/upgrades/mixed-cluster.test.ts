@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { type Client, connect } from '@quorumlite/client'
+import { type Client, connect, real } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
@@ -165,6 +165,22 @@ test.runIf(release)(
     await expectOldNodeRefusedIfOutdated(`has format ${formatsOf(CLUSTER_VERSION).stateFormat}`)
     await wipe(0)
     await expectOldNodeRefusedIfOutdated('too old for cluster version')
+  },
+)
+
+test.runIf(release)(
+  'an old node applies results with declared types, and is not asked to describe a statement',
+  async () => {
+    await found(OLD, NEW, NEW)
+    await lead(1)
+    await client.execute('create table jar (price decimal)')
+    const options = { columnTypes: true }
+    const written = await client.execute('insert into jar values (7) returning *', [], options)
+    expect(written.columnTypes).toEqual(['decimal'])
+    const onOld = { readFrom: idOf(0) }
+    const select = 'select price / ? as half from jar'
+    expect(await client.query(select, [real(2)], { ...options, ...onOld })).toEqual([{ half: 3.5 }])
+    await expect(client.describe(select, onOld)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
   },
 )
 

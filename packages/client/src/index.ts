@@ -27,10 +27,13 @@ export type {
   TransactionOptions,
 } from './api/options.ts'
 export type {
+  ColumnDescription,
+  ColumnTypes,
   ExecuteManyResult,
   ExecuteResult,
   Row,
   Rows,
+  StatementDescription,
   WriteHandle,
   WriteOutcome,
 } from './api/result.ts'
@@ -51,6 +54,7 @@ export {
   type WriteErrorDetails,
 } from './api/write-error.ts'
 export { connect } from './connect.ts'
+export { type Real, real } from '@quorumlite/wire'
 
 // For the other packages of quorumlite, which do not export these again.
 export { CLIENT_RULES } from './api/check-options.ts'
@@ -59,13 +63,14 @@ export { MIGRATION_TIMEOUT_MS } from './limits.ts'
 export { accessRequestsOf, administer, queryInProcess, streamBackup } from './remote-client.ts'
 export {
   type AdapterOptions,
+  type AdapterSettings,
   checkDatabase,
   isRead,
   runStatement,
   type RunResult,
-  withBuffers,
-  withReadFrom,
+  toAdapterSettings,
 } from './scripts/run-statement.ts'
+export { fromDriverRows, toDriverParameters } from './scripts/adapter-values.ts'
 export { applyMigration, type Migration } from './scripts/apply-migration.ts'
 export {
   type SplitStatement,

@@ -219,14 +219,15 @@ export class RemoteClient extends RemoteDatabase implements Client {
     read: InProcessReader,
   ): Rows | undefined {
     checkCallOptions(options)
-    const rows = read(encodeQuery(statement, params))
+    const rows = read(encodeQuery(statement, params, options.columnTypes))
     if (!rows) return undefined
     const assembler = new RowAssembler(this.toQueryFormat(options))
-    const { columns, rowCount, cells, nodeId } = rows
+    const { columns, columnTypes, rowCount, cells, nodeId } = rows
     const { timelineId, index } = rows.position
     const position = this.context.reads.observe({ group: GROUP, timelineId, index })
     const last = true
-    assembler.add({ columns, rowCount, cells, nodeId, position, last, unfinished: false })
+    const chunk = { columns, rowCount, cells, nodeId, position, last, unfinished: false }
+    assembler.add(columnTypes ? { ...chunk, columnTypes } : chunk)
     return assembler.finish(position)
   }
 
@@ -306,7 +307,7 @@ export function streamBackup(client: Client, options: ChunkedReadOptions): Expor
 
 /** Returns all rows of a query, or undefined if they cannot be read at once. */
 export type InProcessReader = (statement: Statement) =>
-  | (Pick<RowsChunk, 'columns' | 'rowCount' | 'cells' | 'nodeId'> & {
+  | (Pick<RowsChunk, 'columns' | 'columnTypes' | 'rowCount' | 'cells' | 'nodeId'> & {
       /** The group is the client's. */
       readonly position: Omit<LogPosition, 'group'>
     })

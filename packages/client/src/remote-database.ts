@@ -24,16 +24,23 @@ import type {
   ExportOptions,
   OperationOptions,
   QueryOptions,
+  ReadOptions,
   RowOptions,
   StreamOptions,
   TransactionOptions,
 } from './api/options.ts'
-import type { ExecuteManyResult, ExecuteResult, Row, Rows } from './api/result.ts'
+import type {
+  ExecuteManyResult,
+  ExecuteResult,
+  Row,
+  Rows,
+  StatementDescription,
+} from './api/result.ts'
 import type { RowSource, StatementInput } from './api/statement.ts'
 import type { ExportStream, RowStream } from './api/streams.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
-import { decodeStatementResult, type RowFormat } from './encoding/decode-result.ts'
+import { decodeStatementResult, type RowFormat, toDescription } from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
 import { INLINE_BATCH_BYTES } from './limits.ts'
@@ -66,6 +73,11 @@ export class RemoteDatabase implements Database {
   protected readonly context: ClientContext
   readonly #tracer: CallTracer
 
+  /** How the client of a database returns integers; undefined for an object that only wraps one. */
+  static integersOf(database: Database): IntegerMode | undefined {
+    return database instanceof RemoteDatabase ? database.context.integers : undefined
+  }
+
   /** @throws QuorumliteError INVALID_NAME */
   constructor(name: string, context: ClientContext) {
     checkDatabaseName(name)
@@ -80,7 +92,7 @@ export class RemoteDatabase implements Database {
     options: ExecuteOptions = {},
   ): Promise<ExecuteResult<T>> {
     try {
-      const encoded = encodeStatement(statement, params)
+      const encoded = encodeStatement(statement, params, options?.columnTypes)
       const span = this.#tracer.startStatement(encoded.sql)
       const [result] = await traced(span, this.#executeBatch([encoded], options))
       return result as ExecuteResult<T>
@@ -100,7 +112,8 @@ export class RemoteDatabase implements Database {
     }
     const encoded: Statement[] = []
     try {
-      for (const statement of statements) encoded.push(encodeStatement(statement))
+      for (const statement of statements)
+        encoded.push(encodeStatement(statement, undefined, options?.columnTypes))
       const span = this.#tracer.startBatch(encoded)
       return (await traced(span, this.#executeBatch(encoded, options))) as ExecuteResult<T>[]
     } catch (error) {
@@ -136,7 +149,7 @@ export class RemoteDatabase implements Database {
     const deadline = this.createDeadline(options)
     // `using` would do the same. The code that it is compiled to takes a microsecond.
     try {
-      const encoded = encodeQuery(statement, params)
+      const encoded = encodeQuery(statement, params, options.columnTypes)
       const span = this.#tracer.startStatement(statement)
       const rows = this.context.reads.query(this.name, encoded, options, format, deadline)
       return (await traced(span, rows)) as Rows<T>
@@ -153,7 +166,7 @@ export class RemoteDatabase implements Database {
     options: StreamOptions = {},
   ): RowStream<T> {
     const { reads } = this.context
-    const encoded = encodeQuery(statement, params)
+    const encoded = encodeQuery(statement, params, options?.columnTypes)
     const chunks = reads.stream(this.name, encoded, options, this.streamTimeouts(options))
     return new RemoteRowStream<T>(
       chunks,
@@ -162,6 +175,21 @@ export class RemoteDatabase implements Database {
       (error) => callError(error, this.context, statement, params),
       () => this.#tracer.startStatement(statement),
     )
+  }
+
+  async describe(
+    sql: string,
+    options: OperationOptions & ReadOptions = {},
+  ): Promise<StatementDescription> {
+    using deadline = this.createDeadline(options)
+    try {
+      const statement = { ...encodeQuery(sql, []), describe: true }
+      const format = this.toQueryFormat({})
+      const [row] = await this.context.reads.query(this.name, statement, options, format, deadline)
+      return toDescription(row?.['description'])
+    } catch (error) {
+      throw callError(error, this.context, sql)
+    }
   }
 
   export(options: ExportOptions = {}): ExportStream {

@@ -1,4 +1,9 @@
-import { type AdapterOptions, checkDatabase, type Database, withReadFrom } from '@quorumlite/client'
+import {
+  type AdapterOptions,
+  checkDatabase,
+  type Database,
+  toAdapterSettings,
+} from '@quorumlite/client'
 import {
   createTableRelationsHelpers,
   DefaultLogger,
@@ -55,7 +60,7 @@ export class QuorumliteDatabase<
       schema,
       cache,
       logger: logger === true ? new DefaultLogger() : logger || new NoopLogger(),
-      options: withReadFrom(options),
+      ...toAdapterSettings(database, options),
     })
     super('async', dialect, session, schema)
     this.#session = session

@@ -1,14 +1,14 @@
 import {
-  type AdapterOptions,
+  type AdapterSettings,
   type Database,
+  fromDriverRows,
   type Row,
   type RunResult,
   runStatement,
-  type SqlStatement,
+  toDriverParameters,
   toRow,
   type Transaction,
   type TransactionOptions,
-  withBuffers,
 } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import {
@@ -41,13 +41,12 @@ export type TransactionWork<S extends Schema, T> = (
 ) => Promise<T>
 
 /** What the sessions of a database and of its transactions share. */
-export interface SessionContext<S extends Schema> {
+export interface SessionContext<S extends Schema> extends AdapterSettings {
   readonly database: Database
   readonly dialect: SQLiteAsyncDialect
   readonly schema: RelationalSchemaConfig<ExtractTablesWithRelations<S>> | undefined
   readonly logger: Logger
   readonly cache: Cache
-  readonly options: AdapterOptions
 }
 
 type PrepareParameters = Parameters<SQLiteSession<'async', unknown, Schema, never>['prepareQuery']>
@@ -75,11 +74,11 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
 
   prepareQuery(...parameters: PrepareParameters): RemotePreparedQuery {
     const [query, fields, method, isArrayMode, mapper, metadata, cacheConfig] = parameters
-    const { logger, cache, options } = this.#context
+    const { logger, cache, options, roundsIntegers } = this.#context
     const isRaw = !fields && !mapper
     const run: RemoteCallback = (sql, params, called) => {
       const values = !isRaw || called === 'values' || called === 'run'
-      return runStatement(this.#target, sql, params, { ...options, values })
+      return runStatement(this.#target, sql, params, { ...options, values }, roundsIntegers)
     }
     return new PreparedQuery(
       run,
@@ -100,7 +99,11 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
     work: TransactionWork<S, T>,
     { behavior: _behavior, ...config }: QuorumliteTransactionConfig = {},
   ): Promise<T> {
-    const context = { ...this.#context, options: { ...this.#context.options, ...config } }
+    const context = {
+      ...this.#context,
+      options: { ...this.#context.options, ...config },
+      roundsIntegers: this.#context.roundsIntegers && !config.integers,
+    }
     return this.#target.transaction((tx) => {
       const session = new QuorumliteSession(tx, context)
       return Promise.resolve(
@@ -110,13 +113,20 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
   }
 
   async batch(items: readonly BatchItem<'sqlite'>[]): Promise<unknown[]> {
-    const { database, logger, options } = this.#context
+    const { database, logger, options, roundsIntegers } = this.#context
     const prepared = items.map((item) => (item as unknown as Preparable)._prepare())
     const queries = prepared.map((each) => each.getQuery())
     for (const { sql, params } of queries) logger.logQuery(sql, params)
-    const results = await database.batch(queries as SqlStatement[], { ...options, values: true })
+    const statements = queries.map(({ sql, params }) => ({
+      sql,
+      params: toDriverParameters(params),
+    }))
+    const results = await database.batch(statements, { ...options, values: true })
     return results.map((result, i) =>
-      prepared[i]!.mapResult({ ...result, rows: withBuffers(result.rows) }, true),
+      prepared[i]!.mapResult(
+        { ...result, rows: fromDriverRows(result.rows, roundsIntegers) },
+        true,
+      ),
     )
   }
 

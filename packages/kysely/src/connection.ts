@@ -1,13 +1,15 @@
 import { setImmediate } from 'node:timers/promises'
 import {
   type AdapterOptions,
+  type AdapterSettings,
   type Database,
+  fromDriverRows,
   isRead,
   type OpenTransaction,
   runStatement,
-  withBuffers,
+  toDriverParameters,
 } from '@quorumlite/client'
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
 
 // These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by
@@ -26,13 +28,15 @@ interface Abortable {
 export class QuorumliteConnection implements DatabaseConnection {
   readonly #database: Database
   readonly #options: AdapterOptions
+  readonly #roundsIntegers: boolean
   #transaction: OpenTransaction | undefined
   #cancellation: AbortController | undefined
   #isReleased = false
 
-  constructor(database: Database, options: AdapterOptions) {
+  constructor(database: Database, { options, roundsIntegers }: AdapterSettings) {
     this.#database = database
     this.#options = options
+    this.#roundsIntegers = roundsIntegers
   }
 
   async executeQuery<R>(query: CompiledQuery, { signal }: Abortable = {}): Promise<QueryResult<R>> {
@@ -53,10 +57,11 @@ export class QuorumliteConnection implements DatabaseConnection {
     if (this.#transaction || !isRead(sql)) return yield await this.#run(query, undefined)
     const stream = this.#database.stream<R & object>(
       sql,
-      parameters as SqlParameters,
+      toDriverParameters(parameters),
       this.#optionsWith(signal),
     )
-    for await (const rows of stream.batches()) yield { rows: withBuffers(rows) }
+    for await (const rows of stream.batches())
+      yield { rows: fromDriverRows(rows, this.#roundsIntegers) }
   }
 
   /** For the abort strategy `cancel query`. A statement of a transaction runs to its end. */
@@ -89,6 +94,7 @@ export class QuorumliteConnection implements DatabaseConnection {
       sql,
       parameters,
       options,
+      this.#roundsIntegers,
     )
     if (columns.length > 0) return { rows }
     const insertId = lastInsertRowid !== undefined && { insertId: BigInt(lastInsertRowid) }

@@ -1,4 +1,10 @@
-import { type AdapterOptions, checkDatabase, type Database, withReadFrom } from '@quorumlite/client'
+import {
+  type AdapterOptions,
+  type AdapterSettings,
+  checkDatabase,
+  type Database,
+  toAdapterSettings,
+} from '@quorumlite/client'
 import {
   type DatabaseIntrospector,
   type Dialect,
@@ -25,17 +31,17 @@ export interface QuorumliteDialectConfig extends AdapterOptions {
  */
 export class QuorumliteDialect implements Dialect {
   readonly #database: Database
-  readonly #options: AdapterOptions
+  readonly #settings: AdapterSettings
 
   /** @throws QuorumliteError INVALID_ARGUMENT */
   constructor({ database, ...options }: QuorumliteDialectConfig) {
     checkDatabase(database)
     this.#database = database
-    this.#options = withReadFrom(options)
+    this.#settings = toAdapterSettings(database, options)
   }
 
   createDriver(): Driver {
-    return new QuorumliteDriver(this.#database, this.#options)
+    return new QuorumliteDriver(this.#database, this.#settings)
   }
 
   createQueryCompiler(): QueryCompiler {

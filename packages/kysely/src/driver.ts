@@ -1,15 +1,15 @@
-import type { AdapterOptions, Database } from '@quorumlite/client'
+import type { AdapterSettings, Database } from '@quorumlite/client'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
 import { BEGIN, BEGIN_READ_ONLY, COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 
 /** There is no pool: a connection is only the state of a transaction, and all share the sockets of the client. */
 export class QuorumliteDriver implements Driver {
   readonly #database: Database
-  readonly #options: AdapterOptions
+  readonly #settings: AdapterSettings
 
-  constructor(database: Database, options: AdapterOptions) {
+  constructor(database: Database, settings: AdapterSettings) {
     this.#database = database
-    this.#options = options
+    this.#settings = settings
   }
 
   async init(): Promise<void> {}
@@ -17,7 +17,7 @@ export class QuorumliteDriver implements Driver {
   async destroy(): Promise<void> {}
 
   async acquireConnection(): Promise<QuorumliteConnection> {
-    return new QuorumliteConnection(this.#database, this.#options)
+    return new QuorumliteConnection(this.#database, this.#settings)
   }
 
   async releaseConnection(connection: QuorumliteConnection): Promise<void> {

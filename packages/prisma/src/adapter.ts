@@ -15,7 +15,7 @@ import {
   type OpenTransaction,
   type RunResult,
   runStatement,
-  withReadFrom,
+  toAdapterSettings,
 } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { throwForPrisma } from './errors.ts'
@@ -54,7 +54,8 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
         "timestampFormat must be 'iso8601' or 'unixepoch-ms'",
       )
     }
-    this.#adapter = new Adapter(database, { options: withReadFrom(options), timestampFormat })
+    const settings = toAdapterSettings(database, { ...options, integers: 'bigint' })
+    this.#adapter = new Adapter(database, { options: settings.options, timestampFormat })
   }
 
   async connect(): Promise<SqlDriverAdapter> {
@@ -94,8 +95,8 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
     const params = args.map((arg, i) =>
       toParameter(arg, argTypes[i], this.settings.timestampFormat),
     )
-    const options = { ...this.settings.options, values: true, integers: 'mixed' } as const
-    return runStatement<SqlValue[]>(this.target, sql, params, options).catch(throwForPrisma)
+    const options = { ...this.settings.options, values: true, columnTypes: true }
+    return runStatement<SqlValue[]>(this.target, sql, params, options, false).catch(throwForPrisma)
   }
 }
 

@@ -23,11 +23,15 @@ export function throwForPrisma(error: unknown): never {
 function toMappedError({ code, message, details }: QuorumliteError): MappedError | undefined {
   const { table, columns, sqliteCode = 1 } = details
   const constraint = columns && { constraint: { fields: [...columns] } }
-  // SQLite reports ON DELETE RESTRICT with the code of a trigger.
-  if (message === 'FOREIGN KEY constraint failed') {
-    return { kind: 'ForeignKeyConstraintViolation', constraint: { foreignKey: {} } }
-  }
   switch (code) {
+    // SQLite reports ON DELETE RESTRICT with the code of a trigger.
+    case 'CONSTRAINT_TRIGGER':
+    case 'CONSTRAINT_FOREIGNKEY':
+      return { kind: 'ForeignKeyConstraintViolation', constraint: { foreignKey: {} } }
+    case 'CONSTRAINT':
+    case 'CONSTRAINT_CHECK':
+    case 'CONSTRAINT_DATATYPE':
+      return { kind: 'sqlite', extendedCode: sqliteCode, message }
     case 'CONSTRAINT_UNIQUE':
     case 'CONSTRAINT_PRIMARYKEY':
       return { kind: 'UniqueConstraintViolation', ...constraint, ...(table && { table }) }

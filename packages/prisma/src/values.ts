@@ -1,4 +1,7 @@
-import { isDate } from 'node:util/types'
+// Converts values as @prisma/adapter-better-sqlite3 does, so that an application computes, stores
+// and reads the same on both.
+
+import { isDate, isUint8Array } from 'node:util/types'
 import {
   type ArgType,
   type ColumnType,
@@ -10,21 +13,23 @@ import type { SqlValue } from '@quorumlite/wire'
 
 export type TimestampFormat = 'iso8601' | 'unixepoch-ms'
 
-/** Prisma passes several types as strings. They are stored as by its own SQLite adapters, so that files can be imported. */
+/** Prisma passes several types as strings. Only a bigint is bound as INTEGER. */
 export function toParameter(
   value: unknown,
   type: ArgType | undefined,
   format: TimestampFormat,
 ): unknown {
   if (isDate(value)) return toTimestamp(value, format)
+  if (typeof value === 'boolean') return Number(value)
   if (typeof value !== 'string') return value
   switch (type?.scalarType) {
     case 'int':
+      return Number.parseInt(value, 10)
     case 'bigint':
       return BigInt(value)
     case 'float':
     case 'decimal':
-      return Number(value)
+      return Number.parseFloat(value)
     case 'datetime':
       return toTimestamp(new Date(value), format)
     case 'bytes':
@@ -34,25 +39,68 @@ export function toParameter(
   }
 }
 
-/** Prisma converts the fields of models by its schema. It uses the types of columns only for raw queries. */
-export function toResultSet({ columns, rows }: RunResult<SqlValue[]>): SqlResultSet {
+/** The integers of the rows have to be bigints, which tells them from whole REALs. */
+export function toResultSet({ columns, columnTypes, rows }: RunResult<SqlValue[]>): SqlResultSet {
+  const types = columns.map((_, i) => {
+    if (!columnTypes) return typeWithoutDeclaration(rows.map((row) => row[i]!))
+    const declared = DECLARED_TYPES.get(columnTypes[i]?.toUpperCase())
+    return declared ?? typeOfValue(rows.find((row) => row[i] !== null)?.[i])
+  })
   return {
     columnNames: [...columns],
-    columnTypes: columns.map((_, i) => typeOfColumn(rows.map((row) => row[i]!))),
-    rows: rows.map((row) =>
-      row.map((value) => (typeof value === 'bigint' ? String(value) : value)),
-    ),
+    columnTypes: types,
+    rows: rows.map((row) => row.map((value, i) => toResultValue(value, types[i]!))),
   }
 }
 
-/** SQLite allows several types in a column. Prisma leaves values of the type UnknownNumber as they are. */
-function typeOfColumn(column: readonly SqlValue[]): ColumnType {
+const NAMES_OF_TYPES: readonly (readonly [ColumnType, ...string[]])[] = [
+  [ColumnTypeEnum.Int32, 'INTEGER', 'INT', 'INT2', 'TINYINT', 'SMALLINT', 'MEDIUMINT', 'SERIAL'],
+  [ColumnTypeEnum.Int64, 'BIGINT', 'INT8', 'UNSIGNED BIG INT'],
+  [ColumnTypeEnum.Float, 'FLOAT'],
+  [ColumnTypeEnum.Double, 'REAL', 'DOUBLE', 'DOUBLE PRECISION', 'NUMERIC'],
+  [ColumnTypeEnum.Numeric, 'DECIMAL'],
+  [ColumnTypeEnum.Boolean, 'BOOLEAN'],
+  [ColumnTypeEnum.DateTime, 'DATETIME', 'TIMESTAMP'],
+  [ColumnTypeEnum.Date, 'DATE'],
+  [ColumnTypeEnum.Time, 'TIME'],
+  [ColumnTypeEnum.Text, 'TEXT', 'CLOB', 'CHARACTER', 'VARCHAR', 'VARYING CHARACTER'],
+  [ColumnTypeEnum.Text, 'NCHAR', 'NVARCHAR', 'NATIVE CHARACTER'],
+  [ColumnTypeEnum.Bytes, 'BLOB'],
+  [ColumnTypeEnum.Json, 'JSONB'],
+]
+
+const DECLARED_TYPES = new Map<string | undefined, ColumnType>(
+  NAMES_OF_TYPES.flatMap(([type, ...names]) => names.map((name) => [name, type] as const)),
+)
+
+/** For a column without a known declared type, by its first value that is not NULL. */
+function typeOfValue(value: SqlValue | undefined): ColumnType {
+  if (typeof value === 'string') return ColumnTypeEnum.Text
+  if (typeof value === 'bigint') return ColumnTypeEnum.Int64
+  if (typeof value === 'number') return ColumnTypeEnum.UnknownNumber
+  return isUint8Array(value) ? ColumnTypeEnum.Bytes : ColumnTypeEnum.Int32
+}
+
+/**
+ * A node of release 0.2 sends no declared types. A column of integers may then be an Int, or a
+ * Decimal with fractions in other rows, so its values stay as they are stored.
+ */
+function typeWithoutDeclaration(column: readonly SqlValue[]): ColumnType {
   const values = column.filter((value) => value !== null)
   if (values.every((value) => typeof value === 'string')) return ColumnTypeEnum.Text
-  if (values.every((value) => typeof value === 'object')) return ColumnTypeEnum.Bytes
-  const areIntegers = values.every((value) => typeof value === 'bigint' || Number.isInteger(value))
-  const hasLarge = values.some((value) => typeof value === 'bigint')
-  return areIntegers && hasLarge ? ColumnTypeEnum.Int64 : ColumnTypeEnum.UnknownNumber
+  if (values.every(isUint8Array)) return ColumnTypeEnum.Bytes
+  const areIntegers = values.every((value) => typeof value === 'bigint')
+  const hasLarge = areIntegers && values.some((value) => !Number.isSafeInteger(Number(value)))
+  return hasLarge ? ColumnTypeEnum.Int64 : ColumnTypeEnum.UnknownNumber
+}
+
+function toResultValue(value: SqlValue, type: ColumnType): unknown {
+  if (typeof value !== 'number' && typeof value !== 'bigint') return value
+  const number = Number(value)
+  if (type === ColumnTypeEnum.DateTime) return new Date(number).toISOString()
+  if (typeof value === 'bigint') return Number.isSafeInteger(number) ? number : String(value)
+  const isInteger = type === ColumnTypeEnum.Int32 || type === ColumnTypeEnum.Int64
+  return isInteger ? Math.trunc(value) : value
 }
 
 function toTimestamp(date: Date, format: TimestampFormat): string | number {

@@ -41,9 +41,7 @@ export class InProcessReads {
     if (!this.#isLocal(options) || !this.#hasTime()) return undefined
     return queryInProcess(this.#client, statement, params, options, (encoded) => {
       const rows = this.#databases.pointRead(database, encoded)
-      if (!rows) return undefined
-      const { columns, rowCount, cells, position } = rows
-      return { columns, rowCount, cells, position, nodeId: this.#node.info.nodeId }
+      return rows && Object.assign(rows, { nodeId: this.#node.info.nodeId })
     })
   }
 

@@ -150,9 +150,35 @@ export declare const Parameters: MessageCodec<Parameters>
 export interface Statement {
   readonly sql: string
   readonly parameters: Parameters
+  /** The result has `columnTypes`. Nodes ignore it before protocol 4. */
+  readonly columnTypes?: boolean | undefined
+  /**
+   * In a QueryRequest: the statement is compiled and does not run. The result is one blob, an
+   * encoded StatementDescription. From protocol 4 on.
+   */
+  readonly describe?: boolean | undefined
 }
 
 export declare const Statement: MessageCodec<Statement>
+
+export interface StatementDescription {
+  readonly columns: readonly ColumnDescription[]
+  /** By position, with their prefixes. Empty for a plain `?`. */
+  readonly parameters: readonly string[]
+  readonly readOnly: boolean
+}
+
+export declare const StatementDescription: MessageCodec<StatementDescription>
+
+/** All but `name` are empty for an expression. */
+export interface ColumnDescription {
+  readonly name: string
+  readonly type: string
+  readonly table: string
+  readonly column: string
+}
+
+export declare const ColumnDescription: MessageCodec<ColumnDescription>
 
 export interface ClientRequest {
   /** Chosen by the client, unique among those in flight on this stream. */
@@ -590,6 +616,8 @@ export interface StatementResult {
   readonly rowCount: number
   /** Cells, row after row. */
   readonly cells: Uint8Array
+  /** If the statement asks for them: the declared type of each column, empty where there is none. */
+  readonly columnTypes?: readonly string[] | undefined
 }
 
 export declare const StatementResult: MessageCodec<StatementResult>
@@ -605,6 +633,8 @@ export interface Rows {
   readonly nodeId: number
   /** The last row continues in the next chunk, whose `rowCount` includes the rows of this one. */
   readonly unfinished: boolean
+  /** As in a StatementResult. */
+  readonly columnTypes?: readonly string[] | undefined
 }
 
 export declare const Rows: MessageCodec<Rows>

@@ -1041,6 +1041,8 @@ export const Statement = {
     if (q > util.recursionLimit) throw Error('max depth exceeded')
     if (m.sql != null && m.sql !== '') w.uint32(10).string(m.sql)
     if (m.parameters != null) Parameters.encode(m.parameters, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.columnTypes != null && m.columnTypes !== false) w.uint32(24).bool(m.columnTypes)
+    if (m.describe != null && m.describe !== false) w.uint32(32).bool(m.describe)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -1075,6 +1077,166 @@ export const Statement = {
         case 2: {
           if (u !== 2) break
           m.parameters = Parameters.decode(r, r.size(), undefined, q + 1, m.parameters)
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.columnTypes = v
+          else delete m.columnTypes
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.describe = v
+          else delete m.describe
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const StatementDescription = {
+  create: () => ({ columns: [], parameters: [], readOnly: false }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.columns != null && m.columns.length) {
+      for (var i = 0; i < m.columns.length; ++i)
+        ColumnDescription.encode(m.columns[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.parameters != null && m.parameters.length) {
+      for (var i = 0; i < m.parameters.length; ++i) w.uint32(18).string(m.parameters[i])
+    }
+    if (m.readOnly != null && m.readOnly !== false) w.uint32(24).bool(m.readOnly)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || StatementDescription.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.columns && m.columns.length)) m.columns = []
+          m.columns.push(ColumnDescription.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if (!(m.parameters && m.parameters.length)) m.parameters = []
+          m.parameters.push(r.stringVerify())
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.readOnly = v
+          else m.readOnly = false
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ColumnDescription = {
+  create: () => ({ name: '', type: '', table: '', column: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.name != null && m.name !== '') w.uint32(10).string(m.name)
+    if (m.type != null && m.type !== '') w.uint32(18).string(m.type)
+    if (m.table != null && m.table !== '') w.uint32(26).string(m.table)
+    if (m.column != null && m.column !== '') w.uint32(34).string(m.column)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ColumnDescription.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.name = v
+          else m.name = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.type = v
+          else m.type = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.table = v
+          else m.table = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.column = v
+          else m.column = ''
           continue
         }
       }
@@ -4351,6 +4513,9 @@ export const StatementResult = {
     )
       w.uint32(32).uint64(m.rowCount)
     if (m.cells != null && m.cells.length) w.uint32(42).bytes(m.cells)
+    if (m.columnTypes != null && m.columnTypes.length) {
+      for (var i = 0; i < m.columnTypes.length; ++i) w.uint32(50).string(m.columnTypes[i])
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4406,6 +4571,12 @@ export const StatementResult = {
           else m.cells = EMPTY_BYTES
           continue
         }
+        case 6: {
+          if (u !== 2) break
+          if (!(m.columnTypes && m.columnTypes.length)) m.columnTypes = []
+          m.columnTypes.push(r.stringVerify())
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -4453,6 +4624,9 @@ export const Rows = {
     )
       w.uint32(48).uint64(m.nodeId)
     if (m.unfinished != null && m.unfinished !== false) w.uint32(56).bool(m.unfinished)
+    if (m.columnTypes != null && m.columnTypes.length) {
+      for (var i = 0; i < m.columnTypes.length; ++i) w.uint32(66).string(m.columnTypes[i])
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4518,6 +4692,12 @@ export const Rows = {
           if (u !== 0) break
           if ((v = r.bool())) m.unfinished = v
           else m.unfinished = false
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          if (!(m.columnTypes && m.columnTypes.length)) m.columnTypes = []
+          m.columnTypes.push(r.stringVerify())
           continue
         }
       }

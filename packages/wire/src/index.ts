@@ -43,6 +43,8 @@ export {
   decodeRecordedResult,
   decodeResultList,
   decodeStatementResult,
+  decodeDescription,
+  encodeDescription,
   encodeRecordedResult,
   encodeResultList,
   encodeStatementResult,

@@ -1,3 +1,5 @@
+import * as pb from '../generated/messages.js'
+import { decodeMessage } from './codecs/protobuf.ts'
 import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 
@@ -114,14 +116,22 @@ export function requireKnownRequest(
   nodeId: number,
 ): void {
   if (protocol === PROTOCOL_VERSION) return
-  const kind = body.kind === 'write' ? body.value.operation.kind : body.kind
+  const kind = kindOf(body)
   const hasNewRole = body.kind === 'changeRole' && !['voter', 'standby'].includes(body.value.role)
   if (protocol >= Math.max(FIRST_PROTOCOL_OF[kind], hasNewRole ? 3 : 0)) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
 }
 
-type RequestKind = Exclude<ClientRequestBody['kind'], 'write'> | WriteOperation['kind']
+type RequestKind = Exclude<ClientRequestBody['kind'], 'write'> | WriteOperation['kind'] | 'describe'
+
+function kindOf(body: ClientRequestBody): RequestKind {
+  if (body.kind === 'write') return body.value.operation.kind
+  // An older node would ignore the field, and run the statement.
+  const describes =
+    body.kind === 'query' && decodeMessage(pb.Statement, body.value.statement).describe
+  return describes ? 'describe' : body.kind
+}
 
 /** The protocol version that introduced each request. */
 const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
@@ -129,6 +139,7 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   keepSessions: 2,
   closeSession: 2,
   query: 2,
+  describe: 4,
   begin: 2,
   step: 2,
   commit: 2,

@@ -80,6 +80,17 @@ describe('queries', () => {
       expect(await db.select().from(modes)).toEqual([row])
     }))
 
+  test('numbers are bound as REAL, as by better-sqlite3, also in a batch', () =>
+    run(async (db) => {
+      const divide = db
+        .update(ship)
+        .set({ tons: sql`tons / ${32}` })
+        .where(eq(ship.name, 'Fram'))
+        .returning({ tons: ship.tons })
+      expect(await divide).toEqual([{ tons: 12.5 }])
+      expect(await db.batch([db.get(sql`select 7 / ${2} as half`)])).toEqual([{ half: 3.5 }])
+    }))
+
   test('joins keep columns with the same name apart', () =>
     run(async (db) => {
       const joined = db.select().from(port).leftJoin(ship, eq(ship.homePort, port.id))

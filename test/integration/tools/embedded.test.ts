@@ -8,7 +8,7 @@ import { drizzle } from '@quorumlite/drizzle'
 import { QuorumliteDialect } from '@quorumlite/kysely'
 import { createSecretFile } from '@quorumlite/transport'
 import { Kysely, sql } from 'kysely'
-import { freeAddresses, migrate, open, type Quorumlite } from 'quorumlite'
+import { freeAddresses, migrate, open, type Quorumlite, real } from 'quorumlite'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 
 // The tools on three nodes of open(), with real files and sockets.
@@ -57,6 +57,25 @@ test('stale reads of the adapters are answered by the node of their process', as
       node.nodeId,
     ])
   }
+})
+
+test('real(), declared types and describe() work on worker threads, in repeated and in local reads', async () => {
+  await using node = await open({ dataDir: join(directory, 'threads'), bootstrap: true })
+  const { db } = node
+  await db.execute(
+    'create table jar (id integer primary key, price decimal); insert into jar values (1, 7)',
+  )
+  const select = 'select price, price / ? as half from jar where id = 1'
+  // A node answers a repeated read by key without its SQL worker.
+  for (const consistency of ['linearizable', 'stale'] as const) {
+    for (let i = 0; i < 20; i++) {
+      const rows = await db.query(select, [real(2)], { consistency, columnTypes: true })
+      expect([rows, rows.columnTypes]).toEqual([[{ price: 7, half: 3.5 }], ['decimal', null]])
+    }
+  }
+  expect(db.local.get(select, [real(2)])).toEqual({ price: 7, half: 3.5 })
+  expect((await db.describe(select)).parameters).toEqual([null])
+  expect((await db.describe('select price from jar')).columns).toMatchObject([{ type: 'decimal' }])
 })
 
 test('a node instead of its database is refused', () => {

@@ -1,4 +1,4 @@
-import type { Database } from '@quorumlite/client'
+import { type Database, toAdapterSettings } from '@quorumlite/client'
 import { QuorumliteDialect, type QuorumliteDialectConfig } from '@quorumlite/kysely'
 import {
   CompiledQuery,
@@ -109,6 +109,19 @@ describe('queries', () => {
       expect(client.position).toEqual(before)
     }))
 
+  test('values are bound and returned as by better-sqlite3', () =>
+    run(async (db, { db: database }) => {
+      const large = 2n ** 53n + 1n
+      const query = sql`select 7 / ${2} half, 7 / ${2n} whole, ${undefined} none, ${Int16Array.of(1, 2).subarray(1)} bytes, ${large} large`
+      expect((await query.execute(db)).rows).toEqual([
+        { half: 3.5, whole: 3, none: null, bytes: Buffer.of(2, 0), large: 2 ** 53 },
+      ])
+      const withIntegers = (integers: 'mixed' | 'number') =>
+        query.execute(kyselyOf(database, { integers }))
+      expect((await withIntegers('mixed')).rows).toMatchObject([{ whole: 3, large }])
+      await expect(withIntegers('number')).rejects.toMatchObject({ code: 'INTEGER_OUT_OF_RANGE' })
+    }))
+
   test('introspection shows what the schema builder has made', () =>
     run(async (db) => {
       await db.schema.dropTable('ship').execute()
@@ -149,7 +162,7 @@ describe('queries', () => {
         code: 'ABORTED',
         outcome: 'not-executed',
       })
-      const connection = new QuorumliteConnection(database, {})
+      const connection = new QuorumliteConnection(database, toAdapterSettings(database, {}))
       const running = connection.executeQuery(CompiledQuery.raw('select 1'), new AbortController())
       await connection.cancelQuery()
       await expect(running).rejects.toMatchObject({ code: 'ABORTED' })

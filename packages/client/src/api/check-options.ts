@@ -59,6 +59,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   retries: rule.integer(0, Infinity),
   drainMs: rule.number(0),
   values: rule.boolean,
+  columnTypes: rule.boolean,
   readOnly: rule.boolean,
   foreignKeysOff: rule.boolean,
   migration: rule.boolean,

@@ -6,10 +6,11 @@ import type {
   ExportOptions,
   OperationOptions,
   QueryOptions,
+  ReadOptions,
   StreamOptions,
   TransactionOptions,
 } from './options.ts'
-import type { ExecuteManyResult, ExecuteResult, Row, Rows } from './result.ts'
+import type { ExecuteManyResult, ExecuteResult, Row, Rows, StatementDescription } from './result.ts'
 import type { RowSource, StatementInput } from './statement.ts'
 import type { ExportStream, RowStream } from './streams.ts'
 import type { OpenTransaction, Transaction } from './transaction.ts'
@@ -124,6 +125,18 @@ export interface Database {
     params?: SqlParameters,
     options?: StreamOptions,
   ): RowStream<T>
+
+  /**
+   * Compiles one statement, which may be a write, and does not run it. It reads the schema as a
+   * query does, and does not see the changes of open transactions.
+   *
+   * @throws QuorumliteError SQL_ERROR if it does not compile, STATEMENT_REFUSED, INVALID_ARGUMENT
+   * for several statements, UPGRADE_REQUIRED from a node of release 0.2, and the errors of a query
+   * @example
+   * const { columns, parameters, readOnly } = await db.describe('select id from account where owner = :owner')
+   * // [{ name: 'id', type: 'INTEGER', table: 'account', column: 'id' }], [':owner'], true
+   */
+  describe(sql: string, options?: OperationOptions & ReadOptions): Promise<StatementDescription>
 
   /**
    * A snapshot of the whole database as an SQLite file. Writers are not blocked.

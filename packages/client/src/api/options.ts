@@ -93,6 +93,8 @@ export interface ReadOptions {
 export interface RowOptions {
   /** Returns rows as arrays of values. Values of columns with the same name are then all included. */
   readonly values?: boolean
+  /** Adds `columnTypes` to the result: the declared type of each column. Nodes of release 0.2 do not send them. */
+  readonly columnTypes?: boolean
   /** Default: as in the options of `connect`. */
   readonly integers?: IntegerMode
 }

@@ -3,10 +3,38 @@ import type { LogPosition, SqlValue } from '@quorumlite/wire'
 /** A row by column name. If two columns have the same name, the value of the last one is used. */
 export type Row = Record<string, SqlValue>
 
+/**
+ * For each column, its type as CREATE TABLE has declared it, such as `DATETIME`. Null for an
+ * expression, and for a column without a type.
+ */
+export type ColumnTypes = readonly (string | null)[]
+
+export interface ColumnDescription {
+  /** Its name in the result. */
+  readonly name: string
+  /** As in {@link ColumnTypes}. */
+  readonly type: string | null
+  /** The table that it is taken from, also through views and subqueries; null for an expression. */
+  readonly table: string | null
+  /** Its name in that table. */
+  readonly column: string | null
+}
+
+export interface StatementDescription {
+  /** Empty if the statement returns no rows. */
+  readonly columns: readonly ColumnDescription[]
+  /** The name of each parameter by position, with its prefix, such as `:id`; null for a plain `?`. */
+  readonly parameters: readonly (string | null)[]
+  /** Whether `query()` can run it. */
+  readonly readOnly: boolean
+}
+
 /** The rows of a query: an array with additional properties, which are not enumerable. */
 export type Rows<T = Row> = T[] & {
   /** In the order of the statement, including duplicates. */
   readonly columns: readonly string[]
+  /** With the option `columnTypes`. */
+  readonly columnTypes?: ColumnTypes
   /** The log position that the rows reflect. */
   readonly position: LogPosition
   /** The node that answered. */
@@ -23,6 +51,8 @@ export interface ExecuteResult<T = Row> {
   readonly rows: T[]
   /** The columns of `rows`. */
   readonly columns: readonly string[]
+  /** With the option `columnTypes`, if there are columns. */
+  readonly columnTypes?: ColumnTypes
   /** The log position of the write. A `session` read with this position sees it. */
   readonly position: LogPosition
 }

@@ -1,10 +1,13 @@
 import { type ErrorDetails, type LogPosition, QuorumliteError } from '@quorumlite/wire'
+import type { ColumnTypes } from './result.ts'
 import type { Row } from './result.ts'
 
 /** What a stream of rows reports with its first rows. */
 export interface StreamHead {
   /** In the order of the statement, including duplicates. */
   readonly columns: readonly string[]
+  /** With the option `columnTypes`. */
+  readonly columnTypes?: ColumnTypes
   /** The log position that all rows reflect. */
   readonly position: LogPosition
   /** The node that answers. */

@@ -1,16 +1,25 @@
 import { isUint8Array } from 'node:util/types'
 import {
   decodeCell,
+  decodeDescription,
   decodeRows,
   failureToError,
   type IntegerMode,
   type LogPosition,
+  malformed,
   QuorumliteError,
   type RecordedResult,
   type SqlValue,
   type StatementResult,
 } from '@quorumlite/wire'
-import type { ExecuteResult, Row, Rows, WriteOutcome } from '../api/result.ts'
+import type {
+  ColumnTypes,
+  ExecuteResult,
+  Row,
+  Rows,
+  StatementDescription,
+  WriteOutcome,
+} from '../api/result.ts'
 
 export interface RowFormat {
   /** Rows as arrays of values instead of objects. */
@@ -29,14 +38,22 @@ export function formatRows(
   return values ? rows : rows.map((row) => toRow(columns, row))
 }
 
-/** Adds columns, position and node id to the array, as properties that are not enumerable. */
+/** Adds columns, their types, position and node id to the array, as properties that are not enumerable. */
 export function toRows<T>(
   rows: T[],
-  properties: { columns: readonly string[]; position: LogPosition; nodeId: number },
+  properties: {
+    columns: readonly string[]
+    columnTypes: readonly string[] | undefined
+    position: LogPosition
+    nodeId: number
+  },
 ): Rows<T> {
   // `defineProperties` takes twice as long, which is a tenth of the client's time for a short
   // query.
   Object.defineProperty(rows, 'columns', { value: properties.columns })
+  if (properties.columnTypes) {
+    Object.defineProperty(rows, 'columnTypes', { value: toColumnTypes(properties.columnTypes) })
+  }
   Object.defineProperty(rows, 'position', { value: properties.position })
   return Object.defineProperty(rows, 'nodeId', { value: properties.nodeId }) as Rows<T>
 }
@@ -46,13 +63,34 @@ export function decodeStatementResult(
   position: LogPosition,
   format: RowFormat,
 ): ExecuteResult {
-  const { columns, changes } = result
-  return {
+  const { columns, columnTypes, changes } = result
+  const decoded = {
     changes,
     lastInsertRowid: decodeRowid(result.lastInsertRowid),
     rows: formatRows(result, columns, format) as Row[],
     columns,
     position,
+  }
+  return columnTypes ? { ...decoded, columnTypes: toColumnTypes(columnTypes) } : decoded
+}
+
+export function toColumnTypes(types: readonly string[]): ColumnTypes {
+  return types.map((type) => type || null)
+}
+
+/** Decodes the only value of the result of `describe`. @throws QuorumliteError MALFORMED */
+export function toDescription(value: SqlValue | undefined): StatementDescription {
+  if (!isUint8Array(value)) throw malformed('the description of a statement is missing')
+  const { columns, parameters, readOnly } = decodeDescription(value)
+  return {
+    columns: columns.map(({ name, type, table, column }) => ({
+      name,
+      type: type || null,
+      table: table || null,
+      column: column || null,
+    })),
+    parameters: parameters.map((name) => name || null),
+    readOnly,
   }
 }
 

@@ -11,8 +11,12 @@ import {
 import type { StatementInput } from '../api/statement.ts'
 
 /** As `encodeStatement`, for a query. Its parameters are never uploaded, so that their size is limited. */
-export function encodeQuery(input: StatementInput, params?: SqlParameters): Statement {
-  const statement = encodeStatement(input, params)
+export function encodeQuery(
+  input: StatementInput,
+  params?: SqlParameters,
+  columnTypes?: boolean,
+): Statement {
+  const statement = encodeStatement(input, params, columnTypes)
   const bytes = statement.parameters.cells.length
   if (bytes > INLINE_PARAMETERS_BYTES_MAX) {
     throw limitExceeded(
@@ -30,7 +34,11 @@ export function encodeQuery(input: StatementInput, params?: SqlParameters): Stat
  *
  * @throws QuorumliteError PARAMETER_TYPE, INTEGER_OUT_OF_RANGE, INVALID_ARGUMENT
  */
-export function encodeStatement(input: StatementInput, params?: SqlParameters): Statement {
+export function encodeStatement(
+  input: StatementInput,
+  params?: SqlParameters,
+  columnTypes?: boolean,
+): Statement {
   if (typeof input !== 'string' && (typeof input !== 'object' || input === null)) {
     throw new QuorumliteError('INVALID_ARGUMENT', `a statement is a string, not ${typeof input}`)
   }
@@ -43,5 +51,6 @@ export function encodeStatement(input: StatementInput, params?: SqlParameters): 
     const message = `a statement has more than ${SQL_TEXT_BYTES_MAX} bytes of text`
     throw limitExceeded('INVALID_ARGUMENT', 'sqlTextBytesMax', message)
   }
-  return { sql, parameters: given === undefined ? NO_PARAMETERS : encodeParameters(given) }
+  const parameters = given === undefined ? NO_PARAMETERS : encodeParameters(given)
+  return columnTypes === true ? { sql, parameters, columnTypes } : { sql, parameters }
 }

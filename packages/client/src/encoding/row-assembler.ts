@@ -50,8 +50,13 @@ export class RowAssembler {
   }
 
   finish(position: LogPosition): Rows<Row> {
-    const { nodeId = 0 } = this.#last ?? {}
-    return toRows(this.#rows as Row[], { columns: this.#columns ?? [], position, nodeId })
+    const { nodeId = 0, columnTypes } = this.#last ?? {}
+    return toRows(this.#rows as Row[], {
+      columns: this.#columns ?? [],
+      columnTypes,
+      position,
+      nodeId,
+    })
   }
 }
 

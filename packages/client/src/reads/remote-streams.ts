@@ -12,7 +12,7 @@ import {
   StreamError,
   type StreamHead,
 } from '../api/streams.ts'
-import { formatRows, type RowFormat } from '../encoding/decode-result.ts'
+import { formatRows, type RowFormat, toColumnTypes } from '../encoding/decode-result.ts'
 import type { CallSpan } from '../tracing/call-tracer.ts'
 import type { ChunkStream } from './chunk-stream.ts'
 
@@ -118,8 +118,9 @@ export class RemoteRowStream<T>
     return super.peek()
   }
 
-  protected toHead({ columns, nodeId }: RowsChunk, position: LogPosition): StreamHead {
-    return { columns, nodeId, position }
+  protected toHead({ columns, columnTypes, nodeId }: RowsChunk, position: LogPosition): StreamHead {
+    const types = columnTypes && { columnTypes: toColumnTypes(columnTypes) }
+    return { columns, ...types, nodeId, position }
   }
 
   protected override toStreamError(error: unknown): unknown {

@@ -1,23 +1,32 @@
 // What the adapters for Kysely, Drizzle and Prisma share. These tools have one method for reads and
 // writes.
 
-import { isUint8Array } from 'node:util/types'
-import { QuorumliteError, type SqlParameters } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { QueryOptions } from '../api/options.ts'
 import type { ExecuteResult } from '../api/result.ts'
+import { RemoteDatabase } from '../remote-database.ts'
+import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
 import { splitStatements } from './statement-splitter.ts'
 
 /**
  * Options for all statements of an adapter. Those of reads do not apply within transactions that
  * can write. `stale` reads use the node of this process, if there is one, unless `readFrom` is
- * given.
+ * given. Integers above 2^53-1 are rounded, as by better-sqlite3, unless `integers` is given here,
+ * or is `mixed` or `bigint` for the client.
  */
-export type AdapterOptions = Omit<QueryOptions, 'values'>
+export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'>
+
+export interface AdapterSettings {
+  /** For the calls of the driver. */
+  readonly options: AdapterOptions
+  /** Whether bigints in results become numbers. */
+  readonly roundsIntegers: boolean
+}
 
 export type RunResult<T> = Pick<
   ExecuteResult<T>,
-  'rows' | 'columns' | 'changes' | 'lastInsertRowid'
+  'rows' | 'columns' | 'columnTypes' | 'changes' | 'lastInsertRowid'
 >
 
 const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain'])
@@ -28,13 +37,23 @@ export async function runStatement<T extends object>(
   sql: string,
   params: readonly unknown[],
   options: QueryOptions,
+  roundsIntegers: boolean,
 ): Promise<RunResult<T>> {
+  const parameters = toDriverParameters(params)
   if (!isRead(sql)) {
-    const result = await target.execute<T>(sql, params as SqlParameters, options)
-    return { ...result, rows: withBuffers(result.rows) }
+    const result = await target.execute<T>(sql, parameters, options)
+    return { ...result, rows: fromDriverRows(result.rows, roundsIntegers) }
   }
-  const rows = await target.query<T>(sql, params as SqlParameters, options)
-  return { rows: withBuffers(rows), columns: rows.columns, changes: 0, lastInsertRowid: undefined }
+  const rows = await target.query<T>(sql, parameters, options)
+  const { columns, columnTypes } = rows
+  fromDriverRows(rows, roundsIntegers)
+  return {
+    rows,
+    columns,
+    ...(columnTypes && { columnTypes }),
+    changes: 0,
+    lastInsertRowid: undefined,
+  }
 }
 
 /** Whether the text is one statement that cannot write. A PRAGMA counts as a write. */
@@ -54,18 +73,9 @@ export function checkDatabase(database: Database): void {
   })
 }
 
-/** Adds the default of `readFrom`. */
-export function withReadFrom(options: AdapterOptions): AdapterOptions {
-  return options.consistency === 'stale' ? { readFrom: 'any', ...options } : options
-}
-
-/** Turns blobs into Buffers, in place. Code that was written for other drivers calls methods such as `toString('hex')`. */
-export function withBuffers<T extends object>(rows: T[]): T[] {
-  for (const row of rows as Record<string | number, unknown>[]) {
-    for (const key of Array.isArray(row) ? row.keys() : Object.keys(row)) {
-      const value = row[key]
-      if (isUint8Array(value)) row[key] = Buffer.from(value.buffer, value.byteOffset, value.length)
-    }
-  }
-  return rows
+/** Adds the defaults of `readFrom` and `integers`. */
+export function toAdapterSettings(database: Database, given: AdapterOptions): AdapterSettings {
+  const options = given.consistency === 'stale' ? { readFrom: 'any' as const, ...given } : given
+  const roundsIntegers = !given.integers && RemoteDatabase.integersOf(database) === 'number'
+  return { options: roundsIntegers ? { ...options, integers: 'mixed' } : options, roundsIntegers }
 }

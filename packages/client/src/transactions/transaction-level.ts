@@ -98,9 +98,14 @@ export abstract class TransactionLevel implements Transaction {
     options?: RowOptions,
   ): Promise<Rows<T>> {
     return this.#enqueueStatement(statement, params, options, (result) => {
-      const { columns } = result
+      const { columns, columnTypes } = result
       const rows = formatRows(result, columns, this.#format(options)) as T[]
-      return toRows(rows, { columns, position: this.position, nodeId: this.#context.begun.nodeId })
+      return toRows(rows, {
+        columns,
+        columnTypes,
+        position: this.position,
+        nodeId: this.#context.begun.nodeId,
+      })
     })
   }
 
@@ -128,7 +133,7 @@ export abstract class TransactionLevel implements Transaction {
     try {
       if (options !== undefined) checkCallOptions(options)
       // Encoded now, because the caller may change the parameters while the statement waits.
-      statement = encodeForWire(encodeStatement(input, params))
+      statement = encodeForWire(encodeStatement(input, params, options?.columnTypes))
     } catch (error) {
       const failure = callError(error, this.#context, input, params)
       return this.enqueue(() => Promise.reject(failure as Error))

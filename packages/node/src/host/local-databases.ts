@@ -236,9 +236,7 @@ class SharedMemoryDatabases implements LocalDatabases {
       const rows = this.#points.query(database, address, statement)
       // Read after the rows, which may be newer than the position before them.
       const position = rows && this.#applied.position
-      return (
-        position && { columns: rows.columns, rowCount: rows.rowCount, cells: rows.cells, position }
-      )
+      return position && Object.assign(rows, { position })
     } finally {
       if (!this.#engine.closed) this.#engine.setStepLimit(undefined)
     }

@@ -134,9 +134,10 @@ export class ResultStream {
     this.#requestId = sql.ask(command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return
-      const { columns, rowCount, cells, last } = report
+      const { columns, columnTypes, rowCount, cells, last } = report
       if (last) points.noteAnswered(statement)
-      this.#sendRows({ columns, rowCount, cells, last, unfinished: false, ...this.#getOrigin() })
+      const rows = { columns, rowCount, cells, last, unfinished: false, ...this.#getOrigin() }
+      this.#sendRows(columnTypes ? { ...rows, columnTypes } : rows)
     })
   }
 

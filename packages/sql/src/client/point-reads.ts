@@ -83,7 +83,8 @@ export class PointReads {
   /** The SQL worker has answered this query without an error. */
   noteAnswered(statement: Uint8Array): void {
     if (!this.#env.openReader || statement.length > POINT_READ.valueBytesMax) return
-    const { sql } = decodeStatement(statement)
+    const { sql, describe } = decodeStatement(statement)
+    if (describe) return
     if (this.#knownTexts.size >= KNOWN_TEXTS_MAX) this.#knownTexts.clear()
     if (sql.length <= TEXT_UNITS_MAX) this.#knownTexts.add(sql)
   }

@@ -38,11 +38,17 @@ export class ResultBudget {
   }
 }
 
-/** False if the column names take too much of a frame: every chunk of rows repeats them. */
-export function areNamesShort(columns: readonly string[]): boolean {
+/** False if the names and types of the columns take too much of a frame: every chunk of rows repeats them. */
+export function areNamesShort(columns: readonly string[], types?: readonly string[]): boolean {
   let units = 0
   for (const column of columns) units += column.length
+  if (types) for (const type of types) units += type.length
   return units <= COLUMNS_MAX * 1024
+}
+
+export function namesTooLong(): QuorumliteError {
+  const message = 'the names of the columns are too long together'
+  return limitExceeded('RESULT_TOO_LARGE', 'columnNamesBytesMax', message)
 }
 
 /** @throws QuorumliteError RESULT_TOO_LARGE */

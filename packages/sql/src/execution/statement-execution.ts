@@ -57,12 +57,13 @@ export function prepareOrNot(connection: Connection, sql: string): Statement | u
 export function runPrepared(
   connection: Connection,
   statement: Statement,
-  { parameters }: StatementText,
+  { parameters, columnTypes }: StatementText,
   room: ResultBudget,
 ): StatementResult {
   if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
-  return run(connection, statement, room)
+  const result = run(connection, statement, room)
+  return columnTypes ? { ...result, columnTypes: statement.columnTypes } : result
 }
 
 /** Runs a statement once for each row of parameters. Returns the changes of all. */

@@ -137,9 +137,12 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
         return true
       case 'rows':
         if (report.cells.length > PACKED_BYTES_MAX || !areShort(report.columns)) return false
+        if (report.columnTypes && !areShort(report.columnTypes)) return false
         writer.u8(Tag.rows)
         writer.number(report.requestId)
         writer.texts(report.columns)
+        writer.flag(report.columnTypes !== undefined)
+        if (report.columnTypes) writer.texts(report.columnTypes)
         writer.number(report.rowCount)
         writer.bytes(report.cells)
         writer.flag(report.last)
@@ -173,6 +176,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
           kind: 'rows',
           requestId: reader.number(),
           columns: reader.texts(),
+          columnTypes: reader.flag() ? reader.texts() : undefined,
           rowCount: reader.number(),
           cells: reader.bytes(),
           last: reader.flag(),

@@ -213,6 +213,8 @@ export interface RowsReport {
   readonly kind: 'rows'
   readonly requestId: number
   readonly columns: readonly string[]
+  /** If the statement asks for them. */
+  readonly columnTypes?: readonly string[] | undefined
   readonly rowCount: number
   readonly cells: Uint8Array
   readonly last: boolean

@@ -14,6 +14,8 @@ import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
 /** The whole result of a point read. */
 export interface PointRows extends Pick<CellBatch, 'rowCount' | 'cells'> {
   readonly columns: readonly string[]
+  /** If the statement asks for them. */
+  readonly columnTypes?: readonly string[]
 }
 
 /** Limits of a read in a thread that must not be blocked. */
@@ -75,7 +77,7 @@ export class PointReader {
   /** @throws ClosedError if the engine has failed */
   query(text: StatementText): PointRows | undefined {
     const { sql } = text
-    if (sql.length > TEXT_UNITS_MAX) return undefined
+    if (sql.length > TEXT_UNITS_MAX || text.describe) return undefined
     const plan = this.#plans.get(sql)
     if (plan && !plan.isPointRead && plan.skipsLeft-- > 0) return undefined
     if (this.#connection.closed) {
@@ -113,10 +115,11 @@ export class PointReader {
       return this.#skip(text.sql)
     }
     const { columns } = statement
-    if (!areNamesShort(columns)) return this.#skip(text.sql)
+    const columnTypes = text.columnTypes ? statement.columnTypes : undefined
+    if (!areNamesShort(columns, columnTypes)) return this.#skip(text.sql)
     this.#noteTime(text.sql, this.#nowMs() - startedMs)
     this.#checkSchema()
-    return { columns, rowCount, cells }
+    return columnTypes ? { columns, columnTypes, rowCount, cells } : { columns, rowCount, cells }
   }
 
   /** Ignores single slow runs, which other threads may have caused. */

@@ -1,13 +1,13 @@
-import { SqliteError, type Connection, type Statement } from '@quorumlite/sqlite'
+import { SqliteError, type CellBatch, type Connection, type Statement } from '@quorumlite/sqlite'
 import {
   rowChunkCount,
   QuorumliteError,
   type Statement as StatementText,
   ROWS_CHUNK_BYTES,
-  limitExceeded,
 } from '@quorumlite/wire'
 import type { ConnectionPool } from './connection-pool.ts'
-import { areNamesShort, transferable } from '../execution/result-encoding.ts'
+import { describeStatement } from './describe-statement.ts'
+import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
@@ -41,8 +41,13 @@ export class QueryRunner {
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       this.#onRun(requestId)
+      if (text.describe) {
+        this.#describe(requestId, connection, text.sql)
+        return pool.release(connection)
+      }
       const statement = prepareQuery(connection, text)
-      const { done, chunks } = this.#stepSlice(requestId, statement)
+      const hasTypes = text.columnTypes === true
+      const { done, chunks } = this.#stepSlice(requestId, statement, hasTypes)
       if (done) return pool.release(connection)
       const creditLeft = credit - chunks
       this.#keepRunning({
@@ -50,6 +55,7 @@ export class QueryRunner {
         pool,
         connection,
         statement,
+        hasTypes,
         credit: creditLeft,
         sql: text.sql,
       })
@@ -65,10 +71,14 @@ export class QueryRunner {
     let connection: Connection | undefined
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
+      if (text.describe) {
+        this.#describe(requestId, connection, text.sql)
+        return true
+      }
       const statement = prepareQuery(connection, text)
-      const { rowCount, cells, done } = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
-      if (done) this.#reportRows(requestId, statement, rowCount, cells, true)
-      return done
+      const batch = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
+      if (batch.done) this.#reportRows(requestId, statement, batch, text.columnTypes === true)
+      return batch.done
     } catch (error) {
       if (error instanceof SqliteError && error.interruptedBy === 'time-limit') return false
       this.#refuse(requestId, error, text.sql)
@@ -136,7 +146,7 @@ export class QueryRunner {
 
   #advance(query: RunningQuery): void {
     try {
-      const { done, chunks } = this.#stepSlice(query.requestId, query.statement)
+      const { done, chunks } = this.#stepSlice(query.requestId, query.statement, query.hasTypes)
       query.credit -= chunks
       if (!done) {
         if (query.credit > 0) this.#makeReady(query)
@@ -150,32 +160,36 @@ export class QueryRunner {
   }
 
   /** Reports the next rows, and returns how many chunks they take on the wire. */
-  #stepSlice(requestId: number, statement: Statement): { done: boolean; chunks: number } {
+  #stepSlice(
+    requestId: number,
+    statement: Statement,
+    hasTypes: boolean,
+  ): { done: boolean; chunks: number } {
     this.#onRun(requestId)
     const { sliceRowsMax } = this.#services.limits
-    const { rowCount, cells, done } = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
-    this.#reportRows(requestId, statement, rowCount, cells, done)
-    return { done, chunks: rowChunkCount(cells.length) }
+    const batch = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
+    this.#reportRows(requestId, statement, batch, hasTypes)
+    return { done: batch.done, chunks: rowChunkCount(batch.cells.length) }
+  }
+
+  #describe(requestId: number, connection: Connection, sql: string): void {
+    const cells = describeStatement(connection, sql)
+    const columns = ['description']
+    this.#services.report({ kind: 'rows', requestId, columns, rowCount: 1, cells, last: true })
   }
 
   #reportRows(
     requestId: number,
     statement: Statement,
-    rowCount: number,
-    cells: Uint8Array,
-    last: boolean,
+    { rowCount, cells, done: last }: CellBatch,
+    hasTypes: boolean,
   ): void {
     // Read after stepping: SQLite compiles the statement again if the schema has changed.
     const { columns } = statement
-    if (!areNamesShort(columns)) {
-      throw limitExceeded(
-        'RESULT_TOO_LARGE',
-        'columnNamesBytesMax',
-        'the names of the columns are too long together',
-      )
-    }
+    const columnTypes = hasTypes ? statement.columnTypes : undefined
+    if (!areNamesShort(columns, columnTypes)) throw namesTooLong()
     this.#services.report(
-      { kind: 'rows', requestId, columns, rowCount, cells, last },
+      { kind: 'rows', requestId, columns, columnTypes, rowCount, cells, last },
       transferable(cells),
     )
   }
@@ -203,6 +217,8 @@ interface RunningQuery extends OpenSnapshot {
   readonly pool: ConnectionPool
   readonly connection: Connection
   readonly statement: Statement
+  /** Whether the rows are reported with the declared types of their columns. */
+  readonly hasTypes: boolean
   readonly sql: string
   /** Chunks that may still be sent. Negative after a large row, which is sent as a whole. */
   credit: number

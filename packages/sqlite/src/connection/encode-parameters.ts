@@ -1,6 +1,6 @@
 // Encodes parameters for SQLite: u32 count, then a cell for each. See "Statements" in
 // wasm/include/quorumlite.h. The wire protocol uses the same encoding.
-import { isUint8Array } from 'node:util/types'
+import { isNumberObject, isUint8Array } from 'node:util/types'
 import {
   type Pointer,
   CELL_BLOB,
@@ -42,6 +42,8 @@ export function encodeParameters(
     else if (typeof value === 'bigint') word = writeBigint(heap, word, value, index)
     else if (typeof value === 'boolean') word = writeNumber(heap, word, value ? 1 : 0)
     else if (isUint8Array(value)) word = writeBlob(heap, word, value, index)
+    else if (isNumberObject(value))
+      word = writeDouble(heap, word, Number.prototype.valueOf.call(value))
     else throw unsupported(value, index)
   }
   return { address, bytes: ((word << 2) >>> 0) - address }
@@ -169,7 +171,11 @@ function writeNumber(heap: Heap, word: number, value: number): number {
     i32[word + 2] = Math.floor(value / TWO_32)
     return word + 3
   }
-  i32[word] = CELL_DOUBLE
+  return writeDouble(heap, word, value)
+}
+
+function writeDouble(heap: Heap, word: number, value: number): number {
+  heap.i32[word] = CELL_DOUBLE
   f64[0] = value
   return writeHalves(heap, word + 1)
 }

@@ -42,6 +42,11 @@ export interface RowBatch {
   readonly done: boolean
 }
 
+export interface ColumnOrigin {
+  readonly table: string
+  readonly column: string
+}
+
 export interface StepOptions {
   /** Default: the connection's `integers`. */
   readonly integers?: IntegerMode
@@ -54,6 +59,10 @@ export interface Statement extends Disposable {
   readonly kind: StatementKind
   /** Column names; empty if the statement returns no rows. After a schema change, updated by the next step. */
   readonly columns: readonly string[]
+  /** The declared type of each column; empty if it has none, like an expression. As current as `columns`. */
+  readonly columnTypes: readonly string[]
+  /** The table and its column that each column is taken from; both are empty for an expression. */
+  readonly columnOrigins: readonly ColumnOrigin[]
   readonly parameterCount: number
   /** By position, with their prefixes; undefined for a plain `?`. */
   readonly parameterNames: readonly (string | undefined)[]
@@ -125,6 +134,8 @@ export class WasmStatement implements Statement {
   #isExecuting = false
   #bound = false
   #columns: readonly string[] | undefined
+  /** Cleared whenever `#columns` is read again. */
+  #columnTypes: readonly string[] | undefined
   /** `Runtime.generation` at the last run, and when `#columns` was read. */
   #lastRunGeneration: number | undefined
   #columnsGeneration: number | undefined
@@ -165,8 +176,26 @@ export class WasmStatement implements Statement {
     this.#columns = Array.from({ length: count }, (_, column) => {
       return heap.readText(exports.sqlite3_column_name(pointer, column) >>> 0) ?? ''
     })
+    this.#columnTypes = undefined
     this.#columnsGeneration = isCurrent ? generation : undefined
     return this.#columns
+  }
+
+  get columnTypes(): readonly string[] {
+    const { columns } = this
+    const { exports, heap } = this.#runtime
+    this.#columnTypes ??= columns.map(
+      (_, i) => heap.readText(exports.sqlite3_column_decltype(this.#pointer, i) >>> 0) ?? '',
+    )
+    return this.#columnTypes
+  }
+
+  get columnOrigins(): readonly ColumnOrigin[] {
+    const { exports, heap } = this.#runtime
+    return this.columns.map((_, i) => ({
+      table: heap.readText(exports.sqlite3_column_table_name(this.#pointer, i) >>> 0) ?? '',
+      column: heap.readText(exports.sqlite3_column_origin_name(this.#pointer, i) >>> 0) ?? '',
+    }))
   }
 
   get parameterNames(): readonly (string | undefined)[] {

@@ -4,8 +4,14 @@
 /** One type for each storage class of SQLite. */
 export type SqlValue = null | number | bigint | string | Uint8Array
 
+/** A Number object, which is bound as REAL also if it is whole. */
+export interface Real {
+  valueOf(): number
+  toFixed(digits?: number): string
+}
+
 /** SQLite has no boolean type: booleans are stored as 1 or 0. */
-export type SqlParameter = SqlValue | boolean
+export type SqlParameter = SqlValue | boolean | Real
 
 /** Parameters by position, or by name with or without the prefix `:`, `@` or `$`. */
 export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>

@@ -185,6 +185,9 @@ export interface Exports {
   sqlite3_error_offset(connection: Pointer): number
   sqlite3_column_count(statement: Pointer): number
   sqlite3_column_name(statement: Pointer, column: number): Pointer
+  sqlite3_column_decltype(statement: Pointer, column: number): Pointer
+  sqlite3_column_table_name(statement: Pointer, column: number): Pointer
+  sqlite3_column_origin_name(statement: Pointer, column: number): Pointer
   sqlite3_bind_parameter_count(statement: Pointer): number
   sqlite3_bind_parameter_name(statement: Pointer, position: number): Pointer
   sqlite3_clear_bindings(statement: Pointer): number

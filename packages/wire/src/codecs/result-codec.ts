@@ -3,7 +3,11 @@
 import * as pb from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
 import type { Failure } from '../failure.ts'
-import type { RecordedResult, StatementResult } from '../messages/statement.ts'
+import type {
+  RecordedResult,
+  StatementDescription,
+  StatementResult,
+} from '../messages/statement.ts'
 import { decodeMessage, encodeMessage, readOneOf } from './protobuf.ts'
 
 /** Field 2 of a RecordedResult, length-delimited. */
@@ -37,6 +41,14 @@ export function encodeStatementResult(result: StatementResult): Uint8Array {
 /** Byte fields are views of `bytes`. */
 export function decodeStatementResult(bytes: Uint8Array): StatementResult {
   return decodeMessage(pb.StatementResult, bytes)
+}
+
+export function encodeDescription(description: StatementDescription): Uint8Array {
+  return encodeMessage(pb.StatementDescription, description)
+}
+
+export function decodeDescription(bytes: Uint8Array): StatementDescription {
+  return decodeMessage(pb.StatementDescription, bytes)
 }
 
 /** Of encoded RecordedResults, for coalesced writes. */

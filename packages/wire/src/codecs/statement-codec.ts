@@ -55,8 +55,10 @@ export function decodeWrites({
     // Without a text, it has that of the statement before it.
     const sql = statement.sql || previous
     previous = sql
-    const { parameters } = statement
-    return { statements: [{ sql, parameters }], foreignKeysOff: false }
+    return {
+      statements: [statement.sql ? statement : { ...statement, sql }],
+      foreignKeysOff: false,
+    }
   })
 }
 

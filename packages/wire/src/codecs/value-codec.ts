@@ -4,7 +4,7 @@
 // length of numbers 0, because the type determines it.
 
 import assert from 'node:assert'
-import { isUint8Array } from 'node:util/types'
+import { isNumberObject, isUint8Array } from 'node:util/types'
 import type { Parameters } from '../../generated/messages.js'
 import { malformed, QuorumliteError } from '../errors.ts'
 import { limitExceeded } from '../limit-errors.ts'
@@ -14,8 +14,28 @@ import { EMPTY_BYTES, plainView } from './protobuf.ts'
 /** SQLite's five storage classes. */
 export type SqlValue = null | number | bigint | string | Uint8Array
 
+/** A number that is bound as REAL: the result of {@link real}. At run time it is a Number object. */
+export interface Real {
+  valueOf(): number
+  toFixed(digits?: number): string
+}
+
+/**
+ * Binds a number as REAL, also a whole one. A plain whole number is bound as INTEGER, which SQLite
+ * divides without a remainder.
+ *
+ * @throws QuorumliteError PARAMETER_TYPE if `value` is not a number
+ * @example
+ * await db.query('select 7 / ? as half', [2]) // 3
+ * await db.query('select 7 / ? as half', [real(2)]) // 3.5
+ */
+export function real(value: number): Real {
+  if (typeof value === 'number') return Object(value) as Real
+  throw new QuorumliteError('PARAMETER_TYPE', `real() takes a number, not ${describe(value)}`)
+}
+
 /** A value that can be bound. Booleans are stored as 1 or 0. */
-export type SqlParameter = SqlValue | boolean
+export type SqlParameter = SqlValue | boolean | Real
 
 /** Parameters by position, or by name. A name may be given with or without its `:`, `@` or `$`. */
 export type SqlParameters = readonly SqlParameter[] | Readonly<Record<string, SqlParameter>>
@@ -248,6 +268,7 @@ function payloadBytes(value: unknown, naming: Naming, i: number): number {
         }
         return padded(checkLength(value.length, naming, i))
       }
+      if (isNumberObject(value)) return 8
       throw new QuorumliteError('PARAMETER_TYPE', `${naming(i)} is ${describe(value)}`)
   }
 }
@@ -276,7 +297,8 @@ function checkLength(bytes: number, naming: Naming, i: number): number {
 }
 
 function describe(value: unknown): string {
-  if (typeof value !== 'object' || value === null) return typeof value
+  if (value === null) return 'null'
+  if (typeof value !== 'object') return typeof value
   return `an object (${value.constructor?.name ?? 'without a prototype'})`
 }
 
@@ -320,6 +342,10 @@ function writeCell(buffer: Buffer, at: number, value: SqlParameter): number {
   if (typeof value === 'boolean') {
     buffer.writeInt32LE(value ? 1 : 0, payload)
     return tag(CellType.int32, 4)
+  }
+  if (!isUint8Array(value)) {
+    buffer.writeDoubleLE(value.valueOf(), payload)
+    return tag(CellType.double, 8)
   }
   buffer.set(value, payload)
   return tag(CellType.blob, value.length)

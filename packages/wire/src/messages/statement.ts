@@ -6,6 +6,7 @@ export type {
   BatchResult,
   ExecuteBatch,
   Statement,
+  StatementDescription,
   StatementResult,
 } from '../../generated/messages.js'
 

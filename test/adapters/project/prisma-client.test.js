@@ -102,6 +102,7 @@ for (const [timestampFormat, stored] of [
     const { cargo } = prismaOf(client, { timestampFormat })
     const data = {
       id: 1,
+      crates: 3,
       serial: 2n ** 63n - 1n,
       tons: 0.1,
       price: new Prisma.Decimal('19.99'),
@@ -110,6 +111,7 @@ for (const [timestampFormat, stored] of [
       seal: Uint8Array.of(0, 255),
       papers: { pages: [1, null] },
       state: 'LIQUID',
+      label: null,
     }
     const small = { ...data, id: 2, serial: 1n, tons: 2, insured: false, papers: 7 }
     assert.deepEqual(await cargo.createManyAndReturn({ data: [data, small] }), [data, small])
@@ -121,6 +123,39 @@ for (const [timestampFormat, stored] of [
     assert.equal((await client.query('select loadedAt from Cargo'))[0].loadedAt, stored)
   })
 }
+
+await check('divides a whole Decimal without losing the fraction', async () => {
+  await prisma.cargo.create({ data: { id: 1, price: 99 } })
+  const { price } = await prisma.cargo.update({
+    where: { id: 1 },
+    data: { price: { divide: 100 } },
+  })
+  assert.equal(String(price), '0.99')
+})
+
+await check('reads models without declared types, as from a node of release 0.2', async () => {
+  const withoutTypes = (method) => (sql, params, options) =>
+    client[method](sql, params, { ...options, columnTypes: false })
+  const older = {
+    execute: withoutTypes('execute'),
+    query: withoutTypes('query'),
+    batch: client.batch,
+  }
+  for (const [id, timestampFormat] of ['iso8601', 'unixepoch-ms'].entries()) {
+    const data = {
+      id,
+      serial: 2n ** 60n + 1n,
+      tons: 2,
+      price: 3,
+      insured: true,
+      loadedAt: new Date(1e12),
+      seal: Uint8Array.of(1),
+      papers: 7,
+    }
+    const created = await prismaOf(older, { timestampFormat }).cargo.create({ data })
+    assert.deepEqual(created, await prisma.cargo.findUnique({ where: { id } }))
+  }
+})
 
 await check('writes and reads relations', async () => {
   const ships = { create: [{ name: 'Fram', cargo: { create: { id: 1 } } }, { name: 'Maud' }] }
@@ -180,11 +215,10 @@ await check('runs raw SQL', async () => {
     await prisma.$queryRaw`select ${big} big, ${bytes} bytes, ${1.5} real, null none`,
     [{ big, bytes, real: 1.5, none: null }],
   )
-  assert.deepEqual(await prisma.$queryRaw`select 1 v union all select 0.5 union all select 'a'`, [
-    { v: 1 },
-    { v: 0.5 },
-    { v: 'a' },
-  ])
+  assert.deepEqual(
+    await prisma.$queryRaw`select count(*) count, min(depth) / ${4} part from Port`,
+    [{ count: 1n, part: 2.5 }],
+  )
 })
 
 await check("errors have Prisma's codes, or keep ours", async () => {

@@ -1,0 +1,29 @@
+// Values as better-sqlite3 binds and returns them. Applications that move from it to an adapter
+// have to compute and store the same.
+
+import { isUint8Array } from 'node:util/types'
+import { real, type SqlParameter } from '@quorumlite/wire'
+
+/**
+ * Every number becomes a REAL, undefined becomes NULL, and any view of a buffer, such as a
+ * Float32Array, a blob. The driver refuses the values that SQLite has no type for.
+ */
+export function toDriverParameters(params: readonly unknown[]): SqlParameter[] {
+  return params.map((value) => {
+    if (typeof value === 'number') return real(value)
+    if (!ArrayBuffer.isView(value) || isUint8Array(value)) return (value ?? null) as SqlParameter
+    return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+  })
+}
+
+/** Changes the rows in place: blobs become Buffers, and with `roundsIntegers` bigints the nearest number. */
+export function fromDriverRows<T extends object>(rows: T[], roundsIntegers: boolean): T[] {
+  for (const row of rows as Record<string | number, unknown>[]) {
+    for (const key of Array.isArray(row) ? row.keys() : Object.keys(row)) {
+      const value = row[key]
+      if (isUint8Array(value)) row[key] = Buffer.from(value.buffer, value.byteOffset, value.length)
+      else if (roundsIntegers && typeof value === 'bigint') row[key] = Number(value)
+    }
+  }
+  return rows
+}

@@ -1,0 +1,42 @@
+import type { Connection, Statement } from '@quorumlite/sqlite'
+import {
+  encodeCells,
+  encodeDescription,
+  QuorumliteError,
+  type StatementDescription,
+} from '@quorumlite/wire'
+import { areNamesShort, namesTooLong } from '../execution/result-encoding.ts'
+
+/**
+ * Compiles one statement of any kind, and does not run it. Returns a cell with the encoded
+ * description. Throws errors that `toStatementFailure` converts.
+ */
+export function describeStatement(connection: Connection, sql: string): Uint8Array {
+  // SQLite notices a schema change of another connection only when a statement reads the database.
+  connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+  let description: StatementDescription | undefined
+  for (const statement of connection.statements(sql, { hostControl: true })) {
+    if (description) throw notOneStatement()
+    description = toDescription(statement)
+  }
+  if (!description) throw notOneStatement()
+  // A copy, because the encoder returns a view of a pooled buffer, which must not be transferred.
+  return encodeCells([encodeDescription(description)]).slice()
+}
+
+function toDescription(statement: Statement): StatementDescription {
+  const { columns, columnTypes, columnOrigins, kind } = statement
+  const origins = columnOrigins.flatMap(({ table, column }) => [table, column])
+  if (!areNamesShort(columns, [...columnTypes, ...origins])) throw namesTooLong()
+  // Transaction control and settings compile to an empty program.
+  const isQuery = kind === 'ordinary' || kind === 'describes-schema'
+  return {
+    columns: columns.map((name, i) => ({ name, type: columnTypes[i]!, ...columnOrigins[i]! })),
+    parameters: statement.parameterNames.map((name) => name ?? ''),
+    readOnly: isQuery && (statement.readonly || statement.isExplain),
+  }
+}
+
+function notOneStatement(): QuorumliteError {
+  return new QuorumliteError('INVALID_ARGUMENT', 'describe() takes exactly one statement')
+}

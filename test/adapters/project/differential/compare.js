@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { inspect } from 'node:util'
+import { createTestDatabase } from 'quorumlite/testing'
+import { oneOf } from './values.js'
+
+const STEPS = Number(process.env.QUORUMLITE_DIFFERENTIAL_STEPS ?? 500)
+
+export const openDatabase = () => createTestDatabase({ client: { timeoutMs: 120_000 } })
+
+/**
+ * Runs random operations on both sides. After each one, the results or errors have to be equal, and
+ * so have the type and value of every stored cell.
+ *
+ * - `operations`: by name, functions that draw their values and return a function of a side.
+ * - `ours`, `theirs`: the tool on quorumlite, and on better-sqlite3.
+ * - `db`, `native`: their databases, which are read without the tool.
+ * - `describeError`: what has to be equal of an error.
+ */
+export async function compare({ operations, ours, theirs, db, native, table, describeError }) {
+  const columns = native
+    .pragma(`table_info(${table})`)
+    .map(({ name }) => `typeof("${name}"), quote("${name}"), hex("${name}")`)
+  const cells = `select ${columns.join()} from ${table} order by id`
+  const outcome = async (operation, side) => {
+    try {
+      return { result: await operation(side) }
+    } catch (error) {
+      return { error: describeError(error) }
+    }
+  }
+  const neverSucceeded = new Set(Object.keys(operations))
+  for (let step = 0; step < STEPS; step++) {
+    const name = oneOf(...Object.keys(operations))
+    const operation = operations[name]()
+    const expected = await outcome(operation, theirs)
+    const actual = await outcome(operation, ours)
+    const stored = await db.query(cells, [], { values: true })
+    try {
+      assert.deepEqual(actual, expected)
+      assert.deepEqual([...stored], native.prepare(cells).raw().all())
+    } catch (cause) {
+      throw new Error(`step ${step}, ${name}, expected ${inspect(expected)}`, { cause })
+    }
+    if ('result' in expected) neverSucceeded.delete(name)
+  }
+  assert.deepEqual([...neverSucceeded], [], 'equal errors alone show nothing')
+}

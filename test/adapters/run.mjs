@@ -1,0 +1,105 @@
+// Tests the adapters in a project that has installed their tools from npm. It is a temporary
+// directory, because Prisma's command line is large and prints warnings on Node 20, and
+// better-sqlite3 is a native addon. Needs a build, npm's registry, and a C++ compiler where the
+// addon cannot be downloaded.
+//
+// Usage: node test/adapters/run.mjs [FILE...], with files of project/. Default: all tests.
+
+import { execFileSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { homedir, tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+
+const ADAPTERS = new Set(['drizzle', 'kysely', 'prisma'])
+
+const root = join(import.meta.dirname, '../..')
+const source = join(import.meta.dirname, 'project')
+const project = mkdtempSync(join(tmpdir(), 'quorumlite-adapters-'))
+const env = {
+  ...process.env,
+  QUORUMLITE_SEED: process.env.QUORUMLITE_SEED || String(randomInt(1, 1e9)),
+  // With a path for its native schema engine, Prisma downloads none. `generate` does not use it.
+  PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
+  CHECKPOINT_DISABLE: '1',
+  // If better-sqlite3 has to be compiled, optimization takes most of the time.
+  CFLAGS: '-O0',
+  CXXFLAGS: '-O0',
+}
+const run = (command, ...args) =>
+  execFileSync(command, args, { cwd: project, env, stdio: 'inherit' })
+
+try {
+  cpSync(source, project, { recursive: true })
+  run(
+    'npm',
+    'install',
+    '--ignore-scripts',
+    '--prefer-offline',
+    '--no-audit',
+    '--no-fund',
+    '--loglevel=error',
+  )
+  installAddon()
+  installQuorumlite()
+  run('npx', '--no-install', 'prisma', 'generate', '--no-hints')
+
+  const given = process.argv.slice(2)
+  const all = readdirSync(source, { recursive: true }).filter((file) => file.endsWith('.test.js'))
+  console.log(`QUORUMLITE_SEED=${env.QUORUMLITE_SEED} repeats this run.`)
+  for (const file of given.length > 0 ? given : all) {
+    run(process.execPath, '--test-reporter=spec', file)
+    if (file === 'prisma-client.test.js') runPrismaExample()
+  }
+} finally {
+  rmSync(project, { recursive: true, force: true })
+}
+
+/** Builds the addon of better-sqlite3 once for each version of Node, and keeps it in the user's cache. */
+function installAddon() {
+  const directory = join(project, 'node_modules/better-sqlite3')
+  const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'))
+  const addon = join(directory, 'build/Release/better_sqlite3.node')
+  const cached = join(
+    process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
+    `quorumlite/better-sqlite3-${version}-${process.arch}-abi${process.versions.modules}.node`,
+  )
+  if (existsSync(cached)) return cpSync(cached, addon)
+  run('npm', 'rebuild', 'better-sqlite3', '--loglevel=error')
+  mkdirSync(dirname(cached), { recursive: true })
+  cpSync(addon, `${cached}.${process.pid}`)
+  renameSync(`${cached}.${process.pid}`, cached)
+}
+
+/** The adapters are copied, so that they import the tools of this project. */
+function installQuorumlite() {
+  mkdirSync(join(project, 'node_modules/@quorumlite'))
+  for (const name of readdirSync(join(root, 'packages'))) {
+    const from = join(root, 'packages', name)
+    const to = join(project, 'node_modules', name === 'quorumlite' ? '' : '@quorumlite', name)
+    if (!ADAPTERS.has(name)) symlinkSync(from, to)
+    else
+      for (const part of ['package.json', 'dist'])
+        cpSync(join(from, part), join(to, part), { recursive: true })
+  }
+}
+
+/** It uses the migrations that the tests of the client have generated. */
+function runPrismaExample() {
+  const [, example] = /```js prisma\n([^]*?)```/.exec(
+    readFileSync(join(root, 'docs/prisma.md'), 'utf8'),
+  )
+  writeFileSync(join(project, 'example.js'), example)
+  run(process.execPath, 'example.js')
+}
