@@ -77,4 +77,6 @@ export {
   splitStatements,
   StatementSplitter,
 } from './scripts/statement-splitter.ts'
+export { trackAsyncContext } from './transactions/running-function.ts'
+export { TransactionGuard } from './transactions/transaction-guard.ts'
 export { findOpenTelemetryProvider } from './tracing/open-telemetry.ts'

@@ -254,6 +254,8 @@ export class RemoteDatabase implements Database {
     let executed: ExecutedWrite
     // As in `query`, instead of `using`.
     try {
+      const admitted = this.context.transactions.admit(this.name, deadline)
+      if (admitted) await admitted
       executed =
         write.statements.length > INLINE_BATCH_BYTES
           ? await this.#executeUploaded(write, deadline)

@@ -8,6 +8,7 @@ import {
   toDriverParameters,
   toRow,
   type Transaction,
+  TransactionGuard,
   type TransactionOptions,
 } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
@@ -104,12 +105,14 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
       options: { ...this.#context.options, ...config },
       roundsIntegers: this.#context.roundsIntegers && !config.integers,
     }
-    return this.#target.transaction((tx) => {
+    const run = (tx: Transaction): Promise<T> => {
       const session = new QuorumliteSession(tx, context)
       return Promise.resolve(
         work(new QuorumliteTransaction<S>('async', context.dialect, session, context.schema)),
       ).catch(unwrapLoss)
-    }, context.options)
+    }
+    const takesWriter = this.#target === context.database && !config.readOnly
+    return this.#target.transaction(takesWriter ? (tx) => guarded(tx, run) : run, context.options)
   }
 
   async batch(items: readonly BatchItem<'sqlite'>[]): Promise<unknown[]> {
@@ -145,6 +148,16 @@ export class QuorumliteSession<S extends Schema> extends SQLiteSession<
 
   extractRawValuesValueFromBatchResult({ rows }: QuorumliteRunResult): SqlValue[][] {
     return rows
+  }
+}
+
+async function guarded<T>(tx: Transaction, run: (tx: Transaction) => Promise<T>): Promise<T> {
+  const guard = new TransactionGuard()
+  guard.watch(tx)
+  try {
+    return await guard.call(() => run(tx))
+  } finally {
+    guard.release()
   }
 }
 

@@ -8,14 +8,15 @@ import {
   type OpenTransaction,
   runStatement,
   toDriverParameters,
+  TransactionGuard,
 } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
 
 // These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by
 // identity.
-export const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
-export const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
+const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
+const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
 export const COMMIT: CompiledQuery = CompiledQuery.raw('commit')
 export const ROLLBACK: CompiledQuery = CompiledQuery.raw('rollback')
 
@@ -30,6 +31,7 @@ export class QuorumliteConnection implements DatabaseConnection {
   readonly #options: AdapterOptions
   readonly #roundsIntegers: boolean
   #transaction: OpenTransaction | undefined
+  #guard: TransactionGuard | undefined
   #cancellation: AbortController | undefined
   #isReleased = false
 
@@ -64,6 +66,27 @@ export class QuorumliteConnection implements DatabaseConnection {
       yield { rows: fromDriverRows(rows, this.#roundsIntegers) }
   }
 
+  /**
+   * Kysely calls this and the function of the transaction from the same async function, so both
+   * have one context. That holds only until the first `await` here.
+   */
+  async begin(readOnly: boolean): Promise<void> {
+    if (readOnly || this.#transaction) {
+      await this.executeQuery(readOnly ? BEGIN_READ_ONLY : BEGIN)
+      return
+    }
+    const guard = new TransactionGuard()
+    guard.enter()
+    try {
+      await this.executeQuery(BEGIN)
+    } catch (error) {
+      guard.release()
+      throw error
+    }
+    guard.watch(this.#transaction!)
+    this.#guard = guard
+  }
+
   /** For the abort strategy `cancel query`. A statement of a transaction runs to its end. */
   async cancelQuery(): Promise<void> {
     this.#cancellation?.abort()
@@ -72,6 +95,7 @@ export class QuorumliteConnection implements DatabaseConnection {
   /** A transaction that was left open would block all writers until its timeout. */
   async release(): Promise<void> {
     this.#isReleased = true
+    this.#guard?.release()
     await this.#transaction?.rollback().catch(() => undefined)
   }
 
@@ -110,11 +134,13 @@ export class QuorumliteConnection implements DatabaseConnection {
 
   /** After a failure the ended transaction stays until the rollback, and rejects all queries. */
   async #commit(): Promise<void> {
+    this.#guard?.release()
     await this.#transaction!.commit()
     this.#transaction = undefined
   }
 
   async #rollback(): Promise<void> {
+    this.#guard?.release()
     // An error here would replace the cause of the rollback. Nothing is committed in either case.
     await this.#transaction?.rollback().catch(() => undefined)
     // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to

@@ -1,20 +1,25 @@
-import type { AdapterSettings, Database } from '@quorumlite/client'
+import { type AdapterSettings, type Database, trackAsyncContext } from '@quorumlite/client'
 import { CompiledQuery, type Driver, type TransactionSettings } from 'kysely'
-import { BEGIN, BEGIN_READ_ONLY, COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
+import { COMMIT, QuorumliteConnection, ROLLBACK } from './connection.ts'
 
 /** There is no pool: a connection is only the state of a transaction, and all share the sockets of the client. */
 export class QuorumliteDriver implements Driver {
   readonly #database: Database
   readonly #settings: AdapterSettings
+  #tracking: Disposable | undefined
 
   constructor(database: Database, settings: AdapterSettings) {
     this.#database = database
     this.#settings = settings
   }
 
-  async init(): Promise<void> {}
+  async init(): Promise<void> {
+    this.#tracking ??= trackAsyncContext()
+  }
 
-  async destroy(): Promise<void> {}
+  async destroy(): Promise<void> {
+    this.#tracking?.[Symbol.dispose]()
+  }
 
   async acquireConnection(): Promise<QuorumliteConnection> {
     return new QuorumliteConnection(this.#database, this.#settings)
@@ -29,7 +34,7 @@ export class QuorumliteDriver implements Driver {
     connection: QuorumliteConnection,
     settings: TransactionSettings,
   ): Promise<void> {
-    await connection.executeQuery(settings.accessMode === 'read only' ? BEGIN_READ_ONLY : BEGIN)
+    await connection.begin(settings.accessMode === 'read only')
   }
 
   async commitTransaction(connection: QuorumliteConnection): Promise<void> {

@@ -16,6 +16,8 @@ import {
   type RunResult,
   runStatement,
   toAdapterSettings,
+  trackAsyncContext,
+  TransactionGuard,
 } from '@quorumlite/client'
 import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { throwForPrisma } from './errors.ts'
@@ -37,7 +39,8 @@ const ADAPTER_NAME = '@quorumlite/prisma'
 export class PrismaQuorumlite implements SqlDriverAdapterFactory {
   readonly provider = 'sqlite'
   readonly adapterName: string = ADAPTER_NAME
-  readonly #adapter: Adapter
+  readonly #database: Database
+  readonly #settings: Settings
 
   /**
    * @param database `db` of `open()`, the client of `connect()`, or one of their databases
@@ -55,11 +58,12 @@ export class PrismaQuorumlite implements SqlDriverAdapterFactory {
       )
     }
     const settings = toAdapterSettings(database, { ...options, integers: 'bigint' })
-    this.#adapter = new Adapter(database, { options: settings.options, timestampFormat })
+    this.#database = database
+    this.#settings = { options: settings.options, timestampFormat }
   }
 
   async connect(): Promise<SqlDriverAdapter> {
-    return this.#adapter
+    return new Adapter(this.#database, this.#settings)
   }
 }
 
@@ -101,26 +105,49 @@ class Queryable<Target extends Database | OpenTransaction> implements SqlQueryab
 }
 
 class Adapter extends Queryable<Database> implements SqlDriverAdapter {
+  readonly #tracking = trackAsyncContext()
+
   async startTransaction(level: IsolationLevel = 'SERIALIZABLE'): Promise<Transaction> {
     if (level !== 'SERIALIZABLE')
       throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level })
-    const transaction = await this.target.begin(this.settings.options).catch(throwForPrisma)
-    return new AdapterTransaction(transaction, this.settings)
+    const guard = new TransactionGuard()
+    // Prisma starts the timer for its `timeout` in the context of this call, but not the function.
+    guard.enter()
+    try {
+      const transaction = await this.target.begin(this.settings.options)
+      guard.watch(transaction)
+      return new AdapterTransaction(transaction, this.settings, guard)
+    } catch (error) {
+      guard.release()
+      return throwForPrisma(error)
+    }
   }
 
-  async dispose(): Promise<void> {}
+  async dispose(): Promise<void> {
+    this.#tracking[Symbol.dispose]()
+  }
 }
 
 class AdapterTransaction extends Queryable<OpenTransaction> implements Transaction {
   /** Prisma calls `commit` and `rollback` without sending them as SQL first. */
   readonly options = { usePhantomQuery: true }
+  readonly #guard: TransactionGuard
+
+  constructor(transaction: OpenTransaction, settings: Settings, guard: TransactionGuard) {
+    super(transaction, settings)
+    this.#guard = guard
+  }
 
   commit(): Promise<void> {
+    this.#guard.release()
     return this.target.commit().catch(throwForPrisma)
   }
 
   /** An error here would replace the cause of the rollback. Nothing is committed in either case. */
   rollback(): Promise<void> {
+    // After Prisma's timeout the function still runs, and may be waiting for an outer write.
+    if (this.#guard.isCurrent) this.#guard.expire()
+    this.#guard.release()
     return this.target.rollback().catch(() => undefined)
   }
 

@@ -204,6 +204,36 @@ await check('concurrent transactions lose no update', async () => {
   assert.equal((await prisma.port.findFirst()).depth, 16)
 })
 
+await check(
+  'a write through the outer client leaves nothing when the transaction times out',
+  async () => {
+    const nested = { data: { name: 'Hull', ships: { create: { name: 'Fram' } } } }
+    for (const write of [() => addPort(prisma, 'Hull'), () => prisma.port.create(nested)]) {
+      let outer
+      const failing = prisma.$transaction(() => (outer = write().then(() => undefined)), {
+        timeout: 1000,
+      })
+      await assert.rejects(failing)
+      await assert.rejects(outer, { code: 'NOT_EXECUTED' })
+    }
+    await addPort(prisma, 'Oslo')
+    assert.deepEqual(await portNames(), ['Oslo'])
+  },
+)
+
+await check('the write of another caller succeeds after a transaction that throws', async () => {
+  let other
+  const failing = prisma.$transaction(async (tx) => {
+    other = addPort(prisma, 'Oslo').then(() => undefined)
+    await addPort(tx, 'Hull')
+    await portNames()
+    throw new Error('undo')
+  })
+  await assert.rejects(failing, /undo/)
+  await other
+  assert.deepEqual(await portNames(), ['Oslo'])
+})
+
 await check('runs raw SQL', async () => {
   assert.equal(await prisma.$executeRaw`insert into Port (name) values (${'Oslo'}), (${'Riga'})`, 2)
   assert.deepEqual(

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -170,6 +171,27 @@ describe('transactions', () => {
         expect(await addedPorts(db)).toEqual([])
       })
       expect(await addedPorts(db)).toEqual(['Kiel'])
+    }))
+
+  test('leave nothing after a write through the outer object, also if its error is ignored', () =>
+    run(async (db) => {
+      const failing = db.transaction(async (tx) => {
+        await addPort(tx, 'Kiel')
+        await tx.transaction(() => addPort(db, 'Hull')).catch(() => undefined)
+      })
+      await expect(failing).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+      expect(await addedPorts(db)).toEqual([])
+    }))
+
+  test('leave nothing after such a write that has lost its async context', () =>
+    run(async (db) => {
+      const inOtherContext = AsyncResource.bind(async () => await addPort(db, 'Hull'))
+      const failing = db.transaction(async (tx) => {
+        await addPort(tx, 'Kiel')
+        await inOtherContext()
+      })
+      await expect(failing).rejects.toMatchObject({ cause: { code: 'NOT_EXECUTED' } })
+      expect(await addedPorts(db)).toEqual([])
     }))
 
   test('with `retries` run again when their leader is lost', () =>

@@ -261,6 +261,69 @@ describe('transactions', () => {
     }))
 })
 
+describe('a write through the outer object', () => {
+  const WITHIN = { code: 'INVALID_ARGUMENT', message: expect.stringContaining('use `tx`') }
+
+  test.each<[string, (db: Kysely<Tables>, database: Database) => Promise<unknown>]>([
+    ['a query', (db) => addPort(db, 'Hull')],
+    ['a query whose error is caught', (db) => addPort(db, 'Hull').catch(() => undefined)],
+    ['a transaction', (db) => db.transaction().execute((tx) => addPort(tx, 'Hull'))],
+    ['the driver', (_, database) => database.execute("insert into port (name) values ('Hull')")],
+  ])('fails the transaction and leaves nothing: %s', (_, write) =>
+    run(async (db, { db: database }) => {
+      const failing = db.transaction().execute(async (tx) => {
+        await addPort(tx, 'Kiel')
+        await write(db, database)
+      })
+      await expect(failing).rejects.toMatchObject(WITHIN)
+      await addPort(db, 'Cork')
+      expect(await addedPorts(db)).toEqual(['Cork'])
+    }),
+  )
+
+  test('is not executed while a controlled transaction waits for it', () =>
+    run(async (db) => {
+      const tx = await db.startTransaction().execute()
+      await addPort(tx, 'Kiel')
+      await expect(addPort(db, 'Hull')).rejects.toMatchObject({
+        code: 'NOT_EXECUTED',
+        outcome: 'not-executed',
+      })
+      await tx.rollback().execute()
+      expect(await addedPorts(db)).toEqual([])
+    }))
+
+  test('does not wait forever for a transaction that is never ended', () =>
+    run(async (db) => {
+      await db.startTransaction().execute()
+      await expect(addPort(db, 'Hull')).rejects.toMatchObject({ code: 'NOT_EXECUTED' })
+      // Answered after the question whether the transaction is still open.
+      await addedPorts(db)
+      await addPort(db, 'Cork')
+      expect(await addedPorts(db)).toEqual(['Cork'])
+    }))
+
+  test.each(['commits', 'throws', 'is lost'])(
+    'of another caller succeeds after a transaction that %s',
+    (end) =>
+      run(async (db, { cluster }) => {
+        let onOpen!: () => void
+        const others = new Promise<void>((resolve) => (onOpen = resolve)).then(() =>
+          Promise.all([addPort(db, 'Hull'), db.transaction().execute((tx) => addPort(tx, 'Cork'))]),
+        )
+        const transaction = db.transaction().execute(async (tx) => {
+          onOpen()
+          await addPort(tx, 'Kiel')
+          if (end === 'is lost') cluster.crash(cluster.leader()!)
+          if (end === 'throws') throw new Error('undo')
+        })
+        await Promise.all([others, transaction.catch(() => undefined)])
+        const expected = end === 'commits' ? ['Cork', 'Hull', 'Kiel'] : ['Cork', 'Hull']
+        expect((await addedPorts(db)).toSorted()).toEqual(expected)
+      }),
+  )
+})
+
 test("Kysely's Migrator runs each migration once for three processes, and can turn foreign keys off", () =>
   run(async (db, { db: database }) => {
     async function up(tx: Kysely<Tables>): Promise<void> {

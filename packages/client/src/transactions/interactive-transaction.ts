@@ -19,6 +19,7 @@ import { traced } from '../tracing/call-tracer.ts'
 import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requests.ts'
 import { toRereadable, withUpload } from '../writes/upload.ts'
 import { closed } from './statement-queue.ts'
+import type { Guardable } from './transaction-guard.ts'
 import { type LevelContext, TransactionLevel } from './transaction-level.ts'
 
 export interface TransactionContext extends LevelContext {
@@ -30,19 +31,22 @@ export interface TransactionContext extends LevelContext {
   readonly clock: Clock
   readonly commits: ExactlyOnceRequests
   readonly majority: MajorityWatch
+  readonly addGuard: Guardable['addGuard']
 }
 
 /**
  * An open transaction on one connection. It is lost with that connection. Only COMMIT has a
  * sequence number, by which its outcome can be looked up on another node.
  */
-export class InteractiveTransaction extends TransactionLevel {
+export class InteractiveTransaction extends TransactionLevel implements Guardable {
+  readonly addGuard: Guardable['addGuard']
   readonly #context: TransactionContext
   #isRolledBack = false
 
   constructor(context: TransactionContext) {
     super(context)
     this.#context = context
+    this.addGuard = context.addGuard
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */

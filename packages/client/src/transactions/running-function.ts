@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 
 const current = new AsyncLocalStorage<RunningFunction>()
 let runningCount = 0
+let trackerCount = 0
 
 /**
  * The function of a transaction while it runs. It holds the writer of a database, or the statement
@@ -39,9 +40,38 @@ export class RunningFunction implements Disposable {
     return current.run(this, work)
   }
 
-  [Symbol.dispose](): void {
-    this.#isRunning = false
-    // Before Node 24, an enabled AsyncLocalStorage slows down all promises of the process.
-    if (--runningCount === 0) current.disable()
+  /** Makes the rest of the calling async function part of this one. See {@link trackAsyncContext}. */
+  enter(): void {
+    current.enterWith(this)
   }
+
+  [Symbol.dispose](): void {
+    if (!this.#isRunning) return
+    this.#isRunning = false
+    runningCount--
+    disableIfUnused()
+  }
+}
+
+/**
+ * Has to be in force when a function that later calls `enter` begins to wait. Before Node 24, a
+ * function that waited while AsyncLocalStorage was disabled shares its context with unrelated ones.
+ */
+export function trackAsyncContext(): Disposable {
+  trackerCount++
+  using enabling = new RunningFunction(current)
+  enabling.call(() => undefined)
+  let isDisposed = false
+  return {
+    [Symbol.dispose]() {
+      if (!isDisposed) trackerCount--
+      isDisposed = true
+      disableIfUnused()
+    },
+  }
+}
+
+/** Before Node 24, an enabled AsyncLocalStorage slows down all promises of the process. */
+function disableIfUnused(): void {
+  if (runningCount === 0 && trackerCount === 0) current.disable()
 }

@@ -17,6 +17,7 @@ import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
 import { RunningFunction } from './running-function.ts'
+import { type TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
 
 export interface TransactionRunnerOptions {
   readonly router: Router
@@ -42,6 +43,8 @@ export class TransactionRunner {
   readonly #options: TransactionRunnerOptions
   /** By database, while BEGINs wait for its writer. */
   readonly #begins = new Map<string, Semaphore>()
+  /** By database, while adapters have transactions on it. */
+  readonly #guards = new Map<string, Set<TransactionGuard>>()
 
   constructor(options: TransactionRunnerOptions) {
     this.#options = options
@@ -82,14 +85,24 @@ export class TransactionRunner {
 
   /** @throws QuorumliteError INVALID_ARGUMENT if the caller is the function of a transaction that holds the writer of `database` */
   checkOutsideTransaction(database: string): void {
-    if (!RunningFunction.holds(this, database)) return
-    throw new QuorumliteError(
-      'INVALID_ARGUMENT',
-      `use \`tx\` inside transaction(): this write to database '${database}' would wait for the transaction that it is called from`,
-      {
-        hint: 'Call tx.execute() or tx.transaction(). Start a write that is not part of the transaction after transaction() has resolved.',
-      },
-    )
+    const guards = this.#guards.get(database)
+    if (guards) for (const guard of guards) guard.checkOutside(database)
+    if (RunningFunction.holds(this, database)) throw writeWithinTransaction(database)
+  }
+
+  /** Resolves when the open transactions of adapters let a write pass. Undefined if there are none. */
+  admit(database: string, deadline: Deadline): Promise<unknown> | undefined {
+    const guards = this.#guards.get(database)
+    return guards && Promise.all([...guards].map((guard) => guard.admit(deadline)))
+  }
+
+  #addGuard(database: string, guard: TransactionGuard): () => void {
+    const guards = this.#guards.get(database) ?? new Set()
+    this.#guards.set(database, guards.add(guard))
+    return () => {
+      guards.delete(guard)
+      if (guards.size === 0) this.#guards.delete(database)
+    }
   }
 
   async #callAsWriter<T>(
@@ -134,6 +147,8 @@ export class TransactionRunner {
     if (!readOnly) this.checkOutsideTransaction(database)
     using deadline = new Deadline({ clock, timeoutMs: defaults.timeoutMs, parent: scope })
     if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
+    const admitted = !readOnly && this.admit(database, deadline)
+    if (admitted) await admitted
     // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
     // other writers.
     if (!readOnly) await commitSessions.prepare(deadline)
@@ -144,7 +159,19 @@ export class TransactionRunner {
       throw callError(error, defaults, 'BEGIN')
     })
     const position = reads.observe(begun.position)
-    return { ...defaults, connection, begun, position, readOnly, clock, scope, commits, majority }
+    const addGuard = (guard: TransactionGuard): (() => void) => this.#addGuard(database, guard)
+    return {
+      ...defaults,
+      connection,
+      begun,
+      position,
+      readOnly,
+      clock,
+      scope,
+      commits,
+      majority,
+      addGuard,
+    }
   }
 
   /** BEGIN changes nothing, so it can be sent again. If its answer arrives after the deadline, the transaction is rolled back. */

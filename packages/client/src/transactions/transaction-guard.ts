@@ -1,0 +1,123 @@
+// A tool's transaction must not be committed in part when its function writes through the outer
+// object. Such a write waits for the transaction, which waits for the write. On the node it would
+// run as soon as the transaction has timed out, and be committed without the rest of the work.
+
+import { QuorumliteError } from '@quorumlite/wire'
+import type { Transaction } from '../api/transaction.ts'
+import { WriteError } from '../api/write-error.ts'
+import type { Deadline } from '../timing/deadline.ts'
+import { RunningFunction } from './running-function.ts'
+
+/** The driver's side of a transaction. */
+export interface Guardable extends Transaction {
+  readonly ended: QuorumliteError | undefined
+  abandon(reason: QuorumliteError): void
+  /** Makes the client pass its other writes to the database through `guard`. Returns a function that ends this. */
+  addGuard(guard: TransactionGuard): () => void
+}
+
+/**
+ * Keeps the other writes of a client from outlasting one transaction of an adapter:
+ * - A write from the async context of its function fails at once, and rolls the transaction back.
+ * - Any other write may come from that function too, because not all tools pass their context on.
+ *   It is not sent until `release` shows that the function does not wait for it.
+ */
+export class TransactionGuard {
+  readonly #function = new RunningFunction(this)
+  readonly #end: Promise<'released' | 'expired'>
+  #settle!: (end: 'released' | 'expired') => void
+  #transaction: Guardable | undefined
+  #remove: (() => void) | undefined
+  #isProbing = false
+  #isExpired = false
+
+  constructor() {
+    this.#end = new Promise((resolve) => (this.#settle = resolve))
+  }
+
+  /** Whether the caller is in the context of `call` or `enter`. */
+  get isCurrent(): boolean {
+    return RunningFunction.holds(this)
+  }
+
+  call<T>(work: () => T): T {
+    return this.#function.call(work)
+  }
+
+  /** For a tool that calls the function itself. Needs `trackAsyncContext`. */
+  enter(): void {
+    this.#function.enter()
+  }
+
+  /** Begins to guard a transaction that holds the writer. An object that only wraps one is not guarded. */
+  watch(transaction: Transaction): void {
+    if (!('addGuard' in transaction)) return
+    this.#transaction = transaction as Guardable
+    this.#remove = this.#transaction.addGuard(this)
+  }
+
+  /** The function has returned or thrown: the waiting writes are sent. */
+  release(): void {
+    this.#function[Symbol.dispose]()
+    this.#remove?.()
+    this.#remove = undefined
+    this.#settle('released')
+  }
+
+  /** The transaction has ended while its function still runs: the waiting writes fail, and later ones do not wait. */
+  expire(): void {
+    this.#isExpired = true
+    this.#settle('expired')
+  }
+
+  /** @throws QuorumliteError INVALID_ARGUMENT if the caller is the function */
+  checkOutside(database: string): void {
+    if (!this.isCurrent) return
+    const error = writeWithinTransaction(database)
+    this.#transaction?.abandon(error)
+    throw error
+  }
+
+  /** Resolves when a write may be sent. @throws WriteError NOT_EXECUTED, ABORTED, CLOSED */
+  async admit(deadline: Deadline): Promise<void> {
+    if (this.#isExpired) return
+    const end = await deadline.race(this.#end).catch((reason: QuorumliteError) => {
+      this.#probe()
+      throw notSent(reason.message, reason)
+    })
+    if (end === 'expired') throw notSent('that transaction has timed out')
+  }
+
+  /** A transaction that its owner never ends would delay writes forever, although the node has ended it. */
+  #probe(): void {
+    const transaction = this.#transaction
+    if (!transaction || this.#isProbing) return
+    this.#isProbing = true
+    const check = (): void => {
+      this.#isProbing = false
+      if (transaction.ended) this.expire()
+    }
+    transaction.query('select 1').then(check, check)
+  }
+}
+
+export function writeWithinTransaction(database: string): QuorumliteError {
+  return new QuorumliteError(
+    'INVALID_ARGUMENT',
+    `use \`tx\` inside transaction(): this write to database '${database}' would wait for the transaction that it is called from`,
+    {
+      hint: 'Write through the `tx` that the function receives. Start a write that is not part of the transaction after the transaction has ended.',
+    },
+  )
+}
+
+function notSent(why: string, cause?: QuorumliteError): WriteError {
+  const isCancelled = cause?.code === 'ABORTED' || cause?.code === 'CLOSED'
+  const message = `the write was not executed: it waited for an open transaction of this client, and ${why}`
+  const hint =
+    'Within a transaction, write through its `tx`. Otherwise send the write again: it had no effect.'
+  return new WriteError(isCancelled ? cause.code : 'NOT_EXECUTED', 'not-executed', message, {
+    cause,
+    hint,
+  })
+}
