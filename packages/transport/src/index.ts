@@ -36,7 +36,7 @@ export { createIdentity, loadOrCreateIdentity, openLibp2pTransport } from './lib
 export * from './limits.ts'
 export type { Peer, PeerConnectionsOptions } from './peers/peer-connection.ts'
 export { createPeerConnections, type PeerConnections } from './peers/peer-connections.ts'
-export { resolveAddress } from './resolve-address.ts'
+export { resolveAddress } from './dns/resolve-address.ts'
 export {
   type Channel,
   CLIENT_PROTOCOL,

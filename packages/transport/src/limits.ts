@@ -30,6 +30,15 @@ export const RELAYED_STREAMS_MAX: number = STREAMS_PER_CONNECTION_MAX
 /** Default time to connect, run the Noise handshake and open the stream. */
 export const DIAL_TIMEOUT_MS = 2000
 
+/** How long a caller waits for a DNS lookup ... */
+export const LOOKUP_TIMEOUT_MS = 1500
+/** ... and if the name has had addresses before, which it then gets. */
+export const LOOKUP_STALE_AFTER_MS = 500
+/** Names whose last addresses are kept. */
+export const LOOKUP_NAMES_MAX = 1024
+/** How long a lookup waits for its turn in the thread pool. Then it asks DNS directly. */
+export const LOOKUP_LEASE_WAIT_MS = 200
+
 /** Time for an incoming connection to finish the Noise handshake and the choice of a protocol. */
 export const INBOUND_UPGRADE_TIMEOUT_MS = 2000
 
@@ -106,3 +115,4 @@ assert(STRANGER_LIMITS.timeoutMs > DIAL_TIMEOUT_MS + HANDSHAKE_TIMEOUT_MS)
 assert(STRANGER_LIMITS.totalMax < CONNECTIONS_MAX)
 assert(HANDSHAKE_FRAME_BYTES_MAX <= FRAME_BYTES_MAX)
 assert(REDIAL_MIN_MS < REDIAL_MAX_MS && PROCESS_GONE_REDIAL_MS < PROCESS_GONE_WINDOW_MS)
+assert(LOOKUP_LEASE_WAIT_MS < LOOKUP_STALE_AFTER_MS && LOOKUP_TIMEOUT_MS < DIAL_TIMEOUT_MS)

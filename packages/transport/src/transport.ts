@@ -115,6 +115,13 @@ export interface Transport extends AsyncDisposable {
    */
   open(address: string, protocol: string, options?: OpenOptions): Promise<Channel>
 
+  /**
+   * Returns an address for each IP address of the host name in `address`. Absent without names.
+   *
+   * @throws QuorumliteError UNAVAILABLE if the name has none
+   */
+  resolve?(address: string): Promise<readonly string[]>
+
   /** Calls `listener` when the last connection to a peer has closed, by either end. */
   onPeerDisconnect(listener: (peerId: string) => void): void
 
@@ -123,7 +130,7 @@ export interface Transport extends AsyncDisposable {
 }
 
 /** The part of a transport that a client needs. */
-export interface Dialer extends Pick<Transport, 'peerId' | 'open' | 'close'> {
+export interface Dialer extends Pick<Transport, 'peerId' | 'open' | 'resolve' | 'close'> {
   /** The node that it reaches without the network, if there is one. */
   readonly inProcessNodeId?: number | undefined
 }

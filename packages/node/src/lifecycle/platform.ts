@@ -77,7 +77,9 @@ export const systemPlatform: Platform = {
   openTransport: async ({ dataDir, listen, advertise }) =>
     openLibp2pTransport({
       identity: await loadOrCreateIdentity(joinPath(dataDir, KEY_FILE)),
-      listen: (await Promise.all(listen.map(resolveAddress))).flat(),
+      listen: (
+        await Promise.all(listen.map((address) => resolveAddress(address, Infinity)))
+      ).flat(),
       announce: advertise.map(withoutPeer),
       strangerLimits: STRANGER_LIMITS,
     }),

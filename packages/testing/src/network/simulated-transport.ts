@@ -76,6 +76,10 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
     )
   }
 
+  async resolve(address: string): Promise<readonly string[]> {
+    return this.#router.resolve(address)
+  }
+
   onPeerDisconnect(listener: (peerId: string) => void): void {
     this.#disconnectListeners.push(listener)
   }

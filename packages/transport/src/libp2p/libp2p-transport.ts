@@ -6,6 +6,7 @@ import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { systemClock, type Timer } from '@quorumlite/runtime'
 import { toHostPort } from '../address.ts'
+import { lookupForSocket, resolveAllAddresses } from '../dns/resolve-address.ts'
 import { createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
 import { toDialError } from './libp2p-errors.ts'
@@ -92,6 +93,7 @@ function startLibp2p(
 ): Promise<Libp2p> {
   // Load balancers drop idle connections after a minute or more.
   const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 }
+  const dialOptions = { ...socketOptions, lookup: lookupForSocket }
   return createLibp2p({
     privateKey: privateKeyFromProtobuf(identity.privateKey),
     addresses: { listen, announce },
@@ -102,7 +104,7 @@ function startLibp2p(
           inboundSocketInactivityTimeout: 0,
           outboundSocketInactivityTimeout: 0,
           maxConnections: CONNECTIONS_MAX,
-          dialOpts: socketOptions,
+          dialOpts: dialOptions,
           listenOpts: socketOptions,
         }),
         strangers?.limits,
@@ -204,6 +206,10 @@ class Libp2pTransport implements Transport {
     } finally {
       deadline.clear()
     }
+  }
+
+  resolve(address: string): Promise<readonly string[]> {
+    return resolveAllAddresses(address)
   }
 
   onPeerDisconnect(listener: (peerId: string) => void): void {

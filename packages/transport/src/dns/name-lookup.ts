@@ -1,0 +1,102 @@
+import type { LookupAddress } from 'node:dns'
+import type { Clock } from '@quorumlite/runtime'
+import { LOOKUP_LEASE_WAIT_MS, LOOKUP_STALE_AFTER_MS, LOOKUP_NAMES_MAX } from '../limits.ts'
+import type { PoolLease } from './pool-lease.ts'
+
+/** The lease may be held by another thread, which cannot notify this one. */
+const LEASE_POLL_MS = 2
+
+export interface NameLookupOptions {
+  readonly clock: Clock
+  readonly lease: PoolLease
+  /** The resolver of the system, in the thread pool. It cannot be cancelled. */
+  readonly inPool: (host: string) => Promise<LookupAddress[]>
+  /** Used while another lookup hangs in the pool. It may not know all sources of names. */
+  readonly directly: (host: string) => Promise<LookupAddress[]>
+}
+
+interface Lookup {
+  readonly startMs: number
+  /** Callers that have not given up. */
+  readonly waiters: Set<(error?: unknown) => void>
+}
+
+/** Resolves host names, with at most one lookup in flight for each name, and one in the thread pool. */
+export class NameLookup {
+  readonly #options: NameLookupOptions
+  readonly #running = new Map<string, Lookup>()
+  /** The last answer for each name, the oldest first. */
+  readonly #known = new Map<string, readonly LookupAddress[]>()
+
+  constructor(options: NameLookupOptions) {
+    this.#options = options
+  }
+
+  /**
+   * The addresses of a name; the last known ones if DNS is slow or does not answer. `timeoutMs`
+   * counts from the start of the shared lookup, whose late answer serves later calls.
+   *
+   * @throws an Error with the code ENOTFOUND if there is no such name, otherwise EAI_AGAIN
+   */
+  addressesOf(host: string, timeoutMs: number): Promise<readonly LookupAddress[]> {
+    const { clock } = this.#options
+    const { startMs, waiters } = this.#running.get(host) ?? this.#start(host)
+    const waitMs = this.#known.has(host) ? LOOKUP_STALE_AFTER_MS : timeoutMs
+    return new Promise((resolve, reject) => {
+      const finish = (cause?: unknown): void => {
+        timer.cancel()
+        waiters.delete(finish)
+        const addresses = this.#known.get(host)
+        if (addresses) resolve(addresses)
+        else reject(lookupError(host, cause))
+      }
+      const timer = clock.setTimer(Math.max(0, startMs + waitMs - clock.nowMs()), finish)
+      waiters.add(finish)
+    })
+  }
+
+  #start(host: string): Lookup {
+    const lookup: Lookup = { startMs: this.#options.clock.nowMs(), waiters: new Set() }
+    this.#running.set(host, lookup)
+    const end = (error?: unknown): void => {
+      if (isUnknownName(error)) this.#known.delete(host)
+      this.#running.delete(host)
+      for (const finish of lookup.waiters) finish(error)
+    }
+    this.#ask(host).then((addresses) => {
+      if (addresses.length > 0) this.#remember(host, addresses)
+      end()
+    }, end)
+    return lookup
+  }
+
+  async #ask(host: string): Promise<LookupAddress[]> {
+    const { clock, lease, inPool, directly } = this.#options
+    const endMs = clock.nowMs() + LOOKUP_LEASE_WAIT_MS
+    for (;;) {
+      const release = lease.tryAcquire()
+      if (release) return inPool(host).finally(release)
+      if (clock.nowMs() >= endMs) return directly(host)
+      await new Promise<void>((resolve) => clock.setTimer(LEASE_POLL_MS, resolve))
+    }
+  }
+
+  #remember(host: string, addresses: readonly LookupAddress[]): void {
+    this.#known.delete(host)
+    this.#known.set(host, addresses)
+    if (this.#known.size > LOOKUP_NAMES_MAX) this.#known.delete(this.#known.keys().next().value!)
+  }
+}
+
+function isUnknownName(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOTFOUND'
+}
+
+/** A new object for each caller, because libp2p changes its message. */
+function lookupError(host: string, cause: unknown): Error {
+  const [code, why] = isUnknownName(cause)
+    ? ['ENOTFOUND', 'there is no such name']
+    : ['EAI_AGAIN', 'DNS has not answered']
+  const error = new Error(`the name ${host} cannot be resolved: ${why}`, { cause })
+  return Object.assign(error, { code })
+}

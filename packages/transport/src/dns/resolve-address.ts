@@ -1,0 +1,58 @@
+import { lookup } from 'node:dns/promises'
+import type { LookupFunction } from 'node:net'
+import { systemClock } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { hasHostName } from '../address.ts'
+import { LOOKUP_TIMEOUT_MS } from '../limits.ts'
+import { lookupDirectly } from './direct-lookup.ts'
+import { NameLookup } from './name-lookup.ts'
+import { PoolLease } from './pool-lease.ts'
+
+/** Shared by all nodes and clients of this thread. */
+const names = new NameLookup({
+  clock: systemClock,
+  lease: new PoolLease(systemClock),
+  inPool: async (host) => lookup(host, { all: true }),
+  directly: lookupDirectly,
+})
+
+/**
+ * Returns a multiaddr for each machine that the host name in `address` stands for. IPv6 addresses
+ * count only if there is none of IPv4, so that a machine with both is returned once.
+ *
+ * @throws QuorumliteError UNAVAILABLE if the name has no address, or none within `timeoutMs`
+ */
+export async function resolveAddress(address: string, timeoutMs?: number): Promise<string[]> {
+  const all = await resolveAllAddresses(address, timeoutMs)
+  const ip4 = all.filter((each) => each.startsWith('/ip4/'))
+  return ip4.length > 0 ? ip4 : all
+}
+
+/** As `resolveAddress`, with the addresses of both families. */
+export async function resolveAllAddresses(
+  address: string,
+  timeoutMs: number = LOOKUP_TIMEOUT_MS,
+): Promise<string[]> {
+  if (!hasHostName(address)) return [address]
+  const [, protocol = '', host = '', ...rest] = address.split('/')
+  const all = await names.addressesOf(host, timeoutMs).catch((cause: Error) => {
+    throw new QuorumliteError('UNAVAILABLE', cause.message, { cause })
+  })
+  const resolved = all
+    .filter(({ family }) => protocol === 'dns' || protocol === `dns${family}`)
+    .map((ip) => `/ip${ip.family}/${ip.address}/${rest.join('/')}`)
+  if (resolved.length > 0) return [...new Set(resolved)].toSorted()
+  throw new QuorumliteError('UNAVAILABLE', `the name ${host} has no address of IPv${protocol[3]}`)
+}
+
+/** For `net.connect`, which would otherwise start a lookup in the thread pool at every dial. */
+export const lookupForSocket: LookupFunction = (host, { all }, callback) => {
+  names.addressesOf(host, LOOKUP_TIMEOUT_MS).then(
+    (addresses) => {
+      const { address, family } = addresses[0]!
+      if (all) callback(null, [...addresses])
+      else callback(null, address, family)
+    },
+    (error: Error) => callback(error, []),
+  )
+}
