@@ -46,8 +46,12 @@ export const PROBE_TIMEOUT_MS = 2300
 
 /** How long a connection attempt may take before the next node is tried. */
 export const CONNECT_ATTEMPT_MS = 400
-/** How long a direct connection to a member may take before other members are asked to forward one. */
-export const RELAY_AFTER_MS = 1000
+/** The same for the addresses of one name. It is the delay that RFC 8305 recommends. */
+export const NEXT_ADDRESS_MS = 250
+/** How long a direct connection to a member may take before other members are asked to forward one. Less than a search round. */
+export const RELAY_AFTER_MS = 700
+/** A leader that is late with its answer to a probe is called through other members after this much longer. */
+export const RELAY_SILENT_AFTER_MS = 800
 /** How long one search for the leader lasts. Then nodes that could not be reached are tried again. */
 export const SEARCH_ROUND_MS = 1000
 /** How long a node without a known leader delays its answer, to report a new leader at once. Less than a search round. */

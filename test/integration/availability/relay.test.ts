@@ -130,3 +130,40 @@ describe('a relay stream', () => {
     await cluster.run(channel.closed, 100)
   })
 })
+
+describe('the first relayed write takes less than two election timeouts', () => {
+  async function timeOfWrite(client: Client): Promise<number> {
+    const startMs = cluster.clock.nowMs()
+    await cluster.run(client.execute('create table first (a)'))
+    return cluster.clock.nowMs() - startMs
+  }
+
+  test('for a new client', async () => {
+    cutOff(leader)
+    expect(await timeOfWrite(await cluster.connect())).toBeLessThan(2_000)
+  })
+
+  test.each([0, 5_000])('for a client whose connection falls silent after %i ms', async (ms) => {
+    const client = await connect()
+    await cluster.clock.advance(ms)
+    cutOff(leader)
+    expect(await timeOfWrite(client)).toBeLessThan(2_000)
+  })
+
+  test('for a client whose connection is reset', async () => {
+    const client = await connect()
+    cutOff(leader)
+    cluster.network.resetConnections(CLIENT, peerOf(leader))
+    expect(await timeOfWrite(client)).toBeLessThan(2_000)
+  })
+})
+
+test('a transaction outlasts a second in which the connection is silent', async () => {
+  const client = await connect()
+  const transaction = await cluster.run(client.begin())
+  cutOff(leader)
+  cluster.clock.setTimer(1_000, () => cluster.network.heal())
+  await cluster.run(transaction.execute('insert into t values (1)'))
+  await cluster.clock.advance(1_000)
+  await cluster.run(transaction.commit())
+})

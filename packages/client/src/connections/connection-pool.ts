@@ -4,6 +4,7 @@ import {
   createRelayedChannel,
   findTimelineConflict,
   type HandshakeResult,
+  hasHostName,
   hasPeer,
   initiateHandshake,
   RELAY_PROTOCOL,
@@ -15,12 +16,14 @@ import {
 import type { Clock, Random } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { CredentialSource } from './credential-source.ts'
-import { CONNECT_ATTEMPT_MS, RELAY_AFTER_MS } from '../limits.ts'
+import { CONNECT_ATTEMPT_MS, NEXT_ADDRESS_MS, RELAY_AFTER_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import type { Semaphore } from '../timing/semaphore.ts'
+import { staggered } from '../timing/staggered.ts'
 import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.ts'
 import { NodeConnection } from './node-connection.ts'
-import { TargetErrors } from './target-errors.ts'
+import { shuffled } from './shuffled.ts'
+import { isPermanent, TargetErrors } from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
   readonly transport: Dialer
@@ -130,9 +133,14 @@ export class ConnectionPool {
     try {
       return await attempt.race(direct)
     } catch {
-      const relayed = this.#once(target.name, () => this.#dialThroughAny(target.nodeId))
-      return await Promise.any([direct, relayed]).catch(() => direct)
+      return await Promise.any([direct, this.relay(target.nodeId)]).catch(() => direct)
     }
+  }
+
+  /** The connection to a member through one of the others. `get` returns it while there is no direct one. */
+  async relay(nodeId: number): Promise<NodeConnection> {
+    const dial = (): Promise<NodeConnection> => this.#dialThroughAny(nodeId)
+    return this.#relayed.get(nodeId) ?? this.#once(`node ${nodeId}`, dial)
   }
 
   /** Tries again to connect directly to the members that are reached through others. */
@@ -190,9 +198,25 @@ export class ConnectionPool {
 
   #dialOnce(address: string): Promise<NodeConnection> {
     return this.#once(address, async () => {
+      const { transport } = this.#options
+      // With a peer id, a name stands for one node, and the transport tries its addresses.
+      if (transport.resolve && hasHostName(address) && !hasPeer(address))
+        return this.#dialAny(await transport.resolve(address))
       const channel = await this.#openChannel(address, CLIENT_PROTOCOL)
       return this.#add(channel, address, 'direct')
     })
+  }
+
+  /** The addresses of a name may belong to different nodes. The order is random, so that clients spread over them. */
+  async #dialAny(addresses: readonly string[]): Promise<NodeConnection> {
+    const { clock, random } = this.#options
+    const dial = (address: string): Promise<NodeConnection> => this.#dialOnce(address)
+    try {
+      return await staggered(shuffled(addresses, random), dial, NEXT_ADDRESS_MS, clock)
+    } catch (error) {
+      const { errors } = error as AggregateError
+      throw errors.find(isPermanent) ?? errors.at(-1)
+    }
   }
 
   /** Concurrent callers with the same key share one attempt. */
@@ -207,7 +231,8 @@ export class ConnectionPool {
     const { topology, clock } = this.#options
     const member = topology.members.find((each) => each.nodeId === nodeId)
     if (!member) throw new QuorumliteError('NOT_A_MEMBER', `node ${nodeId} is not known`)
-    const dials = this.open.map(async (relay) => {
+    const others = this.open.filter((connection) => connection.nodeId !== nodeId)
+    const dials = others.map(async (relay) => {
       // With a peer id in the address, the transport uses its open connection.
       const [address = relay.address] = topology.target(relay.nodeId).addresses
       const channel = await this.#openChannel(address, RELAY_PROTOCOL)
@@ -240,7 +265,7 @@ export class ConnectionPool {
       channel.abort(closed())
       throw closed()
     }
-    const current = this.#connections.get(nodeId) ?? connections.get(nodeId)
+    const current = connections.get(nodeId)
     if (current && !replaces?.(current)) {
       // A configured address can belong to a node that is connected already.
       discard(channel)

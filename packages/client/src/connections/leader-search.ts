@@ -3,6 +3,7 @@ import { type NodeStatus, QuorumliteError, type StatusRequest } from '@quorumlit
 import {
   ELECTION_WAIT_MS,
   PROBE_TIMEOUT_MS,
+  RELAY_SILENT_AFTER_MS,
   SEARCH_PAUSE_MAX_MS,
   SEARCH_ROUND_MS,
   STATUS_TIMEOUT_MS,
@@ -131,9 +132,16 @@ export class LeaderSearch {
       topology.setLeader(connection.nodeId)
       return connection
     }
-    if (leaderId === nodeId || !topology.isCredible(leaderId, term)) {
+    // The node has waited for a successor, and still follows the leader that this client cannot reach.
+    const isCutOff =
+      leaderId !== 0 &&
+      leaderId === topology.unreachableLeader &&
+      topology.isCurrentTerm(term) &&
+      !this.#pool.get(leaderId)
+    if (leaderId === nodeId || !(isCutOff || topology.isCredible(leaderId, term))) {
       throw new QuorumliteError('NO_LEADER', 'it knows of no leader')
     }
+    if (isCutOff) return this.#leaderThroughRelay(leaderId)
     try {
       const leader = await this.#pool.connectOrRelay(topology.target(leaderId))
       // Another report may have changed this while the connection was opened.
@@ -141,12 +149,22 @@ export class LeaderSearch {
       return leader
     } catch (cause) {
       topology.markUnreachable(leaderId)
-      const message = `it reports node ${leaderId} as leader, which cannot be reached`
-      throw new QuorumliteError('NO_LEADER', message, { cause })
+      throw unreachable(leaderId, cause)
     }
   }
 
-  /** A silent leader may only be busy. Its connection is given up early only if another node reports a successor. */
+  async #leaderThroughRelay(leaderId: number): Promise<NodeConnection> {
+    const relayed = await this.#pool.relay(leaderId).catch((cause: unknown) => {
+      throw unreachable(leaderId, cause)
+    })
+    using deadline = this.#deadline(STATUS_TIMEOUT_MS)
+    return await this.#leaderReportedBy(
+      relayed,
+      await requestStatus(relayed, this.#topology, deadline),
+    )
+  }
+
+  /** A silent leader may only be busy. Its connection is given up early only if another node reports a successor, or reaches it. */
   #onSilent(silent: NodeConnection): void {
     if (silent.nodeId !== this.#topology.leader?.nodeId) return
     for (const { nodeId } of this.#topology.members) {
@@ -154,6 +172,19 @@ export class LeaderSearch {
       // If no node answers, the connection ends by its own timeout.
       this.#awaitSuccessor(silent, this.#topology.target(nodeId)).catch(() => undefined)
     }
+    this.#bypass(silent).catch(() => undefined)
+  }
+
+  /** A leader that completes a handshake through another member is not busy: the way to it is broken. */
+  async #bypass(silent: NodeConnection): Promise<void> {
+    await this.#lifetime.sleep(RELAY_SILENT_AFTER_MS)
+    if (!silent.isSilent) return
+    const relayed = await this.#pool.relay(silent.nodeId)
+    if (relayed === silent) return
+    using deadline = this.#deadline(STATUS_TIMEOUT_MS)
+    await requestStatus(relayed, this.#topology, deadline)
+    const message = 'it answers only through other members'
+    if (silent.isSilent) silent.abort(new QuorumliteError('UNAVAILABLE', message))
   }
 
   async #awaitSuccessor(silent: NodeConnection, other: Target): Promise<void> {
@@ -175,6 +206,11 @@ export class LeaderSearch {
   #deadline(timeoutMs: number): Deadline {
     return new Deadline({ clock: this.#clock, timeoutMs, parent: this.#lifetime })
   }
+}
+
+function unreachable(leaderId: number, cause: unknown): QuorumliteError {
+  const message = `it reports node ${leaderId} as leader, which cannot be reached`
+  return new QuorumliteError('NO_LEADER', message, { cause })
 }
 
 /**

@@ -1,4 +1,4 @@
-import { type Random, randomInteger } from '@quorumlite/runtime'
+import type { Random } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   type ErrorCode,
@@ -18,6 +18,7 @@ import {
   ConnectionLostError,
   type NodeConnection,
 } from './node-connection.ts'
+import { shuffled } from './shuffled.ts'
 import { isPermanent } from './target-errors.ts'
 
 /** Chooses the node for a request: the leader for writes, any node for reads. */
@@ -137,6 +138,9 @@ export class Router {
       let permanent: Error | undefined
       for (const target of all.toSorted((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))) {
         this.#throwIfEnded(deadline)
+        // An attempt that has taken too long goes on, and may have succeeded meanwhile.
+        const late = this.#pool.open.find(({ nodeId }) => !avoid.has(nodeId))
+        if (late) return late
         try {
           return await deadline.race(this.#pool.connectQuickly(target, deadline))
         } catch (error) {
@@ -258,12 +262,3 @@ const NODE_STATE_CODES: ReadonlySet<ErrorCode> = new Set([
   'STORAGE_DAMAGED',
   'FORMAT_VERSION',
 ])
-
-function shuffled<T>(items: readonly T[], random: Random): T[] {
-  const result = [...items]
-  for (let i = result.length - 1; i > 0; i--) {
-    const j = randomInteger(random, 0, i)
-    ;[result[i], result[j]] = [result[j]!, result[i]!]
-  }
-  return result
-}
