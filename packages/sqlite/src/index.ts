@@ -15,6 +15,7 @@ export type {
 } from './page-store/page-store.ts'
 export type { ChangedPage, PinnedVersion } from './page-store/pinned-version.ts'
 export { exportDatabase } from './page-store/export-database.ts'
+export { convertDatabaseFile } from './conversion/convert-database-file.ts'
 export type { Connection, ConnectOptions, Prepared } from './connection/connection.ts'
 export type { CellBatch, Statement } from './connection/statement.ts'
 export { SETTINGS } from './connection/statement-kind.ts'

@@ -102,6 +102,6 @@ export function unsupported(why: string, conversion?: string): QuorumliteError {
     `the database file cannot be imported: ${why}`,
     conversion === undefined
       ? { hint: 'Import an SQLite 3 file that `PRAGMA integrity_check` finds nothing wrong with.' }
-      : { hint: `Convert it first: ${conversion}` },
+      : { hint: `Use 'quorumlite load', which converts it, or convert it first: ${conversion}` },
   )
 }

@@ -1,23 +1,20 @@
-import { existsSync, readFileSync, statSync } from 'node:fs'
 import type { Client } from '@quorumlite/client'
 import { createEngine, exportDatabase } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { databaseName } from '../../parsers.ts'
+import { readCommitted } from '../../load/read-committed.ts'
+import { isDatabaseFile, toImportable } from '../../load/to-importable.ts'
 import { LocalScript } from '../../local-script.ts'
 import { toJson } from '../../output.ts'
 import { decodeLines } from '../../utf8-lines.ts'
 
-const SQLITE_MAGIC = 'SQLite format 3\0'
-const FORMAT_VERSION_OFFSETS = [18, 19]
-const WAL_MODE = 2
-const ROLLBACK_MODE = 1
-
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
     .description(`Replaces the content of database NAME, in one write, by that of an SQLite file
-(4096-byte pages, UTF-8) or an SQL script. A script is run locally first, to create such a file.
+or an SQL script. The file is read as SQLite would, with its -wal or -journal file, and is not
+changed. A script is run locally first, to create such a file.
 The database is created if it does not exist. One that has tables is replaced only with --replace.
 An empty file is refused.`)
     .argument('<FILE>')
@@ -56,31 +53,8 @@ export async function loadImage(
 
 /** The bytes of a database file, or of the database that a script creates. */
 export async function readImage(file: string): Promise<Uint8Array> {
-  if (!existsSync(file) || !statSync(file).isFile()) {
-    throw new QuorumliteError('INVALID_ARGUMENT', `there is no file ${file}`)
-  }
-  const bytes = new Uint8Array(readFileSync(file))
-  const isDatabase = Buffer.from(bytes.subarray(0, 16)).toString('latin1') === SQLITE_MAGIC
-  return isDatabase ? toRollbackMode(bytes, file) : runScript(decodeLines(Buffer.from(bytes), file))
-}
-
-/** Changes the header of a file in WAL mode. The file is complete if its -wal file is empty. */
-function toRollbackMode(bytes: Uint8Array, file: string): Uint8Array {
-  const walFile = `${file}-wal`
-  const walBytes = existsSync(walFile) ? statSync(walFile).size : 0
-  if (walBytes > 0) {
-    throw new QuorumliteError(
-      'UNSUPPORTED_DATABASE_FILE',
-      `${walFile} has changes that are not in the database file`,
-      {
-        hint: `Close the program that has it open, or run: sqlite3 ${file} 'PRAGMA wal_checkpoint(TRUNCATE)'`,
-      },
-    )
-  }
-  for (const offset of FORMAT_VERSION_OFFSETS) {
-    if (bytes[offset] === WAL_MODE) bytes[offset] = ROLLBACK_MODE
-  }
-  return bytes
+  const bytes = readCommitted(file)
+  return isDatabaseFile(bytes) ? toImportable(bytes) : runScript(decodeLines(bytes, file))
 }
 
 /** Runs a script on an empty database in this process. Returns its file. */

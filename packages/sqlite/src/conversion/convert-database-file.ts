@@ -1,0 +1,133 @@
+// Copies a database file into one that a page store can hold. VACUUM cannot do that: it keeps the
+// text encoding and the reserved bytes, and renumbers rows.
+import { SqliteError } from '../errors.ts'
+import { PAGE_BYTES } from '../module/abi.ts'
+import { loadModule } from '../module/instantiate.ts'
+import { Runtime } from '../module/runtime.ts'
+import { MemoryDatabase } from './memory-database.ts'
+
+const SQLITE_CORRUPT = 11
+const ROWID_NAMES = ['rowid', '_rowid_', 'oid']
+
+/** A row of sqlite_schema. */
+interface SchemaEntry {
+  readonly rowid: string
+  readonly type: string
+  readonly name: string
+  /** `none` for views, triggers and virtual tables. A table WITHOUT ROWID is stored like an index. */
+  readonly tree: 'table' | 'index' | 'none'
+}
+
+/**
+ * Returns a file with UTF-8 text and pages of 4096 bytes without reserved bytes. It has the same
+ * schema text, rows, rowids, sequences, `user_version`, `application_id` and `auto_vacuum`. Takes
+ * memory of about four times the size of the file.
+ *
+ * @param file of any page size and encoding; not in WAL mode
+ * @throws SqliteError if the file is damaged, or its tables need a collation or function that is not built in
+ * @example
+ * await client.importDatabase('main', await convertDatabaseFile(readFileSync('utf16.db')))
+ */
+export async function convertDatabaseFile(file: Uint8Array): Promise<Uint8Array> {
+  const runtime = new Runtime({ module: await loadModule(), monotonicMs: () => 0 })
+  const source = new MemoryDatabase(runtime, file)
+  // The copy of a damaged file could be intact, and lack rows.
+  const finding = source.run('PRAGMA quick_check(1)')[0]![0]!
+  if (finding !== 'ok') throw new SqliteError(finding, { code: SQLITE_CORRUPT })
+
+  const target = new MemoryDatabase(runtime)
+  target.run(`PRAGMA page_size = ${PAGE_BYTES}`)
+  for (const name of ['auto_vacuum', 'user_version', 'application_id']) {
+    target.run(`PRAGMA ${name} = ${source.run(`PRAGMA ${name}`)[0]![0]}`)
+  }
+  target.run('PRAGMA foreign_keys = OFF')
+  target.run('PRAGMA ignore_check_constraints = ON')
+
+  const entries = readSchema(source)
+  const stored = entries.filter(({ tree }) => tree !== 'none')
+  const roots = createTrees(target, stored)
+  for (const [i, entry] of stored.entries()) copyEntry(source, target, entry, roots[i]!)
+  target.run('PRAGMA writable_schema = RESET')
+  copyTables(source, target, stored)
+  // After the rows, so that no trigger runs, and the tables behind virtual tables are ordinary ones.
+  target.run('PRAGMA writable_schema = ON')
+  for (const entry of entries) if (entry.tree === 'none') copyEntry(source, target, entry, '0')
+  return target.toFile()
+}
+
+function readSchema(source: MemoryDatabase): SchemaEntry[] {
+  const withoutRowid = new Set(source.run('SELECT name FROM pragma_table_list WHERE wr').flat())
+  return source
+    .run('SELECT rowid, type, name, rootpage FROM sqlite_schema ORDER BY rowid')
+    .map(([rowid = '', type = '', name = '', root]) => {
+      const tree = type === 'index' || withoutRowid.has(name) ? 'index' : 'table'
+      return { rowid, type, name, tree: Number(root) > 0 ? tree : 'none' }
+    })
+}
+
+/**
+ * Returns the root pages of empty b-trees, and leaves sqlite_schema empty and writable. The original
+ * CREATE statements are not run: SQLite reads some that it would refuse, such as those of its own tables.
+ */
+function createTrees(target: MemoryDatabase, entries: readonly SchemaEntry[]): string[] {
+  for (const [i, { tree }] of entries.entries()) {
+    target.run(`CREATE TABLE t${i} ${tree === 'table' ? '(x)' : '(x PRIMARY KEY) WITHOUT ROWID'}`)
+  }
+  const roots = target.run('SELECT rootpage FROM sqlite_schema ORDER BY rowid').flat()
+  target.run('PRAGMA writable_schema = ON')
+  target.run('DELETE FROM sqlite_schema')
+  return roots
+}
+
+function copyEntry(
+  source: MemoryDatabase,
+  target: MemoryDatabase,
+  { rowid }: SchemaEntry,
+  root: string,
+): void {
+  target.copyFrom(
+    source,
+    `SELECT rowid, type, name, tbl_name, ${root}, sql FROM sqlite_schema WHERE rowid = ${rowid}`,
+    'INSERT INTO sqlite_schema (rowid, type, name, tbl_name, rootpage, sql) VALUES (?, ?, ?, ?, ?, ?)',
+  )
+}
+
+function copyTables(
+  source: MemoryDatabase,
+  target: MemoryDatabase,
+  entries: readonly SchemaEntry[],
+): void {
+  const tables = entries.filter(({ type }) => type === 'table')
+  const sequences = tables.find(({ name }) => name === 'sqlite_sequence')
+  const isUtf8 = source.run('PRAGMA encoding')[0]![0] === 'UTF-8'
+  target.run('BEGIN')
+  for (const table of tables) {
+    // The samples of the query planner are blobs that contain text in the encoding of their file.
+    if (table.name === 'sqlite_stat4' && !isUtf8) continue
+    if (table !== sequences) copyRows(source, target, table)
+  }
+  if (sequences) {
+    // The inserts have filled it.
+    target.run('DELETE FROM sqlite_sequence')
+    copyRows(source, target, sequences)
+  }
+  target.run('COMMIT')
+}
+
+function copyRows(source: MemoryDatabase, target: MemoryDatabase, table: SchemaEntry): void {
+  const name = quote(table.name)
+  const all = source.run(`PRAGMA table_xinfo(${name})`)
+  // The last field is not 0 for generated columns.
+  const columns = all.filter((column) => column.at(-1) === '0').map((column) => quote(column[1]!))
+  const rowid = ROWID_NAMES.find((it) => !all.some((column) => column[1]!.toLowerCase() === it))
+  if (table.tree === 'table' && rowid) columns.push(rowid)
+  target.copyFrom(
+    source,
+    `SELECT ${columns.join()} FROM ${name} NOT INDEXED`,
+    `INSERT OR ABORT INTO ${name} (${columns.join()}) VALUES (${columns.map(() => '?').join()})`,
+  )
+}
+
+function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}
