@@ -12,6 +12,7 @@ import {
 } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { CompiledQuery, type DatabaseConnection, type QueryResult } from 'kysely'
+import { MigratorRun } from './migrator-run.ts'
 
 // These pass through `executeQuery`, because Kysely's log wraps that method. They are recognized by
 // identity.
@@ -19,6 +20,8 @@ const BEGIN: CompiledQuery = CompiledQuery.raw('begin')
 const BEGIN_READ_ONLY: CompiledQuery = CompiledQuery.raw('begin read only')
 export const COMMIT: CompiledQuery = CompiledQuery.raw('commit')
 export const ROLLBACK: CompiledQuery = CompiledQuery.raw('rollback')
+export const BEGIN_MIGRATIONS: CompiledQuery = CompiledQuery.raw('-- begin migrations')
+export const END_MIGRATIONS: CompiledQuery = CompiledQuery.raw('-- end migrations')
 
 /** Kysely passes it since 0.29. */
 interface Abortable {
@@ -32,6 +35,7 @@ export class QuorumliteConnection implements DatabaseConnection {
   readonly #roundsIntegers: boolean
   #transaction: OpenTransaction | undefined
   #guard: TransactionGuard | undefined
+  #migrator: MigratorRun | undefined
   #cancellation: AbortController | undefined
   #isReleased = false
 
@@ -45,6 +49,9 @@ export class QuorumliteConnection implements DatabaseConnection {
     if (query === BEGIN || query === BEGIN_READ_ONLY) await this.#begin(query === BEGIN_READ_ONLY)
     else if (query === COMMIT) await this.#commit()
     else if (query === ROLLBACK) await this.#rollback()
+    else if (query === BEGIN_MIGRATIONS)
+      this.#migrator = new MigratorRun(this.#database, this.#options)
+    else if (query === END_MIGRATIONS) await this.#migrator?.end(this.#transaction)
     else return await this.#run(query, signal)
     return { rows: [] }
   }
@@ -112,7 +119,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     // cancelled.
     this.#cancellation = signal && new AbortController()
     const options = this.#optionsWith(this.#cancellation?.signal)
-    const target = this.#transaction ?? this.#database
+    const target = this.#migrator?.on(this.#transaction) ?? this.#transaction ?? this.#database
     const { rows, columns, changes, lastInsertRowid } = await runStatement<R & object>(
       target,
       sql,
@@ -135,6 +142,7 @@ export class QuorumliteConnection implements DatabaseConnection {
   /** After a failure the ended transaction stays until the rollback, and rejects all queries. */
   async #commit(): Promise<void> {
     this.#guard?.release()
+    if (this.#migrator) await this.#migrator.beforeCommit(this.#transaction!)
     await this.#transaction!.commit()
     this.#transaction = undefined
   }

@@ -16,6 +16,7 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
 } from 'kysely'
+import { BEGIN_MIGRATIONS, END_MIGRATIONS } from './connection.ts'
 import { QuorumliteDriver } from './driver.ts'
 
 export interface QuorumliteDialectConfig extends AdapterOptions {
@@ -66,5 +67,14 @@ class QuorumliteAdapter extends SqliteAdapter {
   /** Kysely's Migrator then uses a transaction, which also excludes the migrators of other processes. */
   override get supportsTransactionalDdl(): boolean {
     return true
+  }
+
+  /** Takes no lock. It tells the connection that Kysely's Migrator uses it. */
+  override async acquireMigrationLock(db: Kysely<unknown>): Promise<void> {
+    await db.executeQuery(BEGIN_MIGRATIONS)
+  }
+
+  override async releaseMigrationLock(db: Kysely<unknown>): Promise<void> {
+    await db.executeQuery(END_MIGRATIONS)
   }
 }

@@ -46,18 +46,23 @@ export async function migrate(
     typeof directory === 'string' ? directory : fileURLToPath(directory),
   )
   const recorded = await readRecorded(database, options)
-  const applied: string[] = []
-  for (const migration of migrations) {
-    const { name } = migration
-    if (recorded.has(name)) continue
-    const checksum = createHash('sha256').update(migration.sql).digest('hex')
-    // Names are not unique in the table. If another process was first, the id is NULL, which
-    // violates a constraint as well.
-    const insert = sql`insert into _prisma_migrations (id, checksum, migration_name, started_at, finished_at, applied_steps_count)
+  const pending = migrations
+    .filter(({ name }) => !recorded.has(name))
+    .map((migration) => {
+      const { name } = migration
+      const checksum = createHash('sha256').update(migration.sql).digest('hex')
+      // Names are not unique in the table. If another process was first, the id is NULL, which
+      // violates a constraint as well.
+      const insert = sql`insert into _prisma_migrations (id, checksum, migration_name, started_at, finished_at, applied_steps_count)
       select iif(count(*) = 0, ${randomUUID()}, null), ${checksum}, ${name}, unixepoch() * 1000, unixepoch() * 1000, 1
       from _prisma_migrations where migration_name = ${name} and rolled_back_at is null`
-    const record = { createTable: CREATE_TABLE, insert }
-    if (await applyMigration(database, migration, record, options)) applied.push(name)
+      return { ...migration, insert }
+    })
+  const applied: string[] = []
+  while (pending.length > 0) {
+    const count = await applyMigration(database, CREATE_TABLE, pending, options)
+    applied.push(...pending.slice(0, count).map(({ name }) => name))
+    pending.splice(0, count || 1)
   }
   return { applied }
 }

@@ -120,9 +120,9 @@ export type { MigrationSource } from './migrations/load-migrations.ts'
 export {
   dryRunMigrations,
   type DryRunOptions,
-  migrate,
-  type MigrateOptions,
-  type MigrateResult,
-} from './migrations/migrate.ts'
+  type DryRunResult,
+  type TableRows,
+} from './migrations/dry-run.ts'
+export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
 export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'
 export type { WaSqlite, WaSqliteApi, WaSqliteConstants, WaSqliteParameters } from './wa-sqlite.ts'

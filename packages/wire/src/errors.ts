@@ -191,7 +191,7 @@ export const ERROR_CODES = {
   },
   INVALID_MIGRATIONS: {
     retryable: false,
-    hint: 'Name migrations like 001-create-accounts.sql, and number them from 1 without gaps.',
+    hint: 'Begin the name of each migration with a number, like 001-create-accounts.sql.',
   },
 
   // Transactions and exactly-once.

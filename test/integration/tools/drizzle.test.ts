@@ -227,11 +227,44 @@ test('the migrator runs each migration once for three processes, and keeps the c
     expect(await db.$count(ship)).toBe(2)
   }))
 
+describe('an entry of the journal with an older timestamp', () => {
+  const add = (name: string): string => `insert into port (name) values ('${name}')`
+
+  test('is applied once after a merge', () =>
+    run(async (db) => {
+      await migrate(db, writeMigrations([add('a')], [20]))
+      const merged = writeMigrations([add('a'), add('b'), add('c')], [20, 10, 20])
+      await Promise.all([migrate(db, merged), migrate(db, merged)])
+      // An edited file and an edited timestamp.
+      await migrate(db, writeMigrations([`${add('a')};`, add('b'), add('c')], [20, 15, 20]))
+      expect(await addedPorts(db)).toEqual(['a', 'b', 'c'])
+    }))
+
+  test('is named if later entries have run without it', () =>
+    run(async (db) => {
+      await migrate(db, writeMigrations([add('b')], [20]))
+      const scripts = [add('a'), add('b'), add('c')]
+      await expect(migrate(db, writeMigrations(scripts, [10, 20, 30]))).rejects.toMatchObject({
+        code: 'INVALID_MIGRATIONS',
+        message: expect.stringContaining('0000_step was never applied'),
+      })
+      await migrate(db, writeMigrations(scripts, [40, 20, 30]))
+      expect(await addedPorts(db)).toEqual(['b', 'a', 'c'])
+    }))
+})
+
 /** A folder as drizzle-kit writes it. */
-function writeMigrations(scripts: readonly string[]): { migrationsFolder: string } {
+function writeMigrations(
+  scripts: readonly string[],
+  times: readonly number[] = [],
+): { migrationsFolder: string } {
   const folder = mkdtempSync(join(tmpdir(), 'quorumlite-drizzle-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const entries = scripts.map((_, idx) => ({ idx, when: 1e12 + idx, tag: `000${idx}_step` }))
+  const entries = scripts.map((_, idx) => ({
+    idx,
+    when: 1e12 + (times[idx] ?? idx),
+    tag: `000${idx}_step`,
+  }))
   for (const { idx, tag } of entries) writeFileSync(join(folder, `${tag}.sql`), scripts[idx]!)
   mkdirSync(join(folder, 'meta'))
   writeFileSync(join(folder, 'meta/_journal.json'), JSON.stringify({ entries }))

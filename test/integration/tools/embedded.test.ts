@@ -95,7 +95,9 @@ test('the migrate command applies a directory, after a dry run that does not', a
   const run = async (option: string) =>
     (await promisify(execFile)(process.execPath, [CLI, 'migrate', ...connection, option, folder]))
       .stdout
-  expect(await run('--dry-run')).toBe('would apply 1-a.sql\nmain would be at version 1\n')
+  expect(await run('--dry-run')).toBe(
+    'would apply 1-a.sql\nrows of a: no table -> 0\nmain would be at version 1\n',
+  )
   expect(JSON.parse(await run('--json'))).toEqual({
     applied: ['1-a.sql'],
     version: 1,

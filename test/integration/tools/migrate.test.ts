@@ -14,11 +14,6 @@ const FAMILY = `
   create table child (parent references parent on delete cascade);
   insert into parent values (1), (2);
   insert into child values (1), (2);`
-const rebuild = (where: string): string => `
-  create table copy (id integer primary key, name);
-  insert into copy (id) select id from parent where ${where};
-  drop table parent;
-  alter table copy rename to parent;`
 
 test('applies what is missing in the order of the numbers, and accepts a newer database', () =>
   run(async ({ db }) => {
@@ -64,8 +59,12 @@ test('of two different migrations with one number, the slower one is refused', (
 
 test.each<[string, Migration[]]>([
   ['1-step differs', list(`${CREATE}, (1)`, INCREMENT)],
-  ['migration 3 is missing', [...list(CREATE, INCREMENT), { name: '4', sql: '' }]],
-  ['the same number', [...list(CREATE, INCREMENT), { name: '002', sql: '' }]],
+  [
+    'the same number and the same text',
+    [...list(CREATE, INCREMENT), { name: '002', sql: INCREMENT }],
+  ],
+  ['two migrations have the name', [...list(CREATE, INCREMENT), { name: '2-step', sql: '' }]],
+  ['5-step was applied as 1-step', [{ name: '5-step', sql: CREATE }]],
   ['does not begin with a number', [...list(CREATE, INCREMENT), { name: 'last', sql: '' }]],
 ])('refuses before it applies anything: %s', (message, migrations) =>
   run(async ({ db }) => {
@@ -85,16 +84,51 @@ test('a failed migration names its line, changes nothing, and can be corrected',
     expect(await db.query('select n from t')).toEqual([{ n: 1 }])
   }))
 
-test.each([
-  'PRAGMA foreign_keys=OFF;',
-  "/* why */ pragma main.foreign_keys ('no');",
-  'pragma foreign_keys = 0; pragma foreign_keys = on;',
-])('a rebuilt table keeps its children after %s', (pragma) =>
+test('applies a lower number after a merge, and accepts a renamed file', () =>
   run(async ({ db }) => {
-    await migrate(db, list(FAMILY, pragma + rebuild('true'), 'delete from parent where id = 1'))
-    expect(await db.query('select * from child')).toEqual([{ parent: 2 }])
+    const first = { name: '20240101000000_create', sql: CREATE }
+    const later = { name: '20240301000000_add', sql: INCREMENT }
+    await migrate(db, [first, later])
+    const merged = [
+      { ...first, name: '20240101000000_renamed' },
+      { name: '20240201000000_double', sql: 'update t set n = n * 2' },
+      later,
+      { name: '20240301000000_more', sql: 'update t set n = n + 10' },
+    ]
+    expect((await migrate(db, merged)).applied).toEqual([merged[1]!.name, merged[3]!.name])
+    expect(await migrate(db, merged)).toEqual({ applied: [], version: 4 })
+    expect(await db.query('select n from t')).toEqual([{ n: 12 }])
+  }))
+
+test.each([
+  `begin immediate transaction; ${INCREMENT}; end transaction; begin; delete from t; rollback;`,
+  `commit transaction; pragma foreign_keys = off; begin; ${INCREMENT}; commit; begin transaction;`,
+  `${INCREMENT}; commit;`,
+  `savepoint a; delete from t; rollback to a; release a; begin; ${INCREMENT}; commit; savepoint b; release b`,
+  `${INCREMENT}; pragma legacy_alter_table = on`,
+])('a migration may control its transaction: %s', (sql) =>
+  run(async ({ db }) => {
+    await expect(migrate(db, list(CREATE, `${sql}; nonsense`))).rejects.toThrow('syntax error')
+    await migrate(db, list(CREATE, sql))
+    expect(await db.query('select n from t')).toEqual([{ n: 1 }])
   }),
 )
+
+test('VACUUM runs after its migration', () =>
+  run(async ({ db }) => {
+    await migrate(db, list('create table big as select zeroblob(99999)', 'drop table big; VACUUM;'))
+    expect(await db.query('pragma freelist_count')).toEqual([{ freelist_count: 0 }])
+  }))
+
+test('a migration has any number of statements, and an error names their lines', () =>
+  run(async ({ db }) => {
+    const many = `${INCREMENT} -- ${'long '.repeat(40)}\n;`.repeat(10_000)
+    await expect(migrate(db, list(CREATE, `${many}nonsense`))).rejects.toThrow(
+      'failed in lines 10000 to 10001',
+    )
+    await migrate(db, list(CREATE, many))
+    expect(await db.query('select n from t')).toEqual([{ n: 10_000 }])
+  }))
 
 test.each([
   ['begin; delete from t;', 'BEGIN has no COMMIT'],
@@ -115,13 +149,19 @@ test('a migration can use savepoints after BEGIN', () =>
     expect(await db.query('select n from t')).toEqual([{ n: 1 }])
   }))
 
-test('foreign keys that were off are checked before the commit', () =>
-  run(async ({ db }) => {
-    const migrations = list(FAMILY, `pragma foreign_keys = off; ${rebuild('id = 1')}`)
-    await expect(migrate(db, migrations)).rejects.toThrow(
-      'row 2 of child, which has no parent in parent',
-    )
-    expect(await db.query('select * from parent')).toEqual([{ id: 1 }, { id: 2 }])
+test('a dry run counts the rows of each table before and after', () =>
+  run(async ({ client, db }) => {
+    const index = "create virtual table words using fts4(w, content='');"
+    await migrate(db, list(index + FAMILY))
+    const change = 'delete from child where parent = 1; alter table parent rename to "a ""b"" c"'
+    const { tables } = await dryRunMigrations(client, list(index + FAMILY, change), {
+      database: db.name,
+    })
+    expect(tables).toEqual([
+      { name: 'a "b" c', rowsBefore: null, rowsAfter: 2 },
+      { name: 'child', rowsBefore: 2, rowsAfter: 1 },
+      { name: 'parent', rowsBefore: 2, rowsAfter: null },
+    ])
   }))
 
 test('a dry run finds errors that depend on the data, and leaves nothing', () =>
@@ -131,7 +171,7 @@ test('a dry run finds errors that depend on the data, and leaves nothing', () =>
     const before = await client.databases()
     const dryRun = (sql: string) =>
       dryRunMigrations(client, list(CREATE, sql), { database: db.name })
-    expect(await dryRun(INCREMENT)).toEqual({ applied: ['2-step'], version: 2 })
+    expect(await dryRun(INCREMENT)).toMatchObject({ applied: ['2-step'], version: 2 })
     await expect(dryRun('create unique index i on t (n)')).rejects.toThrow('UNIQUE')
     expect(await client.databases()).toEqual(before)
   }))

@@ -125,8 +125,8 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
   readonly foreignKeysOff?: boolean
   /**
    * For schema changes of large tables: the statements may run for a minute, during which the
-   * leader executes no other SQL. Set `timeoutMs` accordingly. With `foreignKeysOff`, all foreign
-   * keys are checked before the commit.
+   * leader executes no other SQL. Set `timeoutMs` accordingly. Foreign keys are off at first, and
+   * the write fails if it leaves a violation that was not there before.
    */
   readonly migration?: boolean
 }

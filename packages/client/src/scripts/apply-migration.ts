@@ -1,9 +1,9 @@
-import { firstTokens, parsePragma, QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
 import type { OperationOptions } from '../api/options.ts'
 import type { StatementInput } from '../api/statement.ts'
 import { MIGRATION_TIMEOUT_MS } from '../limits.ts'
-import { splitStatements } from './statement-splitter.ts'
+import { parseMigration, type ScriptPart } from './migration-script.ts'
 
 export interface Migration {
   /** For example `001-create-accounts.sql`. */
@@ -12,78 +12,88 @@ export interface Migration {
   readonly sql: string
 }
 
-/** How a migration is entered in the table of applied migrations. */
-export interface MigrationRecord {
-  /** Creates the table if it does not exist. */
-  readonly createTable: string
-  /** Inserts the migration. It has to violate a constraint if the migration is in the table already. */
+export interface PendingMigration extends Migration {
+  /** Records the migration. It has to violate a constraint if the migration is recorded already. */
   readonly insert: StatementInput
 }
 
 const SQLITE_CONSTRAINT = 19
-const ON = /^(on|yes|true|[1-9]\d*)$/i
+/** The settings with which a node begins a migration. */
+const INITIAL_SETTINGS = `PRAGMA foreign_keys = OFF; PRAGMA defer_foreign_keys = ON;
+  PRAGMA legacy_alter_table = OFF; PRAGMA recursive_triggers = OFF`
+/** Ends the batch, which would be refused if it ended with a setting. */
+const LAST_STATEMENT = 'SELECT 1'
 
 /**
- * Runs a migration and records it, as one batch. The record is inserted first: if several processes
- * try at once, one succeeds, and the others fail before the migration starts. There is no lock that
- * a crashed process could keep.
+ * Runs the first of the pending migrations and records it, as one batch. The record is inserted
+ * first: if several processes try at once, one succeeds, and the others fail before the migration
+ * starts. There is no lock that a crashed process could keep.
  *
- * A migration that turns foreign keys off runs without them from start to end, and they are checked
- * before the commit.
+ * Foreign keys are off at first, and DROP TABLE never changes the rows of other tables. A violation
+ * that was not there before is never committed. If later migrations repair it, they become part of
+ * the batch. VACUUM runs after the commit.
  *
- * @returns false if the migration was recorded already
+ * @param createTable creates the table of the records if it does not exist
+ * @returns how many migrations were applied; 0 if the first one was recorded already
  * @throws QuorumliteError the errors of any write; those of a statement name the migration and the
  * line
  */
 export async function applyMigration(
   db: Database,
-  { name, sql }: Migration,
-  { createTable, insert }: MigrationRecord,
+  createTable: string,
+  pending: readonly PendingMigration[],
   { timeoutMs = MIGRATION_TIMEOUT_MS, signal }: OperationOptions = {},
-): Promise<boolean> {
-  const { statements, foreignKeysOff } = parseScript(sql)
-  const record = [createTable, insert]
-  const options = { timeoutMs, ...(signal && { signal }), foreignKeysOff, migration: true }
+): Promise<number> {
+  const call = { timeoutMs, ...(signal && { signal }) }
+  const { name, sql } = pending[0]!
+  let firstFailure: QuorumliteError | undefined
+  // Doubling keeps the work of all attempts proportional to that of the last one.
+  for (let count = 1; ; count *= 2) {
+    const group = pending.slice(0, count)
+    const scripts = group.map((migration) => parseMigration(migration.sql, group.length))
+    const statements = group.flatMap(({ insert }, i) => [
+      i === 0 ? createTable : INITIAL_SETTINGS,
+      insert,
+      ...scripts[i]!.parts.map((part) => part.sql),
+    ])
+    try {
+      const options = { ...call, foreignKeysOff: true, migration: true }
+      await db.batch([...statements, LAST_STATEMENT], options)
+    } catch (error) {
+      if (!(error instanceof QuorumliteError) || 'outcome' in error.details) throw error
+      const { statementIndex = -1, sqliteCode = 0 } = error.details
+      if ((sqliteCode & 0xff) === SQLITE_CONSTRAINT && statementIndex === 1) return 0
+      const failed = scripts[0]!.parts[statementIndex - 2]
+      firstFailure ??= explained(
+        `migration ${name} failed${failed ? locate(sql, failed) : ''}`,
+        error,
+      )
+      const failedCheck = statementIndex < 0 && /^foreign key/i.test(error.message)
+      if (failedCheck && count < pending.length) continue
+      throw firstFailure
+    }
+    const withVacuum = group.find((_, i) => scripts[i]!.hasVacuum)
+    if (withVacuum) await vacuum(db, withVacuum, call)
+    return group.length
+  }
+}
+
+async function vacuum(db: Database, { name }: Migration, options: OperationOptions): Promise<void> {
   try {
-    await db.batch([...record, ...statements], options)
-    return true
+    await db.execute('VACUUM', [], options)
   } catch (error) {
-    if (!(error instanceof QuorumliteError) || 'outcome' in error.details) throw error
-    const { code, message, hint, retryable } = error
-    const { statementIndex = -1, ...details } = error.details
-    const isConstraint = ((details.sqliteCode ?? 0) & 0xff) === SQLITE_CONSTRAINT
-    if (isConstraint && record[statementIndex] === insert) return false
-    const failed = statements[statementIndex - record.length]
-    const where = failed ? ` at line ${lineOf(sql, failed)}` : ''
-    const located = `migration ${name} failed${where}: ${message}`
-    throw new QuorumliteError(code, located, { cause: error, hint, retryable, details })
+    if (!(error instanceof QuorumliteError)) throw error
+    throw explained(`migration ${name} was applied, but its VACUUM failed`, error)
   }
 }
 
-interface ScriptStatement {
-  readonly sql: string
-  /** Where it begins in the script. */
-  readonly offset: number
+function explained(what: string, cause: QuorumliteError): QuorumliteError {
+  const { code, message, hint, retryable } = cause
+  const { statementIndex: _index, ...details } = cause.details
+  return new QuorumliteError(code, `${what}: ${message}`, { cause, hint, retryable, details })
 }
 
-/** Leaves out `PRAGMA foreign_keys`: the batch sets it for the whole script. */
-function parseScript(script: string): { statements: ScriptStatement[]; foreignKeysOff: boolean } {
-  const statements: ScriptStatement[] = []
-  let foreignKeysOff = false
-  let end = 0
-  for (const { text } of splitStatements(script)) {
-    const offset = script.indexOf(text, end)
-    end = offset + text.length
-    const { schema, name, value = '' } = parsePragma(text) ?? {}
-    const isSetting = schema === 'main' && name === 'foreign_keys' && /^\w+$/.test(value)
-    if (isSetting) foreignKeysOff ||= !ON.test(value)
-    else statements.push({ sql: text, offset })
-  }
-  return { statements, foreignKeysOff }
-}
-
-/** The line of the first word of a statement, from 1. */
-function lineOf(script: string, { sql, offset }: ScriptStatement): number {
-  const start = firstTokens(sql, 1)[0]?.start ?? 0
-  return script.slice(0, offset + start).split('\n').length
+function locate(script: string, { first, last }: ScriptPart): string {
+  const [from, to] = [first, last].map((offset) => script.slice(0, offset).split('\n').length)
+  return from === to ? ` at line ${from}` : ` in lines ${from} to ${to}`
 }

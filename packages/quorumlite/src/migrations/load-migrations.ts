@@ -1,60 +1,70 @@
 import { createHash } from 'node:crypto'
-import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Migration } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
+import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
+import { readDirectory } from './read-directory.ts'
+import { upSection } from './up-section.ts'
 
-/** A directory with files like `001-create-accounts.sql`, or a list with such names. Other files than `.sql` are ignored. */
+/**
+ * A directory with files like `001-create-accounts.sql`, or a list with such names. The names and
+ * folders of golang-migrate, goose, dbmate, Flyway, sqlx, Diesel, Prisma, Drizzle, Atlas and
+ * wrangler are read, too.
+ */
 export type MigrationSource = string | URL | readonly Migration[]
 
-export interface NumberedMigration extends Migration {
-  readonly version: number
-  /** SHA-256 of the text, in hex. */
+/** `sql` is the part of the file that is run. */
+export interface LoadedMigration extends Migration {
+  /** Empty for a repeatable migration. */
+  readonly number: readonly bigint[]
+  /** SHA-256 of the whole file, in hex. */
   readonly hash: string
+  /** A baseline of Flyway or a checkpoint of Atlas, which repeats all migrations before it. */
+  readonly isSummary: boolean
 }
 
-/** Returns the migrations in order: the one at index i has version i + 1. @throws QuorumliteError INVALID_MIGRATIONS */
-export async function loadMigrations(source: MigrationSource): Promise<NumberedMigration[]> {
-  const list = isList(source) ? source : await readDirectory(source)
-  const migrations = list.map(toNumbered).toSorted((a, b) => a.version - b.version)
-  for (const [i, { name, version }] of migrations.entries()) {
-    if (version > i + 1) throw invalid(`migration ${i + 1} is missing before ${name}`)
-    if (version <= i) throw invalid(`${migrations[i - 1]!.name} and ${name} have the same number`)
+/** Returns the migrations in the order in which they run. @throws QuorumliteError INVALID_MIGRATIONS */
+export async function loadMigrations(source: MigrationSource): Promise<LoadedMigration[]> {
+  const { migrations, isOrdered } = isList(source)
+    ? { migrations: source, isOrdered: false }
+    : await readDirectory(source)
+  const loaded = migrations.map(toLoaded)
+  if (!isOrdered) loaded.sort(compare)
+  for (const [i, { name, number, hash }] of loaded.entries()) {
+    const previous = loaded[i - 1]
+    if (previous?.name === name) throw invalid(`two migrations have the name ${name}`)
+    if (
+      previous?.hash === hash &&
+      number.length > 0 &&
+      compareNumbers(previous.number, number) === 0
+    ) {
+      throw invalid(`${previous.name} and ${name} have the same number and the same text`)
+    }
   }
-  return migrations
+  return loaded
 }
 
-function toNumbered(migration: Migration): NumberedMigration {
+function toLoaded(migration: Migration): LoadedMigration {
   if (typeof migration?.name !== 'string' || typeof migration.sql !== 'string') {
     throw invalid('a migration is an object with the strings `name` and `sql`')
   }
   const { name, sql } = migration
-  const version = Number(/^\d*/.exec(name)![0])
-  if (version < 1) throw invalid(`the name ${name} does not begin with a number from 1`)
+  const number = numberOf(name)
+  if (number.length === 0 && !isRepeatable(name)) {
+    throw invalid(`the name ${name} does not begin with a number`)
+  }
   // Git may check out the same file with other line endings.
   const hash = createHash('sha256').update(sql.replaceAll('\r\n', '\n')).digest('hex')
-  return { name, sql, version, hash }
+  const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || /^--\s*atlas:checkpoint\b/m.test(sql)
+  return { name, sql: upSection(migration), number, hash, isSummary }
 }
 
-async function readDirectory(source: string | URL): Promise<Migration[]> {
-  const utf8 = new TextDecoder('utf-8', { fatal: true })
-  const migrations: Migration[] = []
-  let path = String(source)
-  try {
-    const directory = typeof source === 'string' ? source : fileURLToPath(source)
-    for (const name of await readdir(directory)) {
-      if (!/^[^.].*\.sql$/i.test(name)) continue
-      path = join(directory, name)
-      migrations.push({ name, sql: utf8.decode(await readFile(path)) })
-    }
-  } catch (cause) {
-    const message = `${path} cannot be read: ${(cause as Error).message}`
-    const hint = 'Give a directory with .sql files in UTF-8, and deploy it with the service.'
-    throw new QuorumliteError('INVALID_MIGRATIONS', message, { cause, hint })
-  }
-  if (migrations.length === 0) throw invalid(`${path} has no .sql files`)
-  return migrations
+function compare(a: LoadedMigration, b: LoadedMigration): number {
+  return (
+    Number(isRepeatable(a.name)) - Number(isRepeatable(b.name)) ||
+    compareNumbers(a.number, b.number) ||
+    Number(a.isSummary) - Number(b.isSummary) ||
+    Number(a.name > b.name) - Number(a.name < b.name)
+  )
 }
 
 function isList(source: MigrationSource): source is readonly Migration[] {

@@ -1,4 +1,4 @@
-import { type Connection, SqliteError } from '@quorumlite/sqlite'
+import type { Connection } from '@quorumlite/sqlite'
 import {
   firstWord,
   firstWords,
@@ -13,6 +13,7 @@ import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/state
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { GrowthLimits } from './growth-limits.ts'
+import { checkMigration } from './migration-check.ts'
 
 export interface WriteOutcome {
   /** An encoded RecordedResult. */
@@ -41,6 +42,8 @@ export interface WriteRules {
   readonly maintenanceTimeLimitMs: number
   /** Runs a statement that reads the whole database, with a longer time limit. */
   readonly maintain: <T>(run: () => T) => T
+  /** Opens a connection that sees the state before the running request. */
+  readonly connectReader: () => Connection
   readonly nowMs: () => number
   readonly growth: GrowthLimits
 }
@@ -112,31 +115,24 @@ function runAll(
 function runMigration(
   writer: Connection,
   runner: StatementRunner,
-  { statements, foreignKeysOff }: StatementBatch,
+  { statements }: StatementBatch,
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
+  runner.set({ setting: 'foreign_keys', on: false })
   writer.begin()
+  // If the migration turns foreign keys on, their actions run, but only the check below decides:
+  // SQLite would count an old violation that is copied to a rebuilt table as a new one.
+  writer.set('defer_foreign_keys', true)
   const results = runEach(writer, runner, statements, rules, 'maintenanceTimeLimitMs', progress)
   progress.statementIndex = undefined
-  if (foreignKeysOff) checkForeignKeys(writer)
+  // SQLite forgets the violations that it has counted.
+  writer.set('defer_foreign_keys', false)
+  const timer = new RequestTimer(rules, 'maintenanceTimeLimitMs', rules.maintenanceTimeLimitMs)
+  checkMigration(writer, rules.connectReader, timer)
   const encoded = encodeOk(results, rules.recordedResultBytesMax)
   writer.commit()
   return encoded
-}
-
-const SQLITE_CONSTRAINT_FOREIGNKEY = 787
-
-/** Step 10 of https://sqlite.org/lang_altertable.html#otheralter */
-function checkForeignKeys(writer: Connection): void {
-  const violation = writer.cached('PRAGMA foreign_key_check').get([], { integers: 'mixed' })
-  if (!violation) return
-  const [table, rowid, parent] = violation.map(String)
-  const row = violation[1] === null ? 'a row' : `row ${rowid}`
-  throw new SqliteError(
-    `FOREIGN KEY constraint failed for ${row} of ${table}, which has no parent in ${parent}`,
-    { code: SQLITE_CONSTRAINT_FOREIGNKEY },
-  )
 }
 
 function pagesInUse(writer: Connection): number {

@@ -278,6 +278,9 @@ export class DatabaseWriter implements TransactionHost {
     }
   }
 
+  readonly #connectReader = (): Connection =>
+    connectOrRefuse(() => this.store.connect({ view: 'speculative', profile: 'reader' }))
+
   #mayRun(task: WriterTask): boolean {
     if (this.services.leadership.term === 0) return false
     // A transaction must not show rows that can still be aborted. An import can only be aborted
@@ -371,6 +374,7 @@ export class DatabaseWriter implements TransactionHost {
           batchTimeLimitMs: limits.batchTimeLimitMs,
           maintenanceTimeLimitMs: limits.maintenanceTimeLimitMs,
           maintain: this.#maintain,
+          connectReader: this.#connectReader,
           nowMs: () => scheduler.clock.nowMs(),
           growth: this.growth,
         })

@@ -1,4 +1,4 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { QuorumliteError } from '@quorumlite/wire'
 import { rollBack } from './rollback-journal.ts'
 import { applyWal } from './write-ahead-log.ts'
@@ -12,7 +12,7 @@ const NO_BYTES = Buffer.alloc(0)
  * @throws QuorumliteError INVALID_ARGUMENT, UNSUPPORTED_DATABASE_FILE
  */
 export function readCommitted(path: string): Buffer {
-  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) {
+  if (!existsSync(path) || !statSync(path).isFile()) {
     throw new QuorumliteError('INVALID_ARGUMENT', `there is no file ${path}`)
   }
   // SQLite keeps the other files beside the target of a symbolic link. Only the native function

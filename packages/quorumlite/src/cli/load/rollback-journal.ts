@@ -1,5 +1,5 @@
 // https://sqlite.org/fileformat2.html#the_rollback_journal, and pager_playback() in SQLite's pager.c
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { isPageSize, resize, unreadable } from './database-pages.ts'
 
 const MAGIC = Buffer.from('d9d505f920a163d7', 'hex')
@@ -70,5 +70,5 @@ function isCommittedBySuperJournal(journal: Buffer): boolean {
   // SQLite adds the bytes as `char`, whose sign depends on the platform.
   const sum = name.reduce((total, byte) => total + byte, 0)
   if ((sum & 0xff) !== journal[end + 7]) return false
-  return !statSync(name, { throwIfNoEntry: false })?.size
+  return !existsSync(name) || statSync(name).size === 0
 }

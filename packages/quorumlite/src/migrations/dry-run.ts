@@ -1,0 +1,82 @@
+import { randomUUID } from 'node:crypto'
+import {
+  type Client,
+  type Database,
+  MIGRATION_TIMEOUT_MS,
+  type OperationOptions,
+} from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { MigrationSource } from './load-migrations.ts'
+import { migrate, type MigrateOptions, type MigrateResult } from './migrate.ts'
+
+export interface DryRunOptions extends MigrateOptions {
+  /** Default: the default database of the client. */
+  readonly database?: string
+}
+
+export interface DryRunResult extends MigrateResult {
+  /** All tables of the application, by name. A renamed one is listed under both names. */
+  readonly tables: readonly TableRows[]
+}
+
+/** A count is null if the table does not exist, or is a virtual table that cannot be read in full. */
+export interface TableRows {
+  readonly name: string
+  readonly rowsBefore: number | null
+  readonly rowsAfter: number | null
+}
+
+/**
+ * Runs `migrate` on a copy of the database, and drops the copy. It fails as the migrations would on
+ * the current data, and takes as long. If the process is killed, a database named `dry-run-…`
+ * remains.
+ *
+ * @throws QuorumliteError as `migrate` and `copyDatabase`
+ * @example
+ * const { tables } = await dryRunMigrations(client, './migrations')
+ * console.table(tables.filter(({ rowsBefore, rowsAfter }) => rowsBefore !== rowsAfter))
+ */
+export async function dryRunMigrations(
+  client: Client,
+  source: MigrationSource,
+  { database = client.name, ...options }: DryRunOptions = {},
+): Promise<DryRunResult> {
+  const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = options
+  const call = { timeoutMs, ...(signal && { signal }) }
+  const copy = client.database(`dry-run-${randomUUID()}`)
+  try {
+    await client.copyDatabase(database, copy.name, call)
+    const before = await countRows(copy, call)
+    const result = await migrate(copy, source, options)
+    const after = await countRows(copy, call)
+    const tables = [...new Set([...before.keys(), ...after.keys()])].toSorted().map((name) => ({
+      name,
+      rowsBefore: before.get(name) ?? null,
+      rowsAfter: after.get(name) ?? null,
+    }))
+    return { ...result, tables }
+  } finally {
+    await client.dropDatabase(copy.name, { ifExists: true })
+  }
+}
+
+async function countRows(db: Database, options: OperationOptions): Promise<Map<string, number>> {
+  const tables = await db.query<{ name: string; type: string }>(
+    `select name, type from pragma_table_list where type in ('table', 'virtual')
+      and name not glob 'sqlite_*' and name <> 'quorumlite_migrations'`,
+    [],
+    options,
+  )
+  const counts = new Map<string, number>()
+  for (const { name, type } of tables) {
+    try {
+      const count = `select count(*) as n from "${name.replaceAll('"', '""')}"`
+      counts.set(name, Number((await db.query(count, [], options))[0]!['n']))
+    } catch (error) {
+      // For example, a full-text index without content.
+      const isSqlError = error instanceof QuorumliteError && error.code === 'SQL_ERROR'
+      if (type !== 'virtual' || !isSqlError) throw error
+    }
+  }
+  return counts
+}

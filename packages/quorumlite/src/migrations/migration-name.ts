@@ -1,0 +1,41 @@
+// What the name of a migration says, in the conventions of the common tools.
+
+/** `001`, `20240115093000`, `0.10`, `2024_01_15`; Flyway's `V1_2` and `B5`. A group like `2fa` is a word. */
+const NUMBER = /^[vb]?(\d+(?:[._-]\d+(?![a-z\d]))*)/i
+/** Diesel's `2024-01-15-093000`, which it orders as `20240115093000`. */
+const DATE_AND_TIME = /^(\d{4})-(\d\d)-(\d\d)[-_](\d{6})/
+
+/** The groups of digits with which the parts of a path begin. Empty if there are none. */
+export function numberOf(name: string): bigint[] {
+  const parts = name.split('/')
+  // The folder of a Flyway file has no meaning.
+  return (isFlywayFile(parts.at(-1)!) ? parts.slice(-1) : parts).flatMap((part) => {
+    const digits = NUMBER.exec(part.replace(DATE_AND_TIME, '$1$2$3$4'))?.[1]
+    return digits?.split(/[._-]/).map(BigInt) ?? []
+  })
+}
+
+export function compareNumbers(a: readonly bigint[], b: readonly bigint[]): number {
+  for (let i = 0; i < Math.max(a.length, b.length); i++) {
+    const difference = (a[i] ?? 0n) - (b[i] ?? 0n)
+    if (difference !== 0n) return difference < 0n ? -1 : 1
+  }
+  return 0
+}
+
+export function isFlywayFile(name: string): boolean {
+  return /^(R|[VB]\d[\d._]*?)__/.test(name)
+}
+
+/** Flyway's `R__views.sql`, which runs again when it has changed. */
+export function isRepeatable(name: string): boolean {
+  return /(^|\/)R__[^/]*$/.test(name)
+}
+
+/** Whether the file undoes a migration. `003_scale_down.sql` does so only beside `003_scale_up.sql` of the same number. */
+export function isDownFile(name: string, siblings: readonly string[]): boolean {
+  if (/(^|\.)(down|undo|rollback)\.(.*\.)?sql$/i.test(name) || /^U\d[\d._]*?__/.test(name))
+    return true
+  const up = name.replace(/([-_])down(\.sql)$/i, '$1up$2')
+  return up !== name && siblings.includes(up)
+}

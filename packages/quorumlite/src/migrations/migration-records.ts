@@ -1,0 +1,87 @@
+// The table of applied migrations. Its `version` counts them in the order in which they ran.
+import type { Database, OperationOptions } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { LoadedMigration } from './load-migrations.ts'
+import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
+
+export interface MigrationRecord {
+  readonly name: string
+  readonly hash: string
+}
+
+export const CREATE_TABLE = `create table if not exists quorumlite_migrations (
+  version integer primary key,
+  name text not null,
+  hash text not null,
+  applied_at text not null default current_timestamp
+)`
+
+/** @throws QuorumliteError INVALID_MIGRATIONS if a record was deleted */
+export async function readRecords(
+  db: Database,
+  options: OperationOptions,
+): Promise<MigrationRecord[]> {
+  const findTable = "select 1 from sqlite_schema where name = 'quorumlite_migrations'"
+  if ((await db.query(findTable, [], options)).length === 0) return []
+  const records = await db.query<MigrationRecord & { version: number }>(
+    'select version, name, hash from quorumlite_migrations order by version',
+    [],
+    { ...options, integers: 'number' },
+  )
+  for (const [i, { version, name }] of records.entries()) {
+    if (version === i + 1) continue
+    const message = `the database has ${name}, but no record of migration ${i + 1}`
+    const hint = 'Restore the deleted row of the table quorumlite_migrations.'
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+  }
+  return [...records]
+}
+
+/** Records migrations without running them, unless another process has recorded any. Returns all records. */
+export async function recordBaseline(
+  db: Database,
+  migrations: readonly MigrationRecord[],
+  options: OperationOptions,
+): Promise<MigrationRecord[]> {
+  const insert = {
+    sql: `insert into quorumlite_migrations (version, name, hash)
+      select key + 1, value ->> 0, value ->> 1 from json_each(?)
+      where not exists (select 1 from quorumlite_migrations)`,
+    params: [JSON.stringify(migrations.map(({ name, hash }) => [name, hash]))],
+  }
+  await db.batch([CREATE_TABLE, insert], options)
+  return readRecords(db, options)
+}
+
+/**
+ * The migrations that have no record, also those with a lower number than an applied one, as after
+ * a merge. Records without a migration are those of a newer release.
+ *
+ * @throws QuorumliteError INVALID_MIGRATIONS if an applied migration has another text or number now
+ */
+export function findPending(
+  migrations: readonly LoadedMigration[],
+  records: readonly MigrationRecord[],
+): LoadedMigration[] {
+  const latest = new Map(records.map((record) => [record.name, record]))
+  const names = new Set(migrations.map(({ name }) => name))
+  const others = records.filter(({ name }) => !names.has(name) && !isRepeatable(name))
+  return migrations.filter(({ name, number, hash, isSummary }, i) => {
+    if (isSummary && i > 0) return false
+    if (isRepeatable(name)) return latest.get(name)?.hash !== hash
+    const sameNumber = latest.has(name)
+      ? [latest.get(name)!]
+      : others.filter((other) => compareNumbers(numberOf(other.name), number) === 0)
+    if (sameNumber.some((record) => record.hash === hash)) return false
+    if (sameNumber[0]) {
+      const message = `${name} differs from the migration ${sameNumber[0].name} that was applied`
+      const hint = 'Restore the file, and put the change into a new migration.'
+      throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+    }
+    const renumbered = others.find((other) => other.hash === hash)
+    if (!renumbered) return true
+    const message = `${name} was applied as ${renumbered.name}`
+    const hint = 'Restore its number. To run the same statements again, add a comment to the file.'
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+  })
+}

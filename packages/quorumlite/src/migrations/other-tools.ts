@@ -1,0 +1,156 @@
+// A loaded database has the records of the tool that has migrated it so far.
+import type { Database, OperationOptions } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { LoadedMigration } from './load-migrations.ts'
+import { compareNumbers, numberOf } from './migration-name.ts'
+
+interface ToolTable {
+  readonly table: string
+  /** Tells the table from others of the same name. */
+  readonly columns: readonly string[]
+  /** The expression for the name, the number or the hash of a migration. */
+  readonly id: string
+  /** Conditions: the row counts; its migration has failed halfway; it stands for all earlier migrations, too. */
+  readonly counts?: string
+  readonly failed?: string
+  readonly includesEarlier?: string
+}
+
+const TOOL_TABLES: readonly ToolTable[] = [
+  // golang-migrate
+  {
+    table: 'schema_migrations',
+    columns: ['version', 'dirty'],
+    id: 'version',
+    failed: 'dirty',
+    includesEarlier: 'true',
+  },
+  // dbmate
+  { table: 'schema_migrations', columns: ['version'], id: 'version' },
+  {
+    table: 'goose_db_version',
+    columns: ['id', 'version_id', 'is_applied'],
+    id: 'version_id',
+    counts:
+      'is_applied and version_id > 0 and id in (select max(id) from goose_db_version group by version_id)',
+  },
+  {
+    table: 'flyway_schema_history',
+    columns: ['version', 'type', 'success'],
+    id: 'version',
+    counts: `version is not null and type not like 'UNDO%' and type <> 'DELETE'
+      and installed_rank in (select max(installed_rank) from flyway_schema_history group by version)`,
+    failed: 'not success',
+    includesEarlier: "type like '%BASELINE'",
+  },
+  {
+    table: '_sqlx_migrations',
+    columns: ['version', 'success'],
+    id: 'version',
+    failed: 'not success',
+  },
+  { table: '__diesel_schema_migrations', columns: ['version'], id: 'version' },
+  {
+    table: '_prisma_migrations',
+    columns: ['migration_name'],
+    id: 'migration_name',
+    counts: 'rolled_back_at is null',
+    failed: 'finished_at is null',
+  },
+  { table: '__drizzle_migrations', columns: ['hash'], id: 'hash' },
+  {
+    table: 'atlas_schema_revisions',
+    columns: ['version', 'applied', 'total'],
+    id: 'version',
+    counts: "version not like '.%'",
+    failed: 'applied < total',
+    // A database that began at a baseline or a checkpoint has no records of earlier files.
+    includesEarlier:
+      "version = (select min(version) from atlas_schema_revisions where version not like '.%')",
+  },
+  // wrangler
+  { table: 'd1_migrations', columns: ['name'], id: 'name' },
+  // sql-migrate
+  { table: 'gorp_migrations', columns: ['id'], id: 'id' },
+  // The npm package `sqlite`
+  { table: 'migrations', columns: ['id', 'up', 'down'], id: 'id' },
+]
+
+/**
+ * The migrations that the table of another tool lists as applied. Empty if there is no such table.
+ * @throws QuorumliteError INVALID_MIGRATIONS if the table lists an incomplete or unknown migration
+ */
+export async function readAppliedByOtherTool(
+  db: Database,
+  migrations: readonly LoadedMigration[],
+  options: OperationOptions,
+): Promise<LoadedMigration[]> {
+  const names = TOOL_TABLES.map(({ table }) => `'${table}'`).join()
+  const present = await db.query<{ tbl: string; col: string }>(
+    `select t.name as tbl, c.name as col from sqlite_schema t, pragma_table_info(t.name) c
+      where t.type = 'table' and t.name in (${names})`,
+    [],
+    options,
+  )
+  const tools = TOOL_TABLES.filter(({ table, columns }) =>
+    columns.every((column) => present.some(({ tbl, col }) => tbl === table && col === column)),
+  )
+  // An application that has changed its tool has several tables.
+  const applied = new Set<LoadedMigration>()
+  let unknown: QuorumliteError | undefined
+  for (const tool of tools.filter((it) => it === tools.find(({ table }) => table === it.table))) {
+    const { table, id, counts = 'true', failed = 'false', includesEarlier = 'false' } = tool
+    const rows = await db.query<{ id: string; failed: unknown; earlier: unknown }>(
+      `select cast(${id} as text) as id, ${failed} as failed, ${includesEarlier} as earlier from ${table} where ${counts}`,
+      [],
+      options,
+    )
+    const listed = new Set<LoadedMigration>()
+    let missing: string | undefined
+    for (const row of rows) {
+      if (row.failed) throw refused(`${table} says that migration ${row.id} was not completed`)
+      const found = migrations.filter((it) => isListed(it, row.id, id, Boolean(row.earlier)))
+      // Two migrations may have the same text, and so the same hash.
+      for (const it of id === 'hash'
+        ? found.filter((each) => !listed.has(each)).slice(0, 1)
+        : found)
+        listed.add(it)
+      // Without the listed migration, lower numbers may be those of another series.
+      const isKnown = found.some((it) => isListed(it, row.id, id, false))
+      if (!isKnown && (found.length > 0 || !row.earlier)) missing ??= row.id
+    }
+    if (missing === undefined) for (const migration of listed) applied.add(migration)
+    else if (listed.size > 0) throw unlisted(table, missing)
+    else unknown ??= unlisted(table, missing)
+  }
+  if (unknown && applied.size === 0) throw unknown
+  return migrations.filter((migration) => applied.has(migration))
+}
+
+function isListed(
+  { name, number, hash }: LoadedMigration,
+  id: string,
+  column: string,
+  includesEarlier: boolean,
+): boolean {
+  if (column === 'hash') return hash === id
+  if (/[a-z]/i.test(id)) return name === id
+  const listed = numberOf(id)
+  if (number.length === 0 || listed.length === 0) return false
+  // Only Flyway has numbers of several groups. For other tools, `003_2_columns` has the number 3.
+  const order = compareNumbers(
+    /(^|\/)[VB]\d/.test(name) ? number : number.slice(0, listed.length),
+    listed,
+  )
+  return order === 0 || (includesEarlier && order < 0)
+}
+
+function unlisted(table: string, id: string): QuorumliteError {
+  return refused(`${table} lists the migration ${id}, which is not among the given ones`)
+}
+
+function refused(message: string): QuorumliteError {
+  return new QuorumliteError('INVALID_MIGRATIONS', message, {
+    hint: 'Find the last migration that the database has completely, and give its name as `baseline` (--baseline), or `none`.',
+  })
+}

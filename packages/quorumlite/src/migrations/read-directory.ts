@@ -1,0 +1,91 @@
+import { readdir, readFile, stat } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { Migration } from '@quorumlite/client'
+import { QuorumliteError } from '@quorumlite/wire'
+import { isDownFile, isFlywayFile, numberOf } from './migration-name.ts'
+
+export interface MigrationDirectory {
+  /** A name is the path in the directory, with slashes. */
+  readonly migrations: readonly Migration[]
+  /** The order is that of Drizzle's journal, whatever the numbers are. */
+  readonly isOrdered: boolean
+}
+
+/** Diesel and Prisma have a folder for each migration, with one of these files. */
+const FILES_OF_FOLDERS = ['up.sql', 'migration.sql']
+const PROGRAM = /\.(go|[cm]?[jt]s|py|rb|java|kt|rs|php)$/
+
+/** Finds the migrations in the layouts of docs/migrations.md. @throws QuorumliteError INVALID_MIGRATIONS */
+export async function readDirectory(source: string | URL): Promise<MigrationDirectory> {
+  let path = String(source)
+  try {
+    const directory = (path = typeof source === 'string' ? source : fileURLToPath(source))
+    const journal = await readJournal(directory)
+    const files = journal ?? (await findFiles(directory, ''))
+    if (files.length === 0)
+      throw new QuorumliteError('INVALID_MIGRATIONS', `${path} has no .sql files`)
+    const utf8 = new TextDecoder('utf-8', { fatal: true })
+    const migrations: Migration[] = []
+    for (const { name, file } of files) {
+      path = join(directory, file)
+      migrations.push({ name, sql: utf8.decode(await readFile(path)) })
+    }
+    return { migrations, isOrdered: journal !== undefined }
+  } catch (cause) {
+    if (cause instanceof QuorumliteError) throw cause
+    const message = `${path} cannot be read: ${(cause as Error).message}`
+    const hint = 'Give a directory with .sql files in UTF-8, and deploy it with the service.'
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { cause, hint })
+  }
+}
+
+interface MigrationFile {
+  readonly name: string
+  readonly file: string
+}
+
+async function readJournal(directory: string): Promise<MigrationFile[] | undefined> {
+  let text: string
+  try {
+    text = await readFile(join(directory, 'meta', '_journal.json'), 'utf8')
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code!)) return undefined
+    throw error
+  }
+  const { entries } = JSON.parse(text) as { entries: { tag: string }[] }
+  return entries.map(({ tag }) => ({ name: `${tag}.sql`, file: `${tag}.sql` }))
+}
+
+/** `folder` is empty, or ends with a slash. In a folder without a number, such as `seeds`, only Flyway's files count. */
+async function findFiles(directory: string, folder: string): Promise<MigrationFile[]> {
+  const entries = (await readdir(join(directory, folder))).filter((name) => !name.startsWith('.'))
+  const isNumbered = folder
+    .split('/')
+    .slice(0, -1)
+    .every((part) => numberOf(part).length > 0)
+  const only = entries.find((name) => FILES_OF_FOLDERS.includes(name))
+  if (folder && isNumbered && only) return [{ name: folder.slice(0, -1), file: folder + only }]
+  const files: MigrationFile[] = []
+  for (const entry of entries) {
+    const file = folder + entry
+    const counts = isNumbered || isFlywayFile(entry)
+    if (/\.sql$/i.test(entry)) {
+      if (counts && !isDownFile(entry, entries)) files.push({ name: file, file })
+    } else if (counts && PROGRAM.test(entry) && numberOf(entry).length > 0) {
+      throw new QuorumliteError('INVALID_MIGRATIONS', `migration ${file} is a program, not SQL`, {
+        hint: 'Replace it by a .sql file with the same number, or move it out of the directory.',
+      })
+    } else if (entry !== 'node_modules' && (await stat(join(directory, file))).isDirectory()) {
+      files.push(...(await findFiles(directory, `${file}/`)))
+    }
+  }
+  // Such a folder may be an archive, whose files must not run.
+  const nested = files.find(({ name }) => /\/.*\.sql$/i.test(name) && !isFlywayFile(basename(name)))
+  if (!folder && nested && files.some(({ file }) => !file.includes('/'))) {
+    const message = `${nested.file} is in a numbered folder, but other migrations are not`
+    const hint = 'Move it beside the others, or begin the name of its folder with a word.'
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+  }
+  return files
+}

@@ -1,0 +1,207 @@
+// Finds the violations of foreign keys that a migration has caused: step 10 of
+// https://sqlite.org/lang_altertable.html#otheralter, without the faults that were there before.
+import { QuorumliteError } from '../errors.ts'
+
+/**
+ * Yields queries, and takes their rows as arrays, or their errors through `throw`. A node runs them
+ * synchronously, a driver does not.
+ */
+export type Queries<T> = Generator<string, T, readonly (readonly unknown[])[]>
+
+/** The faults of one state of a database. */
+export interface ForeignKeyFaults {
+  /** The names of all tables, in lower case. */
+  readonly tables: ReadonlySet<string>
+  readonly orphans: readonly Orphans[]
+  /** Tables that refer to columns which are missing or not unique. */
+  readonly mismatches: readonly Mismatch[]
+}
+
+interface ForeignKey {
+  readonly table: string
+  readonly hasRowid: boolean
+  readonly id: number
+  readonly parent: string
+  readonly from: string[]
+  /** Empty for the primary key. */
+  readonly to: string[]
+}
+
+/** Rows with the same missing parent. Rowids cannot identify them: a rebuilt table has new ones. */
+interface Orphans {
+  readonly foreignKey: ForeignKey
+  /** The values as text. Undefined for all rows beyond `KEYS_MAX`, which are only counted. */
+  readonly key: string | undefined
+  readonly rows: number
+  readonly rowid: string | undefined
+}
+
+interface Mismatch {
+  readonly table: string
+  readonly message: string
+  readonly hasRows: boolean
+}
+
+/** Missing values that are remembered for each foreign key, and their length. */
+const KEYS_MAX = 1000
+const KEY_CHARS_MAX = 200
+const SQLITE_CONSTRAINT_FOREIGNKEY = 787
+const SQLITE_ERROR = 1
+
+/** Reads all tables that have foreign keys. */
+export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
+  const names = yield "SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"
+  const tables = new Set(names.map(([name]) => String(name)))
+  const orphans: Orphans[] = []
+  const mismatches: Mismatch[] = []
+  for (const [table, foreignKeys] of yield* readForeignKeys()) {
+    let suspects = foreignKeys
+    try {
+      const ids = yield `SELECT DISTINCT fkid FROM pragma_foreign_key_check(${literal(table)})`
+      suspects = foreignKeys.filter(({ id }) => ids.some(([found]) => Number(found) === id))
+    } catch (error) {
+      const { message } = error as Error
+      if (!message.startsWith('foreign key mismatch')) throw error
+      const rows = yield `SELECT 1 FROM ${quote(table)} LIMIT 1`
+      mismatches.push({ table, message, hasRows: rows.length > 0 })
+    }
+    for (const foreignKey of suspects) orphans.push(...(yield* readOrphans(foreignKey, tables)))
+  }
+  return { tables, orphans, mismatches }
+}
+
+export function hasFaults({ orphans, mismatches }: ForeignKeyFaults): boolean {
+  return orphans.length > 0 || mismatches.length > 0
+}
+
+/** The error for a fault of `after` that `before` does not have. Undefined if there is none. */
+export function findNewFault(
+  before: ForeignKeyFaults,
+  after: ForeignKeyFaults,
+): QuorumliteError | undefined {
+  const isInBoth = (name: string): boolean => before.tables.has(name) && after.tables.has(name)
+  // A table that only one state has may have been renamed.
+  const mayBeSame = (a: string, b: string): boolean =>
+    lower(a) === lower(b) || !isInBoth(lower(a)) || !isInBoth(lower(b))
+
+  const mismatch = after.mismatches.find(
+    ({ table, hasRows }) =>
+      hasRows && !before.mismatches.some((old) => mayBeSame(old.table, table)),
+  )
+  if (mismatch) {
+    return new QuorumliteError('SQL_ERROR', mismatch.message, {
+      hint: 'A foreign key has to refer to the primary key of its parent, or to unique columns.',
+      details: { sqliteCode: SQLITE_ERROR },
+    })
+  }
+
+  const unmatched = new Map([...before.orphans, ...after.orphans].map((it) => [it, it.rows]))
+  const oldByKey = new Map<string | undefined, Orphans[]>()
+  for (const old of before.orphans) oldByKey.set(old.key, [...(oldByKey.get(old.key) ?? []), old])
+  const match = (isSame: typeof mayBeSame, candidates: (it: Orphans) => readonly Orphans[]) => {
+    for (const found of after.orphans) {
+      if (unmatched.get(found) === 0) continue
+      const { table, parent } = found.foreignKey
+      for (const old of candidates(found)) {
+        if (!isSame(old.foreignKey.table, table) || !isSame(old.foreignKey.parent, parent)) continue
+        const rows = Math.min(unmatched.get(old)!, unmatched.get(found)!)
+        for (const each of [old, found]) unmatched.set(each, unmatched.get(each)! - rows)
+      }
+    }
+  }
+  // Certain matches come first, so that a doubtful one does not take their rows.
+  for (const isSame of [(a: string, b: string) => lower(a) === lower(b), mayBeSame]) {
+    match(isSame, ({ key }) => oldByKey.get(key) ?? [])
+    match(isSame, ({ key }) =>
+      key === undefined ? before.orphans : (oldByKey.get(undefined) ?? []),
+    )
+  }
+  const caused = after.orphans.find((it) => unmatched.get(it)! > 0)
+  return caused && violation(caused)
+}
+
+function violation({ foreignKey, key, rowid }: Orphans): QuorumliteError {
+  const { table, parent, from } = foreignKey
+  const row = rowid === undefined ? 'a row' : `row ${rowid}`
+  const values = key === undefined ? '' : ` (${from.join(', ')} = ${key})`
+  const message = `FOREIGN KEY constraint failed for ${row} of ${table}, which has no parent in ${parent}${values}`
+  return new QuorumliteError('CONSTRAINT_FOREIGNKEY', message, {
+    hint: 'Migrations begin with foreign keys off. Change or delete such rows in the migration, or put `PRAGMA foreign_keys = ON` before a statement that needs ON DELETE or ON UPDATE.',
+    details: { sqliteCode: SQLITE_CONSTRAINT_FOREIGNKEY },
+  })
+}
+
+/** By the name of their table. */
+function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
+  // Only the primary key of a table WITHOUT ROWID is an index that has no rowid (-1) as a column.
+  const rows = yield `SELECT t.name, f.id, f."table", f."from", f."to", EXISTS (
+      SELECT 1 FROM pragma_index_list(t.name) i WHERE i.origin = 'pk'
+        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(i.name) WHERE cid = -1))
+    FROM sqlite_schema t, pragma_foreign_key_list(t.name) f
+    WHERE t.type = 'table' ORDER BY t.name, f.id, f.seq`
+  const byTable = new Map<string, ForeignKey[]>()
+  for (const row of rows) {
+    const [table, id, parent, from, to] = row as [string, unknown, string, string, string | null]
+    const keys = byTable.get(table) ?? []
+    byTable.set(table, keys)
+    if (keys.at(-1)?.id !== Number(id)) {
+      keys.push({ table, hasRowid: !row[5], id: Number(id), parent, from: [], to: [] })
+    }
+    keys.at(-1)!.from.push(from)
+    if (to !== null) keys.at(-1)!.to.push(to)
+  }
+  return byTable
+}
+
+/** `PRAGMA foreign_key_check` returns no values, and nothing for a table with a mismatch. */
+function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Queries<Orphans[]> {
+  const { table, hasRowid, parent } = foreignKey
+  const from = foreignKey.from.map((column) => `c.${quote(column)}`)
+  const conditions = from.map((column) => `${column} IS NOT NULL`)
+  let join = ''
+  if (tables.has(lower(parent))) {
+    const to = (yield* readParentColumns(foreignKey)).map((column) => `p.${quote(column)}`)
+    if (to.length !== from.length) return []
+    // With +, the affinity and collation are those of the parent, as for a foreign key.
+    const equalities = to.map((column, i) => `${column} = +${from[i]}`)
+    join = `LEFT JOIN ${quote(parent)} p ON ${equalities.join(' AND ')}`
+    conditions.push(`${to[0]} IS NULL`)
+  }
+  const text = from
+    .map((column) => `iif(typeof(${column}) = 'blob', quote(${column}), ${column})`)
+    .join(" || ', ' || ")
+  const groups =
+    yield `SELECT substr(${text}, 1, ${KEY_CHARS_MAX}), count(*), sum(count(*)) OVER (),
+      ${hasRowid ? 'CAST(max(c._rowid_) AS TEXT)' : 'NULL'}
+    FROM ${quote(table)} c ${join} WHERE ${conditions.join(' AND ')}
+    GROUP BY 1 ORDER BY 1 LIMIT ${KEYS_MAX}`
+  const orphans: Orphans[] = groups.map(([key, rows, , rowid]) => ({
+    foreignKey,
+    key: String(key),
+    rows: Number(rows),
+    rowid: (rowid as string | null) ?? undefined,
+  }))
+  const rest = orphans.reduce((left, { rows }) => left - rows, Number(groups[0]?.[2] ?? 0))
+  if (rest > 0) orphans.push({ foreignKey, key: undefined, rows: rest, rowid: undefined })
+  return orphans
+}
+
+/** Those of the columns that the parent has. */
+function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
+  const rows = yield `SELECT name, pk FROM pragma_table_xinfo(${literal(parent)}) ORDER BY pk`
+  if (to.length === 0) return rows.filter(([, pk]) => pk).map(([name]) => String(name))
+  return to.filter((column) => rows.some(([name]) => lower(String(name)) === lower(column)))
+}
+
+/** SQLite ignores the case of ASCII letters only. */
+function lower(name: string): string {
+  return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
+}
+
+function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}
+
+function literal(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`
+}

@@ -1,0 +1,408 @@
+// The rules that all migrators have for foreign keys, and the files of other tools.
+import { createHash } from 'node:crypto'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { type Database, splitStatements } from '@quorumlite/client'
+import { drizzle, migrate as migrateDrizzle } from '@quorumlite/drizzle'
+import { QuorumliteDialect } from '@quorumlite/kysely'
+import { migrate as migratePrisma } from '@quorumlite/prisma'
+import { Kysely, Migrator, sql } from 'kysely'
+import { migrate } from 'quorumlite'
+import { createTestDatabase } from 'quorumlite/testing'
+import { afterAll, describe, expect, test } from 'vitest'
+
+const node = await createTestDatabase()
+const { client } = node
+const directory = mkdtempSync(join(tmpdir(), 'quorumlite-migrators-'))
+let databases = 0
+
+afterAll(async () => {
+  await node.close()
+  rmSync(directory, { recursive: true })
+})
+
+async function databaseWith(script: string): Promise<Database> {
+  const db = client.database(`test-${databases++}`)
+  await client.createDatabase(db.name)
+  await db.execute(script, [], { foreignKeysOff: true })
+  return db
+}
+
+function folderWith(files: Record<string, string>): string {
+  const folder = mkdtempSync(join(directory, 'migrations-'))
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
+  return folder
+}
+
+async function migrateKysely(database: Database, script: string, disableTransactions = false) {
+  const db = new Kysely({ dialect: new QuorumliteDialect({ database }) })
+  async function up(target: Kysely<unknown>): Promise<void> {
+    for (const { text } of splitStatements(script)) await sql.raw(text).execute(target)
+  }
+  const provider = { getMigrations: async () => ({ step: { up } }) }
+  const { error } = await new Migrator({ db, provider, disableTransactions }).migrateToLatest()
+  if (error) throw error
+}
+
+const own = (db: Database, script: string) => migrate(db, [{ name: '1', sql: script }])
+const JOURNAL = JSON.stringify({ entries: [{ idx: 0, when: 1, tag: 'step' }] })
+const MIGRATORS: [string, (db: Database, script: string) => Promise<unknown>][] = [
+  ['quorumlite', own],
+  ['Prisma', (db, script) => migratePrisma(db, folderWith({ '1/migration.sql': script }))],
+  [
+    'Drizzle',
+    (db, script) =>
+      migrateDrizzle(drizzle(db), {
+        migrationsFolder: folderWith({ 'meta/_journal.json': JOURNAL, 'step.sql': script }),
+      }),
+  ],
+  ['Kysely', migrateKysely],
+]
+
+const FAMILY = `create table parent (id integer primary key);
+  create table child (parent references parent on delete cascade);
+  create table pet (parent references parent on delete set null deferrable initially deferred);
+  insert into parent values (1), (2);
+  insert into child values (1), (2);
+  insert into pet values (1);`
+const ORPHANS = 'insert into child (rowid, parent) values (50, 9); insert into pet values (9);'
+const ON = 'pragma foreign_keys = on;'
+const rebuild = (table: string, columns: string, where = 'true'): string =>
+  `create table copy (${columns}); insert into copy select * from ${table} where ${where};
+  drop table ${table}; alter table copy rename to ${table};`
+const REBUILD_PARENT = rebuild('parent', 'id integer primary key not null')
+
+async function keysOf(db: Database, table: string): Promise<unknown[]> {
+  return (await db.query(`select parent from ${table}`, [], { values: true })).flat()
+}
+
+describe.each([
+  ...MIGRATORS,
+  ['Kysely without transactions', (db: Database, it: string) => migrateKysely(db, it, true)],
+])('the migrator of %s', (_, run) => {
+  test.each(['', ON, `pragma foreign_keys = off; ${ON}`])(
+    'keeps the children of a rebuilt table after %j',
+    async (pragmas) => {
+      const db = await databaseWith(FAMILY)
+      await run(db, pragmas + REBUILD_PARENT)
+      expect([await keysOf(db, 'child'), await keysOf(db, 'pet')]).toEqual([[1, 2], [1]])
+      await expect(db.execute('insert into child values (7)')).rejects.toThrow('FOREIGN KEY')
+    },
+  )
+
+  test('runs the actions of foreign keys that were turned on', async () => {
+    const db = await databaseWith(FAMILY)
+    await run(db, `${ON} delete from parent where id = 1`)
+    expect([await keysOf(db, 'child'), await keysOf(db, 'pet')]).toEqual([[2], [null]])
+  })
+
+  test('fails for a new violation beside old ones', async () => {
+    const db = await databaseWith(FAMILY + ORPHANS)
+    await expect(run(db, 'delete from parent where id = 2')).rejects.toMatchObject({
+      code: 'CONSTRAINT_FOREIGNKEY',
+      message: expect.stringContaining(
+        'row 2 of child, which has no parent in parent (parent = 2)',
+      ),
+    })
+  })
+})
+
+describe.each(MIGRATORS)('the transaction of %s', (_, run) => {
+  test('is rolled back for a violation', async () => {
+    const db = await databaseWith(FAMILY)
+    await expect(run(db, `${ON} drop table parent`)).rejects.toThrow('FOREIGN KEY')
+    expect(await db.query('select * from parent')).toHaveLength(2)
+    await run(db, REBUILD_PARENT)
+  })
+
+  test('copies old violations with foreign keys on', async () => {
+    const db = await databaseWith(FAMILY + ORPHANS)
+    const deferred = 'parent references parent deferrable initially deferred'
+    await run(db, ON + rebuild('child', 'parent references parent') + rebuild('pet', deferred))
+    expect(await keysOf(db, 'child')).toEqual([1, 2, 9])
+  })
+})
+
+describe.each(MIGRATORS.filter(([name]) => /quorumlite|Kysely/.test(name)))('%s', (_, run) => {
+  const MISMATCH = `create table loose (name); insert into loose values ('a');
+    create table tied (name references loose (name), parent references parent);
+    insert into tied values ('a', 1);`
+  const KEYED = `create table pair (a text collate nocase, b, primary key (a, b));
+    create table keyed (a, b, primary key (a, b), foreign key (a, b) references pair) without rowid;
+    insert into pair values ('x', 1), ('7', 1); insert into keyed values ('X', 1), (7, 1), ('y', x'ff');`
+  const MANY = `with recursive n (i) as (select 100 union all select i + 1 from n where i < 1300)
+    insert into child select i from n;`
+
+  test.each([
+    ['another table', ORPHANS, 'create table other (n)'],
+    ['new rowids and types', ORPHANS, rebuild('child', 'parent text references parent')],
+    [
+      'renamed tables',
+      ORPHANS,
+      'alter table child rename to kid; alter table parent rename to adult',
+    ],
+    [
+      'a missing parent',
+      'create table lost (n references gone); insert into lost values (1)',
+      REBUILD_PARENT,
+    ],
+    ['a mismatch', MISMATCH, `insert into tied values ('a', 2); ${REBUILD_PARENT}`],
+    ['a table without rowid', KEYED, "insert into keyed values ('7', 1)"],
+    ['many values', MANY, 'delete from child where parent between 100 and 150'],
+  ])('accepts old faults: %s', async (_name, before, script) => {
+    await expect(run(await databaseWith(FAMILY + before), script)).resolves.not.toThrow()
+  })
+
+  test.each([
+    ['instead of a repaired one', ORPHANS, 'update child set parent = 8 where parent = 9'],
+    ['with the value of an old one', ORPHANS, 'insert into child values (9)'],
+    ['in another table', ORPHANS, 'delete from pet; insert into child values (9)'],
+    ['in a table with a mismatch', MISMATCH, 'update tied set parent = 8'],
+    ['in a table without rowid', KEYED, "delete from pair where a = '7'"],
+    ['among many', MANY, 'insert into child values (9999)'],
+    ['that is a mismatch', '', rebuild('parent', 'id')],
+  ])('fails for a new fault %s', async (_name, before, script) => {
+    await expect(run(await databaseWith(FAMILY + before), script)).rejects.toThrow(/foreign key/i)
+  })
+})
+
+test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>([
+  ['quorumlite', migrate, '.sql'],
+  ['Prisma', migratePrisma, '/migration.sql'],
+  ['Drizzle', (db, migrationsFolder) => migrateDrizzle(drizzle(db), { migrationsFolder }), '.sql'],
+])(
+  '%s commits a violation together with the migration that repairs it',
+  async (tool, run, suffix) => {
+    const scripts = [
+      // The children follow the renamed table.
+      `alter table parent rename to old; create table parent (id integer primary key);
+      insert into parent select * from old; drop table old; drop table pet; ${ON}`,
+      'insert into child values (1)',
+      rebuild('child', 'parent references parent'),
+      'insert into child values (2)',
+      'delete from child where rowid = 1',
+    ]
+    const folder = (count: number): string => {
+      const entries = scripts.slice(0, count).map((_, i) => ({ when: i, tag: `${i}_step` }))
+      const files = Object.fromEntries(entries.map(({ tag }, i) => [tag + suffix, scripts[i]!]))
+      if (tool === 'Drizzle') files['meta/_journal.json'] = JSON.stringify({ entries })
+      return folderWith(files)
+    }
+    const db = await databaseWith(FAMILY)
+    await expect(run(db, folder(2))).rejects.toThrow(/0_step.* has no parent in old/)
+    expect(await keysOf(db, 'child')).toEqual([1, 2])
+    await Promise.all([run(db, folder(5)), run(db, folder(5))])
+    expect(await keysOf(db, 'child')).toEqual([2, 1, 2])
+  },
+)
+
+test("a connection has foreign keys again after Kysely's Migrator", async () => {
+  const database = await databaseWith(FAMILY)
+  const up = async (db: Kysely<unknown>) => void (await sql`create table other (n)`.execute(db))
+  const provider = { getMigrations: async () => ({ step: { up } }) }
+  const kysely = new Kysely<unknown>({ dialect: new QuorumliteDialect({ database }) })
+  await kysely.connection().execute(async (db) => {
+    expect((await new Migrator({ db, provider }).migrateToLatest()).error).toBeUndefined()
+    await sql`delete from parent where id = 1`.execute(db)
+  })
+  expect(await keysOf(database, 'child')).toEqual([2])
+})
+
+test('a file may have `PRAGMA foreign_key_check` although the database has a mismatch', async () => {
+  const db = await databaseWith('create table a (n); create table b (n references a (n))')
+  expect(await own(db, 'PRAGMA foreign_key_check;')).toMatchObject({ version: 1 })
+})
+
+describe('the files of other tools', () => {
+  const step = (n: number): string => `insert into log values (${n})`
+  const [ONE, TWO, DOWN] = [`${step(1)};`, `${step(2)};`, 'drop table log;']
+  const LOG = 'create table log (parent);'
+  const table = (name: string, columns: string, rows: string): string =>
+    `create table ${name} (${columns}); insert into ${name} values ${rows}`
+  const hashOfOne = createHash('sha256').update(step(1)).digest('hex')
+
+  /** Two migrations, and the table of the tool after the first one. */
+  const LAYOUTS: [string, Record<string, string>, string][] = [
+    [
+      'golang-migrate',
+      {
+        '0_none.up.sql': '',
+        '9_a.up.sql': ONE,
+        '9_a.down.sql': DOWN,
+        '10_b.up.sql': TWO,
+        'embed.go': '',
+      },
+      table('schema_migrations', 'version, dirty', '(9, 0)'),
+    ],
+    [
+      'goose',
+      {
+        '00001_2_a.sql': `-- +goose Up\n-- +goose StatementBegin\n${step(1)}\n-- +goose StatementEnd\nselect '\n-- +goose Down';\n-- +goose Down\n${DOWN}`,
+        '00002_b.sql': `-- +goose NO TRANSACTION\r\n-- +goose Up\r\n${TWO}\r\n-- +goose Down\r\n${DOWN}`,
+      },
+      table(
+        'goose_db_version',
+        'id, version_id, is_applied',
+        '(1, 0, 1), (2, 1, 1), (3, 2, 1), (4, 2, 0)',
+      ),
+    ],
+    [
+      'dbmate',
+      {
+        '20240101000000_a.sql': `-- migrate:up\n${ONE}\n-- migrate:down\n${DOWN}`,
+        '20240102000000_b.sql': `-- migrate:up\n-- migrate:down\n${DOWN}\n-- migrate:up transaction:false\n${TWO}`,
+      },
+      table('schema_migrations', 'version', "('20240101000000')"),
+    ],
+    [
+      'Flyway',
+      {
+        'V1__none.sql': '',
+        'z/V1_9__a.sql': ONE,
+        'U1_9__a.sql': DOWN,
+        'B1.9__all.sql': `select 1; ${ONE}`,
+        'V1.10__b.sql': TWO,
+      },
+      table(
+        'flyway_schema_history',
+        'installed_rank, version, type, success',
+        "(1, '1', 'SQL', 1), (2, '1.9', 'SQL', 1)",
+      ),
+    ],
+    [
+      'sqlx',
+      { '20240101000000_a.sql': ONE, '20240102000000_scale_down.sql': TWO, 'seeds/1.sql': DOWN },
+      table('_sqlx_migrations', 'version, success', '(20240101000000, 1)'),
+    ],
+    [
+      'Diesel',
+      {
+        '2024-01-02-000000_a/up.sql': ONE,
+        '2024-01-02-000000_a/down.sql': DOWN,
+        '2024-01-02_100000_b/up.sql': TWO,
+      },
+      table('__diesel_schema_migrations', 'version', "('20240102000000')"),
+    ],
+    [
+      'Prisma',
+      {
+        '0_init/migration.sql': ONE,
+        '20240102000000_b/migration.sql': TWO,
+        'migration_lock.toml': '',
+      },
+      table(
+        '_prisma_migrations',
+        'migration_name, finished_at, rolled_back_at',
+        "('0_init', 1, null), ('20240102000000_b', null, 1)",
+      ),
+    ],
+    [
+      'Drizzle',
+      {
+        'meta/_journal.json': JSON.stringify({ entries: [{ tag: '0001_z' }, { tag: '0001_b' }] }),
+        '0000_stale.sql': DOWN,
+        '0001_z.sql': step(1),
+        '0001_b.sql': `select 1\n--> statement-breakpoint\n${TWO}`,
+      },
+      table('__drizzle_migrations', 'hash', `('${hashOfOne}')`),
+    ],
+    [
+      'Atlas',
+      {
+        '20240101_a.sql': ONE,
+        '20240102_all.sql': `-- atlas:checkpoint\n${ONE}`,
+        '20240103_b.sql': TWO,
+        'atlas.sum': '',
+      },
+      table('atlas_schema_revisions', 'version, applied, total', "('20240102', 1, 1)"),
+    ],
+    [
+      'wrangler',
+      { '0001_a.sql': ONE, '0001_b.sql': `-- Down\n${TWO}` },
+      table('d1_migrations', 'name', "('0001_a.sql')"),
+    ],
+    [
+      'sql-migrate',
+      {
+        '1_a.sql': `-- +migrate Up\n${ONE}\n-- +migrate Down\n${DOWN}`,
+        '2_b-up.sql': TWO,
+        '2_b-down.sql': DOWN,
+      },
+      table('gorp_migrations', 'id', "('1_a.sql')"),
+    ],
+    [
+      'npm sqlite',
+      { '001-a.sql': `-- Up\n${ONE}\n-----\n-- Down\n-----\n${DOWN}`, '002-b.sql': TWO },
+      table('migrations', 'id, up, down', "(1, '', '')"),
+    ],
+  ]
+
+  test.each(LAYOUTS)(
+    '%s: run in order, and continue after its records',
+    async (_, files, records) => {
+      const folder = folderWith(files)
+      for (const before of ['', ONE + records]) {
+        const db = await databaseWith(LOG + before)
+        await Promise.all([migrate(db, folder), migrate(db, folder)])
+        expect((await migrate(db, folder)).applied).toEqual([])
+        expect(await keysOf(db, 'log')).toEqual([1, 2])
+      }
+    },
+  )
+
+  test('folders of versions are ordered by their numbers', async () => {
+    const db = await databaseWith(LOG)
+    await migrate(db, folderWith({ '0.10/00__b.sql': TWO, '0.9/01__a.sql': ONE }))
+    expect(await keysOf(db, 'log')).toEqual([1, 2])
+  })
+
+  test('a repeatable migration runs last, and again when it has changed', async () => {
+    const db = await databaseWith(LOG)
+    for (const n of [2, 2, 3, 2]) {
+      const { version } = await migrate(db, folderWith({ 'R__a.sql': step(n), 'V1__b.sql': ONE }))
+      expect(version).toBe(1)
+    }
+    expect(await keysOf(db, 'log')).toEqual([1, 2, 3, 2])
+  })
+
+  test.each([
+    ['was not completed', '(1, 0)'],
+    ['not among the given ones', '(1, 1), (7, 1)'],
+  ])('records that need a baseline are refused: %s', async (message, rows) => {
+    const db = await databaseWith(LOG + ONE + table('_sqlx_migrations', 'version, success', rows))
+    const folder = folderWith({ '1.sql': ONE, '2.sql': TWO })
+    await expect(migrate(db, folder)).rejects.toThrow(message)
+    await expect(migrate(db, folder, { baseline: '3.sql' })).rejects.toThrow('no migration 3.sql')
+    expect(await migrate(db, folder, { baseline: '1.sql' })).toEqual({
+      applied: ['2.sql'],
+      version: 2,
+    })
+    expect(await keysOf(db, 'log')).toEqual([1, 2])
+  })
+
+  test('a new series of numbers is not taken for that of the former tool', async () => {
+    const db = await databaseWith(LOG + table('schema_migrations', 'version, dirty', '(40, 0)'))
+    const folder = folderWith({ '1.sql': ONE })
+    await expect(migrate(db, folder)).rejects.toThrow('lists the migration 40')
+    await migrate(db, folder, { baseline: 'none' })
+    expect(await keysOf(db, 'log')).toEqual([1])
+  })
+
+  test.each([
+    ['2_b.go', 'package migrations'],
+    ['2_b.sql', '-- +goose ENVSUB ON'],
+    ['schema.sql', ''],
+    ['2023-archive/1_old.sql', ''],
+  ])('%s is refused by name before anything runs', async (name, text) => {
+    const db = await databaseWith(LOG)
+    await expect(migrate(db, folderWith({ '1_a.sql': ONE, [name]: text }))).rejects.toMatchObject({
+      code: 'INVALID_MIGRATIONS',
+      message: expect.stringContaining(name),
+    })
+    expect(await keysOf(db, 'log')).toEqual([])
+  })
+})
