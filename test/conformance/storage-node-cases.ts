@@ -63,6 +63,20 @@ export const nodeCases: readonly StorageContractCase[] = [
     },
   },
   {
+    name: 'updates of the identity that are in progress undo neither each other, nor does closing',
+    async run(create) {
+      await using fixture = await create()
+      await session(fixture, async (storage) => {
+        await storage.writeIdentity(IDENTITY)
+        void storage.updateIdentity({ keyGeneration: 7 })
+        void storage.updateIdentity({ clusterVersion: 2 })
+      })
+      await session(fixture, async (storage) => {
+        assert.deepEqual(storage.identity, { ...IDENTITY, keyGeneration: 7, clusterVersion: 2 })
+      })
+    },
+  },
+  {
     name: 'groups are separate, and the same id is the same object',
     async run(create) {
       await using fixture = await create()

@@ -223,6 +223,21 @@ test.runIf(release)(
   },
 )
 
+test.runIf(release)(
+  'a recovered node does not start beside members of the previous release that have a leader',
+  async () => {
+    await found(OLD, OLD, OLD)
+    await client.execute('create table t as select 1 as a')
+    await client.query('select a from t', [], { readFrom: idOf(0) })
+    await lead(1)
+    await cluster.nodes[0]!.kill()
+    await client.execute('insert into t values (2)')
+    await recover([join(cluster.directory, 'node-0')], { confirm: () => true })
+    await expect(start(0, NEW)).rejects.toThrow('the cluster still works')
+    expect([...(await client.query('select a from t'))]).toEqual([{ a: 1 }, { a: 2 }])
+  },
+)
+
 async function found(...builds: Build[]): Promise<void> {
   await Promise.all(builds.map((build, i) => start(i, build)))
   client = await cluster.connect()

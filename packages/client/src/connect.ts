@@ -53,11 +53,13 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const lifetime = new Deadline({ clock })
   // Connections and routing.
   const topology = new ClusterTopology(seeds, clock)
+  const positions = new PositionTracker()
   const dials = options.transport ? new Semaphore(DIALS_MAX) : dialsOfProcess
   const pool = new ConnectionPool({
     transport,
     credential,
     topology,
+    positions,
     clock,
     random,
     lifetime,
@@ -69,7 +71,6 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const search = new LeaderSearch({ topology, pool, majority, clock, random, lifetime })
   const router = new Router(topology, pool, search, random)
   const members = new MemberRefresh(topology, pool, router, clock, lifetime)
-  const positions = new PositionTracker()
   // Writes and COMMITs have separate sessions: a write may wait for a transaction, whose COMMIT
   // must not wait for that write.
   const createWrites = (): Writes => {

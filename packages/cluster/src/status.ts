@@ -70,6 +70,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
   const conflicts = [
     ...leadersInOneTerm(leaders, term),
     ...differentTimelines(statuses),
+    ...new Set(statuses.flatMap((status) => status.conflicts ?? [])),
     ...differentChecksums(statuses),
   ]
   return {

@@ -1,14 +1,16 @@
 // Operations on the data directories of nodes that do not run. They load storage and SQLite into
 // the calling thread when called.
 
+import type { beginTimeline } from './offline/begin-timeline.ts'
 import type { InstallOptions } from './offline/install-state.ts'
 import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
+import type { describeSurvivor } from './offline/recovery-plan.ts'
 import type { Seed } from './offline/seed-directory.ts'
 
 /**
  * Continues a cluster whose majority is lost for good. The directory with the best log becomes the
  * only voter of a new timeline. The data of the others is set aside, so that they join it at their
- * next start. Writes that only lost nodes had are missing.
+ * next start. Writes that only lost nodes had are missing. Tokens end, unless `keepTokens` is set.
  *
  * Needs memory for the largest database, and disk space for a second copy of all. After a crash it
  * can be called again.
@@ -48,4 +50,15 @@ export async function seedDirectory(
   options: InstallOptions,
 ): Promise<string> {
   return (await import('./offline/seed-directory.ts')).seedDirectory(dataDir, seed, options)
+}
+
+/** The steps of `recover` on an open storage, for simulations, which have no directories. */
+export async function loadRecoverySteps(): Promise<{
+  readonly describeSurvivor: typeof describeSurvivor
+  readonly beginTimeline: typeof beginTimeline
+}> {
+  return {
+    describeSurvivor: (await import('./offline/recovery-plan.ts')).describeSurvivor,
+    beginTimeline: (await import('./offline/begin-timeline.ts')).beginTimeline,
+  }
 }

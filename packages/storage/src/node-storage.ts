@@ -28,6 +28,8 @@ export class LevelNodeStorage implements NodeStorage {
   readonly #shared: SharedStorage
   readonly #groups = new Map<number, LevelGroupStorage>()
   #owner: DirectoryOwner
+  /** Also before it is durable: a write of the directory row must not undo an earlier one. */
+  #latestOwner: DirectoryOwner
   #closing: Promise<void> | undefined
 
   private constructor(
@@ -50,6 +52,7 @@ export class LevelNodeStorage implements NodeStorage {
     const tasks = new BackgroundTasks(sequencer)
     this.#shared = { level, sequencer, journal, tasks, logCacheBytes }
     this.#owner = owner
+    this.#latestOwner = owner
     for (const group of groups) this.#addGroup(group)
   }
 
@@ -92,7 +95,14 @@ export class LevelNodeStorage implements NodeStorage {
   async writeIdentity(identity: NodeIdentity): Promise<void> {
     // Copied, because the caller may change its object.
     const copy = JSON.parse(JSON.stringify(identity)) as NodeIdentity
-    await this.#writeDirectory({ storageId: this.storageId, identity: copy })
+    this.#latestOwner = { storageId: this.storageId, identity: copy }
+    await this.#writeDirectory()
+  }
+
+  updateIdentity(changes: Partial<NodeIdentity>): Promise<void> {
+    const { identity } = this.#latestOwner
+    assert(identity, 'the node has an identity')
+    return this.writeIdentity({ ...identity, ...changes })
   }
 
   group(id: number): GroupStorage {
@@ -154,7 +164,8 @@ export class LevelNodeStorage implements NodeStorage {
     await journal.trim(Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)))
   }
 
-  #writeDirectory(owner: DirectoryOwner = this.#owner): Promise<void> {
+  #writeDirectory(): Promise<void> {
+    const owner = this.#latestOwner
     const { sequencer, journal } = this.#shared
     return sequencer.write({
       priority: 'urgent',

@@ -2,7 +2,7 @@
 
 import type { AbstractLevel } from 'abstract-level'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
-import type { Member, Timeline, KeySuccession } from '@quorumlite/wire'
+import type { ErrorCode, KeySuccession, Member, Timeline, TimelineFork } from '@quorumlite/wire'
 
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
@@ -61,6 +61,41 @@ export interface NodeIdentity {
   readonly founders?: readonly Member[]
   /** With `founders`: the cluster version of the first checkpoint. Absent: 1. */
   readonly foundingVersion?: number
+  /** The recoveries that have led to `timeline`, the oldest first. */
+  readonly forks?: readonly TimelineFork[] | undefined
+  /** The recovery of this directory that has begun `timeline`. */
+  readonly recovery?: StoredRecovery | undefined
+  /** Written before the checkpoint of a new timeline, and without effect unless that follows. */
+  readonly nextRecovery?: StoredRecovery | undefined
+  /** Why this node must not serve again. Only a recovery of the directory deletes it. */
+  readonly end?: NodeEnd | undefined
+  /** Nodes of other timelines that have data which this one lacks. */
+  readonly rivals?: readonly Rival[] | undefined
+}
+
+export interface StoredRecovery {
+  readonly timeline: string
+  readonly forks: readonly TimelineFork[]
+  /** A hash of the databases and rights with which the timeline has begun. */
+  readonly content: string
+  /** Of the other members before the recovery, which the option `peers` may lack. */
+  readonly formerAddresses: readonly string[]
+}
+
+/** The error with which a node has stopped. */
+export interface NodeEnd {
+  readonly code: ErrorCode
+  readonly message: string
+  readonly hint: string
+  /** That of the node which has ended this one. */
+  readonly timeline?: Timeline
+}
+
+export interface Rival extends Pick<Member, 'peerId' | 'storageId' | 'entry' | 'addresses'> {
+  /** For the operator. */
+  readonly problem: string
+  /** The option `peers` of this node when it met the other one. */
+  readonly peers: string
 }
 
 /** The replicated state at one log index, without the pages. */
@@ -126,6 +161,8 @@ export interface NodeStorage extends AsyncDisposable {
   /** Undefined until this node has founded or joined a cluster. */
   readonly identity: NodeIdentity | undefined
   writeIdentity(identity: NodeIdentity): Promise<void>
+  /** Changes some fields. Unlike `identity`, it includes the writes that are still in progress. */
+  updateIdentity(changes: Partial<NodeIdentity>): Promise<void>
   /** Returns the same object for the same id. A group that was never written to is empty. */
   group(id: number): GroupStorage
   /** Ids of the groups that have durable state. */

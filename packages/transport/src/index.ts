@@ -48,6 +48,7 @@ export {
   RAFT_PROTOCOL,
   RELAY_PROTOCOL,
   SNAPSHOT_PROTOCOL,
+  TIMELINE_PROTOCOL,
   type Transport,
 } from './transport.ts'
 export { findTimelineConflict } from './handshake/timeline-check.ts'

@@ -10,6 +10,7 @@ export const DISCOVERY_PROTOCOL = '/quorumlite/discovery/1'
 export const JOIN_PROTOCOL = '/quorumlite/join/1'
 export const NODE_KEYS_PROTOCOL = '/quorumlite/node-keys/1'
 export const SNAPSHOT_PROTOCOL = '/quorumlite/snapshot/2'
+export const TIMELINE_PROTOCOL = '/quorumlite/timeline/1'
 
 /**
  * One long-lived stream of frames between two peers. Frames arrive whole and in the order they were

@@ -129,6 +129,11 @@ export interface LogPosition {
   readonly group: number
   readonly timelineId: Uint8Array
   readonly index: number
+  /**
+   * Only in responses: the term of the node, in which the entry was committed at the latest. After a
+   * recovery, the driver needs it to tell whether the new timeline has the same entry.
+   */
+  readonly term?: number | undefined
 }
 
 export declare const LogPosition: MessageCodec<LogPosition>
@@ -723,6 +728,8 @@ export interface NodeStatus {
   readonly roleChanges?: readonly RoleChange[] | undefined
   /** How much is used of the limits that clients share. Empty with `withoutDatabases`. */
   readonly limits: readonly LimitUsage[]
+  /** One text for each node with other data that this node has met, with the way out. */
+  readonly conflicts?: readonly string[] | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>
@@ -872,9 +879,25 @@ export interface NodeDescription {
    * one that it accepts. 0 means 1.
    */
   readonly foundingVersion: number
+  /** The recoveries that have led to its timeline, the oldest first. */
+  readonly forks?: readonly TimelineFork[] | undefined
+  /** Absent before it is a member, and before protocol version 4. */
+  readonly state?: TimelineState | undefined
 }
 
 export declare const NodeDescription: MessageCodec<NodeDescription>
+
+/** What decides which of two timelines continues. */
+export interface TimelineState {
+  /** 'starting', 'unused', 'alone' or 'shared'. */
+  readonly stage: string
+  readonly hasLeader: boolean
+  /** Of the last entry in the log of the node. */
+  readonly term: number
+  readonly index: number
+}
+
+export declare const TimelineState: MessageCodec<TimelineState>
 
 export interface Hello {
   /** The highest and the lowest protocol version of the sender. */
@@ -911,9 +934,24 @@ export interface Identity {
   readonly storageId: string
   /** Hexadecimal; absent on the first timeline of a cluster. */
   readonly timeline?: string | undefined
+  /** Of a node: the recoveries that have led to its timeline, the oldest first. */
+  readonly forks?: readonly TimelineFork[] | undefined
 }
 
 export declare const Identity: MessageCodec<Identity>
+
+/** The end of the log from which a recovery has begun a new timeline. */
+export interface TimelineFork {
+  /** The timeline of that log. Hexadecimal; absent for the first timeline of a cluster. */
+  readonly timeline?: string | undefined
+  /** Of its last entry. */
+  readonly term: number
+  readonly index: number
+  /** Entries after this index may differ from those that were committed. */
+  readonly commitIndex: number
+}
+
+export declare const TimelineFork: MessageCodec<TimelineFork>
 
 /** The last frame of the responder: the stream is open. */
 export interface Welcome {}

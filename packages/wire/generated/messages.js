@@ -904,6 +904,8 @@ export const LogPosition = {
       (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
     )
       w.uint32(24).uint64(m.index)
+    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
+      w.uint32(32).uint64(m.term)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -945,6 +947,12 @@ export const LogPosition = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
           else m.index = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          else delete m.term
           continue
         }
       }
@@ -5201,6 +5209,9 @@ export const NodeStatus = {
     }
     if (m.clusterVersion != null)
       ClusterVersions.encode(m.clusterVersion, w.uint32(802).fork(), q + 1).ldelim()
+    if (m.conflicts != null && m.conflicts.length) {
+      for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -5417,6 +5428,12 @@ export const NodeStatus = {
           if (u !== 2) break
           if (!(m.limits && m.limits.length)) m.limits = []
           m.limits.push(LimitUsage.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 101: {
+          if (u !== 2) break
+          if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
+          m.conflicts.push(r.stringVerify())
           continue
         }
       }
@@ -6338,6 +6355,11 @@ export const NodeDescription = {
     if (m.timeline != null && m.timeline !== '') w.uint32(642).string(m.timeline)
     if (m.foundingVersion != null && m.foundingVersion !== 0)
       w.uint32(800).uint32(m.foundingVersion)
+    if (m.forks != null && m.forks.length) {
+      for (var i = 0; i < m.forks.length; ++i)
+        TimelineFork.encode(m.forks[i], w.uint32(810).fork(), q + 1).ldelim()
+    }
+    if (m.state != null) TimelineState.encode(m.state, w.uint32(818).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6398,6 +6420,17 @@ export const NodeDescription = {
           else m.foundingVersion = 0
           continue
         }
+        case 101: {
+          if (u !== 2) break
+          if (!(m.forks && m.forks.length)) m.forks = []
+          m.forks.push(TimelineFork.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 102: {
+          if (u !== 2) break
+          m.state = TimelineState.decode(r, r.size(), undefined, q + 1, m.state)
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -6411,6 +6444,86 @@ export const NodeDescription = {
     }
     if (z !== undefined) throw Error('missing end group')
     if (!m.self) throw Error('NodeDescription.self is missing')
+    return m
+  },
+}
+
+export const TimelineState = {
+  create: () => ({ stage: '', hasLeader: false, term: 0, index: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.stage != null && m.stage !== '') w.uint32(10).string(m.stage)
+    if (m.hasLeader != null && m.hasLeader !== false) w.uint32(16).bool(m.hasLeader)
+    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
+      w.uint32(24).uint64(m.term)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(32).uint64(m.index)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TimelineState.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.stage = v
+          else m.stage = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hasLeader = v
+          else m.hasLeader = false
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          else m.term = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
     return m
   },
 }
@@ -6569,6 +6682,10 @@ export const Identity = {
     if (m.timeline != null && m.timeline !== '') w.uint32(642).string(m.timeline)
     if (m.clusterVersionMax != null && m.clusterVersionMax !== 0)
       w.uint32(800).uint32(m.clusterVersionMax)
+    if (m.forks != null && m.forks.length) {
+      for (var i = 0; i < m.forks.length; ++i)
+        TimelineFork.encode(m.forks[i], w.uint32(810).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6622,6 +6739,98 @@ export const Identity = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.timeline = v
           else delete m.timeline
+          continue
+        }
+        case 101: {
+          if (u !== 2) break
+          if (!(m.forks && m.forks.length)) m.forks = []
+          m.forks.push(TimelineFork.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TimelineFork = {
+  create: () => ({ term: 0, index: 0, commitIndex: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.timeline != null && m.timeline !== '') w.uint32(10).string(m.timeline)
+    if (m.term != null && (typeof m.term === 'object' ? m.term.low || m.term.high : m.term !== 0))
+      w.uint32(16).uint64(m.term)
+    if (
+      m.index != null &&
+      (typeof m.index === 'object' ? m.index.low || m.index.high : m.index !== 0)
+    )
+      w.uint32(24).uint64(m.index)
+    if (
+      m.commitIndex != null &&
+      (typeof m.commitIndex === 'object'
+        ? m.commitIndex.low || m.commitIndex.high
+        : m.commitIndex !== 0)
+    )
+      w.uint32(32).uint64(m.commitIndex)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TimelineFork.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.timeline = v
+          else delete m.timeline
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.term = v
+          else m.term = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.index = v
+          else m.index = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.commitIndex = v
+          else m.commitIndex = 0
           continue
         }
       }

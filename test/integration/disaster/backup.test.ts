@@ -122,8 +122,8 @@ test('many databases keep their checksums and limits, in the same files as expor
   expect(await catalogOf(restored.client)).toEqual(await catalogOf(ql.client))
 })
 
-test('tokens keep their roles in a restored cluster, unless principals are left out', async () => {
-  await restoreCluster(at('first'), { dataDir: at('with') })
+test('tokens keep their roles in a restored cluster if they are kept, and otherwise end', async () => {
+  await restoreCluster(at('first'), { dataDir: at('with'), keepTokens: true })
   await using restored = await start('with')
   await using client = await connect({
     addresses: restored.node.addresses,
@@ -132,11 +132,32 @@ test('tokens keep their roles in a restored cluster, unless principals are left 
   })
   expect(await valuesOf(client.database('shop'))).toEqual([1])
   await expect(backup(client, at('denied'))).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
-  await restoreCluster(at('first'), { dataDir: at('without'), withoutPrincipals: true })
+  await restoreCluster(at('first'), { dataDir: at('without') })
   await using bare = await start('without')
+  expect(await bare.cluster.access.principals()).toMatchObject([{ name: 'api' }])
   await expect(
     connect({ addresses: bare.node.addresses, token, timeoutMs: 120_000 }),
   ).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
+})
+
+test('a restored cluster has the policy for roles, and ends the schedule of the original one', async () => {
+  const peers = await freeAddresses(2)
+  const originals = await Promise.all(
+    peers.map((own, i) => start(`original-${i}`, { peers, listen: [own] })),
+  )
+  const policy = { voters: 7, standbys: 2, replaceAfterMs: 77_000 }
+  await originals[0]!.cluster.setPolicy(policy)
+  await using client = await connect({ addresses: peers, secret, timeoutMs: 120_000 })
+  await backup(client, at('with-policy'))
+  await Promise.all(originals.map((node) => node.close()))
+  await restoreCluster(at('with-policy'), { dataDir: at('successor'), withoutPrincipals: true })
+  await using restored = await start('successor', { peers, listen: [peers[0]!] })
+  expect((await restored.cluster.status()).policy).toEqual(policy)
+  const end = new AbortController()
+  const schedule = { everyMs: 1_000, onError: () => end.abort(), signal: end.signal }
+  await expect(runBackupSchedule(client, at('ended'), schedule)).rejects.toMatchObject({
+    code: 'WRONG_CLUSTER',
+  })
 })
 
 test('a backup is private, replaces no directory, and leaves nothing if it fails', async () => {
@@ -305,7 +326,9 @@ test('the commands make, check and restore a backup', async () => {
   })
   const restore = (...args: string[]) => quorumlite('restore', ...args, at('by-command'))
   expect((await restore('--check')).out).toContain('No damage')
-  expect((await restore('--data', at('founded'))).out).toContain('first node of a new cluster')
+  expect((await restore('--data', at('founded'))).out).toMatch(
+    /tokens are not valid[^]*api[^]*first node of a new cluster/,
+  )
   await restore(...connection, '--db', 'shop', '--as', 'added')
   expect(await valuesOf(source.database('added'))).toEqual([1])
 })

@@ -3,37 +3,9 @@ import { clusterOf } from '@quorumlite/cluster'
 import { expect, test } from 'vitest'
 import { describeSurvivor, planRecovery } from '../../../packages/node/src/offline/recovery-plan.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
-import { recoverMachine, valuesOf, withStorage } from './support.ts'
+import { recoverMachine, setUp, valuesOf, withStorage } from './support.ts'
 
 const GAP = 2 ** 32
-
-/** Three servers with the row 1. */
-async function setUp() {
-  const cluster = new ListedCluster({ seed: 1 }, 'addresses')
-  const { inline, servers } = cluster
-  await cluster.startAll()
-  const client = await cluster.connect()
-  await inline.run(client.execute('create table t (a)'))
-  const insert = (a: number) => inline.run(client.execute('insert into t values (?)', [a]))
-  await insert(1)
-  await inline.clock.advance(200)
-  const leader = servers[await inline.awaitLeader()]!
-  const [survivor, third] = servers.filter((server) => server !== leader) as [Server, Server]
-  const peerOf = ({ machine }: Server): string => inline.machines[machine]!.peerId
-  const separate = (a: Server, b: Server): void => {
-    inline.network.partition(peerOf(a), peerOf(b))
-    inline.network.partition(peerOf(b), peerOf(a))
-  }
-  const recover = async (server: Server): Promise<void> => {
-    cluster.kill(server)
-    await recoverMachine(inline, server.machine)
-    await cluster.start(server)
-    await inline.until(() => cluster.healthOf(server)?.ready === true, 'recovered node')
-  }
-  const values = () => inline.run(valuesOf(client))
-  const steps = { insert, values, recover, separate }
-  return { cluster, inline, client, leader, survivor, third, ...steps }
-}
 
 test('a survivor serves alone, replaced machines become voters, and a second recovery works', async () => {
   const { cluster, inline, client, survivor, third, insert, values, recover } = await setUp()
@@ -98,7 +70,7 @@ test('a node whose log has its own removal can be recovered', async () => {
   expect(await values()).toEqual([1])
 })
 
-test('tokens of clients stay, but join tokens, whose use may be among the lost writes, do not', async () => {
+test('with keepTokens, tokens of clients stay, but join tokens, whose use may be among the lost writes, do not', async () => {
   const { cluster, inline, client, leader, survivor, third, recover } = await setUp()
   const { access } = clusterOf(client)
   await inline.run(access.grant('api', 'read', 'main'))
@@ -106,7 +78,7 @@ test('tokens of clients stay, but join tokens, whose use may be among the lost w
   await inline.run(access.createJoinToken())
   await inline.clock.advance(200)
   for (const server of [leader, third]) cluster.wipe(server)
-  await recover(survivor)
+  await recover(survivor, { keepTokens: true })
   const reader = await inline.connect({ addresses: cluster.peers, secret: undefined, token })
   expect(await inline.run(valuesOf(reader))).toEqual([1])
   expect(inline.node(survivor.machine).server.replica.state.access.encode().tokens).toHaveLength(1)
@@ -187,26 +159,6 @@ test('drivers and empty nodes that reach both timelines choose the new one', asy
     { machine: third.machine, cause: { code: 'TIMELINE_CHANGED' } },
   ])
   expect(cluster.nodeIdOf(leader)).toBeGreaterThan(GAP)
-})
-
-test('survivors that were recovered separately stay apart, and report it', async () => {
-  const { cluster, inline, leader, survivor, third, insert, recover } = await setUp()
-  cluster.wipe(leader)
-  cluster.kill(third)
-  await recover(survivor)
-  await insert(2)
-  cluster.kill(survivor)
-  await recover(third)
-  await cluster.start(survivor)
-  await inline.until(() => cluster.nodeIdOf(survivor) !== undefined, 'restart')
-  await cluster.start(leader)
-  await inline.clock.advance(5_000)
-  expect(cluster.healthOf(leader)!.reason).toContain('recovered separately')
-  expect(JSON.stringify(inline.events)).toMatch(`(${third.name}) at`)
-  cluster.kill(survivor)
-  await inline.clock.advance(100)
-  await expect(insert(3)).rejects.toThrow('recovered separately')
-  expect(inline.failures).toEqual([])
 })
 
 test('a second recovered survivor does not start beside the first, even if it was recovered twice', async () => {

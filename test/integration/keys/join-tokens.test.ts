@@ -15,6 +15,7 @@ import {
   RAFT_PROTOCOL,
   RELAY_PROTOCOL,
   SNAPSHOT_PROTOCOL,
+  TIMELINE_PROTOCOL,
   type Channel,
   type InitiateOptions,
 } from '@quorumlite/transport'
@@ -32,6 +33,7 @@ const OTHER_PROTOCOLS = [
   SNAPSHOT_PROTOCOL,
   DISCOVERY_PROTOCOL,
   NODE_KEYS_PROTOCOL,
+  TIMELINE_PROTOCOL,
 ]
 let cluster: InlineCluster
 let client: Client

@@ -30,6 +30,7 @@ beforeEach(() => {
     clock,
     limits: { requestTimeoutMs: 10_000 },
     timing: { electionTimeoutMs: 1000 },
+    term: () => 1,
     stalenessMs: () => stalenessMs,
     refusal: () => undefined,
     outOfService: () => corruption,

@@ -22,6 +22,7 @@ import type { Semaphore } from '../timing/semaphore.ts'
 import { staggered } from '../timing/staggered.ts'
 import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.ts'
 import { NodeConnection } from './node-connection.ts'
+import type { PositionTracker } from './position-tracker.ts'
 import { shuffled } from './shuffled.ts'
 import { isPermanent, TargetErrors } from './target-errors.ts'
 
@@ -29,6 +30,7 @@ export interface ConnectionPoolOptions {
   readonly transport: Dialer
   readonly credential: CredentialSource
   readonly topology: ClusterTopology
+  readonly positions: PositionTracker
   readonly clock: Clock
   readonly random: Random
   /** Ends when the client is closed. */
@@ -187,9 +189,12 @@ export class ConnectionPool {
       } catch (error) {
         lastError = error
         // Members may have swapped their addresses. The one that answers here now can report the
-        // new ones.
+        // new ones. After a restore, it is a node of another cluster.
         if (nodeId !== undefined && (error as QuorumliteError).code === 'WRONG_PEER') {
-          this.#dialOnce(withoutPeer(address)).catch(() => undefined)
+          const refusal = await this.#dialOnce(withoutPeer(address)).catch(
+            (cause: unknown) => cause,
+          )
+          if (isPermanent(refusal)) lastError = refusal
         }
       }
     }
@@ -327,6 +332,7 @@ export class ConnectionPool {
       throw conflict
     }
     topology.timeline = remote.timeline
+    this.#options.positions.onTimelineChanged(remote)
     const reason = new QuorumliteError('UNAVAILABLE', 'the cluster was recovered without this node')
     for (const connection of this.#channels.keys()) connection.abort(reason)
   }

@@ -1,11 +1,44 @@
-import type { LogPosition, Timeline } from '@quorumlite/wire'
+import type { HandshakeSide } from '@quorumlite/transport'
+import {
+  QuorumliteError,
+  timelineOf,
+  type LogPosition,
+  type Timeline,
+  type TimelineFork,
+} from '@quorumlite/wire'
 
 /** The latest log position that this client has received, from any node. */
 export class PositionTracker {
   #latest: LogPosition | undefined
+  /** The term of the node that has reported `#latest`; Infinity if it has named none. */
+  #term = Infinity
+  /** Until a call has failed with it. */
+  #loss: QuorumliteError | undefined
 
   get latest(): LogPosition | undefined {
     return this.#latest
+  }
+
+  /** Called when the client moves to a later timeline, with the identity of one of its nodes. */
+  onTimelineChanged({ clusterId, forks = [] }: HandshakeSide): void {
+    const latest = this.#latest
+    if (!latest) return
+    const seen = timelineOf({ clusterId, timelineId: latest.timelineId })
+    const fork = forks.find(({ timeline }) => timeline === seen)
+    if (fork && isContained(latest.index, this.#term, fork)) return
+    this.#latest = undefined
+    const end = fork ? `a log that ends at index ${fork.index}` : 'another log'
+    const message = `the cluster was recovered from ${end}, and this client has seen index ${latest.index}: acknowledged writes may be missing`
+    this.#loss = new QuorumliteError('TIMELINE_CHANGED', message, {
+      hint: 'This call was not executed, and later calls work. Check which of the last writes are missing.',
+    })
+  }
+
+  /** Returns an error once after a recovery that may have lost what this client has seen. */
+  takeLoss(): QuorumliteError | undefined {
+    const loss = this.#loss
+    this.#loss = undefined
+    return loss
   }
 
   /** Forgets the latest position if it is from before the recovery that has begun `current`. */
@@ -16,19 +49,28 @@ export class PositionTracker {
 
   /** Records a position. Returns a copy, because decoded positions refer to the bytes of their frame. */
   observe(position: LogPosition): LogPosition {
-    const { group, timelineId, index } = position
+    const { group, timelineId, index, term = Infinity } = position
     const latest = this.#latest
     if (latest && isSameTimeline(latest, position)) {
       if (latest.index === index) return latest
       const observed = { group, timelineId: latest.timelineId, index }
-      if (latest.index < index) this.#latest = observed
+      if (latest.index < index) {
+        this.#latest = observed
+        this.#term = term
+      }
       return observed
     }
     // Another timeline exists only after a disaster recovery, which the nodes that answer now have
     // been through.
     this.#latest = { group, timelineId: timelineId.slice(), index }
+    this.#term = term
     return this.#latest
   }
+}
+
+/** After its commit index, a log may have entries that a leader of a later term has replaced. */
+function isContained(index: number, term: number, fork: TimelineFork): boolean {
+  return index <= fork.commitIndex || (index <= fork.index && term <= fork.term)
 }
 
 function isSameTimeline(a: LogPosition, b: LogPosition): boolean {

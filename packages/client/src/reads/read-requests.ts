@@ -76,6 +76,7 @@ export class ReadRequests {
     // as long.
     const connection = this.#router.openReader(readFrom, deadline)
     if (!connection) return this.tryNodes(readFrom, deadline, read)
+    this.throwIfLost()
     try {
       return await read(connection)
     } catch (error) {
@@ -134,6 +135,12 @@ export class ReadRequests {
     this.observe(position)
   }
 
+  /** @throws QuorumliteError TIMELINE_CHANGED, once after a recovery that may have lost what this client has seen */
+  throwIfLost(): void {
+    const loss = this.#positions.takeLoss()
+    if (loss) throw loss
+  }
+
   /** Records the position of an answer. Returns the latest known one if the answer has none. */
   observe(position: LogPosition | undefined): LogPosition {
     if (position) return this.#positions.observe(position)
@@ -165,6 +172,7 @@ export class ReadRequests {
         throw lastError
       if (attempt > 1) await this.#router.pause(attempt - 1, deadline, lastError)
       const connection = await this.#connect(readFrom, avoid, deadline, lastError)
+      this.throwIfLost()
       try {
         const result = await read(connection)
         if (avoid.size > 0) this.#router.preferReader(connection)

@@ -184,6 +184,7 @@ export class TransactionRunner {
     const send = async (
       connection: NodeConnection,
     ): Promise<{ connection: NodeConnection; begun: Begun }> => {
+      reads.throwIfLost()
       const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
         onLate: (late) => {
           if (late.kind !== 'begun') return

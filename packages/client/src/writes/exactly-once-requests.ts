@@ -137,6 +137,12 @@ export class ExactlyOnceRequests {
         const cause = lastError ?? causeOf(connection)
         return this.#stop(number, deadline, mayExecute, cause, connection)
       }
+      // A write that may have been executed has to report its own outcome.
+      const loss = mayExecute ? undefined : this.#positions.takeLoss()
+      if (loss) {
+        number.release()
+        throw loss
+      }
       let isSent = false
       let error: QuorumliteError
       try {

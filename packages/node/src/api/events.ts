@@ -22,6 +22,7 @@ export type NodeEvent =
   | RepairFailedEvent
   | SnapshotFailedEvent
   | AddressProblemEvent
+  | TimelineConflictEvent
   | RoleChangedEvent
   | SecretsEvent
   | KeyRotationEvent
@@ -45,6 +46,7 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   repairFailed: 'error',
   snapshotFailed: 'warn',
   addressProblem: 'warn',
+  timelineConflict: 'error',
   roleChanged: 'info',
   secretsUnreadable: 'warn',
   keyNotRotated: 'warn',
@@ -162,6 +164,12 @@ export interface SnapshotFailedEvent {
 /** An entry of `peers` leads to another cluster, or the leader has not accepted a new address of this node. The node continues. */
 export interface AddressProblemEvent {
   readonly kind: 'addressProblem'
+  readonly message: string
+}
+
+/** A node of another timeline may have writes that this one lacks. This node continues. See docs/disaster-recovery.md. */
+export interface TimelineConflictEvent {
+  readonly kind: 'timelineConflict'
   readonly message: string
 }
 

@@ -4,7 +4,6 @@ import {
   REDIAL_BACKOFF_RATIO,
   type HandshakeSide,
 } from '@quorumlite/transport'
-import { timelineNumber } from '@quorumlite/wire'
 import type { NodeEventListener } from '../api/events.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -12,6 +11,7 @@ import { isUpToDate, toRecordable } from '../replica/state-machine/member-table.
 import type { Discovery, FoundNode } from './discovery.ts'
 import { requestJoin } from './join.ts'
 import { describeFailures, pause, type Caller } from './peer-call.ts'
+import type { TimelineGuard } from './timeline-guard.ts'
 
 export interface AddressTrackerOptions {
   readonly caller: Caller
@@ -19,6 +19,7 @@ export interface AddressTrackerOptions {
   readonly discovery: Discovery
   readonly network: PeerNetwork
   readonly replica: Replica
+  readonly timelines: TimelineGuard
   readonly onEvent: NodeEventListener
 }
 
@@ -36,6 +37,8 @@ export class AddressTracker {
   readonly #reported = new Map<string, string>()
   #surveys = 0
   #isRecorded = false
+  /** After a recovery, a listed node that is no member may be on another timeline. */
+  #mayMissTimeline = false
   #nextSurveyMs = -Infinity
 
   constructor(options: AddressTrackerOptions) {
@@ -66,34 +69,28 @@ export class AddressTracker {
   }
 
   async #survey(): Promise<boolean> {
-    const { discovery, network, caller } = this.#options
-    const isMissing = network.peers.some(({ nodeId }) => !network.isConnected(nodeId))
+    const { self, discovery, network, timelines, caller } = this.#options
+    const isMissing =
+      this.#mayMissTimeline || network.peers.some(({ nodeId }) => !network.isConnected(nodeId))
     if (!isMissing && caller.clock.nowMs() < this.#nextSurveyMs) return false
-    await discovery.survey((node) => this.#onFound(node))
+    const { nodes, failures } = await discovery.survey((node) => this.#onFound(node))
+    timelines.onSurvey(nodes)
+    this.#mayMissTimeline =
+      self.timeline !== undefined &&
+      (failures.length > 0 || nodes.some(({ timeline }) => timeline !== self.timeline))
     const idleMs = Math.min(SURVEY_MS * 2 ** this.#surveys++, IDLE_SURVEY_MAX_MS)
     this.#nextSurveyMs = caller.clock.nowMs() + idleMs
     return isMissing
   }
 
   #onFound({ phase, clusterId, timeline, self: member, address }: FoundNode): void {
-    const { self, network } = this.#options
+    const { self, network, timelines } = this.#options
     if (phase !== 'member') return
     const where = formatAddress(address)
     if (!Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
       this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
-    } else if (
-      timeline === self.timeline ||
-      timelineNumber(timeline) > timelineNumber(self.timeline)
-    ) {
-      // A node of a later timeline refuses the connection, which stops this one.
-      network.locate({ ...member, addresses: [address] })
-    } else {
-      const node = `node ${member.nodeId} (${member.name}) at ${where}`
-      this.#report(
-        where,
-        `${node} is on another timeline, and refused: see 'quorumlite recover --help'`,
-      )
-    }
+    } else if (timeline === self.timeline) network.locate({ ...member, addresses: [address] })
+    else timelines.meet(address)
   }
 
   async #announce(): Promise<boolean> {

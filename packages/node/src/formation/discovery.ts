@@ -17,11 +17,14 @@ import {
   type FormationPhase,
   type NodeDescription,
   type QuorumliteError,
+  type TimelineState,
   toPlacement,
 } from '@quorumlite/wire'
 import type { ResolvedNodeOptions } from '../api/options.ts'
+import type { Replica } from '../replica/replica.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
 import { ANONYMOUS, callPeer, toCallFailure, type Caller, type CallFailure } from './peer-call.ts'
+import { describeTimeline } from './timeline-state.ts'
 
 /** Returns a multiaddr for each IP address of a host name. */
 export type ResolveAddress = (address: string) => Promise<readonly string[]>
@@ -30,6 +33,10 @@ export type ResolveAddress = (address: string) => Promise<readonly string[]>
 export interface FoundNode extends NodeDescription {
   /** With its peer id. */
   readonly address: string
+}
+
+export interface MemberDescription extends NodeDescription {
+  readonly state: TimelineState
 }
 
 /** The result of asking each listed address once. */
@@ -53,6 +60,8 @@ interface Endpoint {
 export class Discovery {
   /** Reported until the storage has an identity. */
   phase: Exclude<FormationPhase, 'member'> = 'waiting'
+  /** Set when the member has loaded its data. */
+  replica: Replica | undefined
   readonly #caller: Caller
   readonly #storage: NodeStorage
   readonly #options: ResolvedNodeOptions
@@ -139,6 +148,21 @@ export class Discovery {
     }
   }
 
+  /** Returns the nodes that answer at these addresses, which need not be listed. */
+  async askAll(addresses: readonly string[]): Promise<FoundNode[]> {
+    const ask = async (address: string): Promise<FoundNode> => {
+      const call = { address, protocol: DISCOVERY_PROTOCOL, side: ANONYMOUS }
+      return { ...decodeNodeDescription(await callPeer(this.#caller, call)), address }
+    }
+    const answers = await Promise.allSettled(addresses.map(ask))
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
+  }
+
+  /** For a node whose storage has an identity. */
+  describeMember(): MemberDescription {
+    return this.#describe() as MemberDescription
+  }
+
   #isSelf(answer: FoundNode | CallFailure): boolean {
     return 'self' in answer && answer.self.peerId === this.#caller.transport.peerId
   }
@@ -208,7 +232,7 @@ export class Discovery {
 
   #describe(): NodeDescription {
     const { identity } = this.#storage
-    const { nodeId = 0, clusterId = '', timeline, founders = [] } = identity ?? {}
+    const { nodeId = 0, clusterId = '', timeline, forks, founders = [] } = identity ?? {}
     const self = { ...this.self, nodeId, provisional: false }
     return {
       phase: identity ? 'member' : this.phase,
@@ -217,6 +241,8 @@ export class Discovery {
       timeline,
       founders,
       foundingVersion: this.foundingVersion,
+      forks,
+      state: identity && describeTimeline(this.#storage, this.replica),
     }
   }
 }

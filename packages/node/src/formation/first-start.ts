@@ -1,44 +1,63 @@
-// `recover` and `restore` make a node the only voter. Run on several machines, they would result in
-// several clusters that accept writes.
+// `recover` and `restore` make a node the only voter. Run on several machines, or beside a cluster
+// that works, they would result in several clusters that accept writes.
 
 import type { NodeStorage } from '@quorumlite/storage'
 import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError, timelineNumber } from '@quorumlite/wire'
-import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
+import { toContender } from './contender.ts'
 import type { Discovery } from './discovery.ts'
+import { storeEnd, TimelineEndError } from './node-end.ts'
+import type { Caller } from './peer-call.ts'
+import { describeNeedlessRecovery, mayHaveMore, nameOf, REJOIN } from './timeline-rules.ts'
 
-/** Whether the node has not served since a recovery or a restore. As the only voter, it votes for itself before it does. */
-export function awaitsFirstStart(storage: NodeStorage): boolean {
-  const group = storage.group(FIRST_GROUP)
-  const { checkpoint } = group
-  if (!checkpoint || checkpoint.index < TIMELINE_GAP) return false
-  return (
-    checkpoint.confState.voters.every((nodeId) => nodeId === storage.identity?.nodeId) &&
-    group.lastIndex() === checkpoint.index &&
-    group.initialState().hardState.vote === 0
-  )
-}
+const ONE_MACHINE = `Restore or recover on one machine only. Keep the node that serves, if one does. On the others, run ${REJOIN} and start again.`
 
 /**
- * A node answers surveys before it makes this one. So of two that reach each other, at least one
- * finds the other.
+ * Asks the listed nodes, and the members from before a recovery. A node answers surveys before it
+ * makes this one. So of two that reach each other, at least one finds the other.
  *
- * @throws QuorumliteError WRONG_CLUSTER, WRONG_TIMELINE if a listed node has data that this one
- * does not replace
+ * @throws QuorumliteError WRONG_CLUSTER, WRONG_TIMELINE if one has data that this node does not
+ * replace
  */
 export async function assertNoOtherCluster(
+  caller: Caller,
   discovery: Discovery,
   storage: NodeStorage,
 ): Promise<void> {
-  const own = storage.identity!
-  for (const { phase, clusterId, timeline, address } of (await discovery.survey()).nodes) {
-    if (phase !== 'member') continue
-    const node = `the listed node at ${formatAddress(address)}`
-    const hint =
-      "Restore or recover on one machine only. Keep the node that serves, if one does. On the others, run 'quorumlite recover --rejoin --data DIR' and start again."
-    if (clusterId !== own.clusterId)
-      throw new QuorumliteError('WRONG_CLUSTER', `${node} belongs to another cluster`, { hint })
-    if (timeline !== own.timeline && timelineNumber(timeline) >= timelineNumber(own.timeline))
-      throw new QuorumliteError('WRONG_TIMELINE', `${node} was recovered separately`, { hint })
+  const { clusterId, recovery } = storage.identity!
+  const [listed, former] = await Promise.all([
+    discovery.survey(),
+    discovery.askAll(recovery?.formerAddresses ?? []),
+  ])
+  const stranger = listed.nodes.find((node) => node.clusterId && node.clusterId !== clusterId)
+  if (stranger) {
+    const message = `the listed node at ${formatAddress(stranger.address)} belongs to another cluster`
+    throw new QuorumliteError('WRONG_CLUSTER', message, { hint: ONE_MACHINE })
   }
+  const own = discovery.describeMember()
+  const others = await Promise.all(
+    [...listed.nodes, ...former]
+      .filter((node) => node.clusterId === clusterId && node.timeline !== own.timeline)
+      .map((node) => toContender(caller, node.address, node)),
+  )
+  const working = others.find(({ state }) => state.hasLeader)
+  if (working) {
+    const error = new TimelineEndError(describeNeedlessRecovery(own, working))
+    // Otherwise a supervisor would repeat the start until the others are out of reach for a moment.
+    await storeEnd(storage, error)
+    throw error
+  }
+  const separate = others.find(
+    ({ timeline }) => timelineNumber(timeline) >= timelineNumber(own.timeline),
+  )
+  if (separate) {
+    const message = `${nameOf(separate)} was recovered separately`
+    throw new QuorumliteError('WRONG_TIMELINE', message, { hint: ONE_MACHINE })
+  }
+  const better = others.find((other) => mayHaveMore(other, own))
+  if (!better) return
+  const message = `${nameOf(better)} has a more up-to-date log than this node had before its recovery`
+  throw new QuorumliteError('WRONG_TIMELINE', message, {
+    hint: `Recover that node instead, and run ${REJOIN} on this one. To give up the writes that only that node has, stop it, and run the same there.`,
+  })
 }

@@ -1,5 +1,5 @@
 import { formatAddress } from '@quorumlite/transport'
-import { QuorumliteError, timelineNumber, type Timeline } from '@quorumlite/wire'
+import { QuorumliteError, timelineNumber, type Timeline, type TimelineFork } from '@quorumlite/wire'
 import { isSameNode, type Applicant } from '../replica/state-machine/member-table.ts'
 import type { FoundNode, Survey } from './discovery.ts'
 import type { Founding } from './founding.ts'
@@ -16,6 +16,7 @@ export interface Join {
   readonly kind: 'join'
   readonly addresses: readonly string[]
   readonly timeline: Timeline
+  readonly forks: readonly TimelineFork[] | undefined
 }
 
 export interface Wait {
@@ -82,12 +83,17 @@ function planEntry(members: readonly FoundNode[], self: Applicant): FormationSte
       `the nodes at ${addressesOf(members)} were recovered separately: keep one timeline, and run 'quorumlite recover --rejoin' on the other nodes`,
     )
   }
-  return { kind: 'join', addresses: members.map(({ address }) => address), timeline }
+  // Members of the previous release do not know them.
+  const forks = members.find((member) => member.forks)?.forks
+  return { kind: 'join', addresses: members.map(({ address }) => address), timeline, forks }
 }
 
+/** One that has a leader still counts: with a second member, a mistaken recovery would end it. */
 function withoutOldTimelines(members: readonly FoundNode[]): FoundNode[] {
   const replaces = (a: FoundNode, b: FoundNode): boolean =>
-    a.clusterId === b.clusterId && timelineNumber(a.timeline) > timelineNumber(b.timeline)
+    a.clusterId === b.clusterId &&
+    !b.state?.hasLeader &&
+    timelineNumber(a.timeline) > timelineNumber(b.timeline)
   return members.filter((member) => !members.some((other) => replaces(other, member)))
 }
 

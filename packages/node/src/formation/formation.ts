@@ -87,14 +87,14 @@ async function claim(options: FormationOptions, step: FormationStep): Promise<No
 
 async function join(
   { caller, discovery }: FormationOptions,
-  { addresses, timeline }: Join,
+  { addresses, timeline, forks }: Join,
 ): Promise<NodeIdentity | Wait> {
   const { self } = discovery
   const outcome = await requestJoin(caller, { ...ANONYMOUS, timeline }, addresses, self)
   if ('joined' in outcome) {
     const { nodeId, members } = outcome.joined
     const clusterId = Buffer.from(outcome.joined.clusterId).toString('hex')
-    return { nodeId, clusterId, timeline, peerId: self.peerId, members }
+    return { nodeId, clusterId, timeline, forks, peerId: self.peerId, members }
   }
   const { failures } = outcome
   const reason = `the existing cluster has not accepted this node: ${describeFailures(failures)}`

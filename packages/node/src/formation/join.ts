@@ -30,8 +30,20 @@ export async function requestJoin(
   const request = encodeClientRequest({ id: 1, group: FIRST_GROUP, timeoutMs: 0, body })
   const failures: CallFailure[] = []
   const candidates = new Set(addresses)
+  // A member of an old timeline may name a leader that was recovered since, and that would accept
+  // this node as it accepts a client.
+  const refuse = ({ nodeId, timeline }: HandshakeSide): QuorumliteError | undefined =>
+    timeline === side.timeline
+      ? undefined
+      : new QuorumliteError('WRONG_TIMELINE', `node ${nodeId} is on another timeline`)
   for (const address of candidates) {
-    const answer = await callPeer(caller, { address, protocol: CLIENT_PROTOCOL, side, request })
+    const answer = await callPeer(caller, {
+      address,
+      protocol: CLIENT_PROTOCOL,
+      side,
+      request,
+      refuse,
+    })
       .then((frame) => decodeClientResponse(frame).body)
       .catch((cause: unknown) => void failures.push(toCallFailure(address, cause)))
     if (!answer) continue

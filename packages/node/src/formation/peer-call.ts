@@ -31,6 +31,8 @@ export interface PeerCall {
   readonly protocol: string
   readonly side: HandshakeSide
   readonly request?: Uint8Array
+  /** Returns an error to refuse the other node before the request is sent. */
+  readonly refuse?: (remote: HandshakeSide) => QuorumliteError | undefined
 }
 
 export interface CallFailure {
@@ -44,7 +46,7 @@ export const ANONYMOUS: HandshakeSide = { clusterId: new Uint8Array(0), nodeId: 
 /** Opens a stream, proves the cluster secret or a join token, and returns the first frame of the other node. */
 export async function callPeer(
   caller: Caller | JoiningCaller,
-  { address, protocol, side, request }: PeerCall,
+  { address, protocol, side, request, refuse }: PeerCall,
 ): Promise<Uint8Array> {
   const { transport, clock, random } = caller
   const channel = await transport.open(address, protocol, { anyPeer: true })
@@ -54,7 +56,14 @@ export async function callPeer(
         ? { role: 'joining', token: caller.token }
         : { role: 'member', key: caller.key }
     const localPeer = transport.peerId
-    await initiateHandshake(channel, { localPeer, side, credential, clock, random })
+    await initiateHandshake(channel, {
+      localPeer,
+      side,
+      credential,
+      clock,
+      random,
+      admit: ({ remote }) => refuse?.(remote),
+    })
     if (request) channel.send(request)
     return await receiveFrame(channel, clock)
   } finally {

@@ -1,33 +1,26 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { toHostPort, type HandshakeSide } from '@quorumlite/transport'
-import { decodeReplicatedState, QuorumliteError, timelineOf, toPlacement } from '@quorumlite/wire'
+import { QuorumliteError, toPlacement } from '@quorumlite/wire'
 import { type ResolvedNodeOptions, FIRST_KEY_GENERATION } from '../api/options.ts'
-import { assertNoOtherCluster, awaitsFirstStart } from '../formation/first-start.ts'
+import { assertNoOtherCluster } from '../formation/first-start.ts'
 import { formCluster, type FormationOptions } from '../formation/formation.ts'
 import { createFounding, ensureFirstCheckpoint, toFounderIdentity } from '../formation/founding.ts'
+import { TimelineEndError, wasRemoved } from '../formation/node-end.ts'
+import { awaitsFirstStart } from '../formation/timeline-state.ts'
 import { storedClusterVersion } from '../keys/key-rotation.ts'
 import type { ClusterView } from '../replica/membership/spare-mode.ts'
-import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import { KEY_FILE } from './data-directory.ts'
 
-/** Updates the identity at the first start after a recovery, which writes only the checkpoint in order to be atomic. */
-export async function adoptTimeline(storage: NodeStorage): Promise<void> {
-  const { identity } = storage
-  const { checkpoint } = storage.group(FIRST_GROUP)
-  if (!identity || !checkpoint || checkpoint.term < TIMELINE_GAP) return
-  const state = decodeReplicatedState(checkpoint.state)
-  const timeline = timelineOf(state)
-  if (timeline === identity.timeline) return
-  // A founder that starts only now has to join, instead of writing the first checkpoint of the old
-  // timeline.
-  await storage.writeIdentity({ ...identity, timeline, members: state.members, founders: [] })
-}
-
-/** @throws QuorumliteError NOT_A_MEMBER, INVALID_ARGUMENT if the options do not fit the content of the directory */
+/**
+ * @throws QuorumliteError NOT_A_MEMBER, INVALID_ARGUMENT if the options do not fit the content of
+ * the directory; TIMELINE_CHANGED, WRONG_TIMELINE if the node has stopped for another timeline
+ */
 export function assertCanStart(
   { dataDir, bootstrap, peers }: ResolvedNodeOptions,
   { identity }: NodeStorage,
 ): void {
+  // The other voters may still need the vote of a removed node: see `Decommission`.
+  if (identity?.end && !wasRemoved(identity)) throw new TimelineEndError(identity.end)
   if (!identity && !bootstrap && peers.length === 0) {
     throw new QuorumliteError(
       'NOT_A_MEMBER',
@@ -68,16 +61,22 @@ export async function establishIdentity(
   if (isNew && keyGeneration > FIRST_KEY_GENERATION)
     await storage.writeIdentity({ ...identity, keyGeneration })
   await ensureFirstCheckpoint(storage, identity)
-  if (awaitsFirstStart(storage)) await assertNoOtherCluster(discovery, storage)
+  if (awaitsFirstStart(storage)) await assertNoOtherCluster(caller, discovery, storage)
   return identity
 }
 
 /** This node, as other nodes and clients see it. */
 export function toHandshakeSide(
   { storageId }: NodeStorage,
-  { clusterId, nodeId, timeline }: NodeIdentity,
+  { clusterId, nodeId, timeline, forks }: NodeIdentity,
 ): HandshakeSide {
-  return { clusterId: new Uint8Array(Buffer.from(clusterId, 'hex')), nodeId, storageId, timeline }
+  return {
+    clusterId: new Uint8Array(Buffer.from(clusterId, 'hex')),
+    nodeId,
+    storageId,
+    timeline,
+    forks,
+  }
 }
 
 /** Stores the members and the cluster version, which this node needs before it has replayed the log. */
@@ -92,7 +91,7 @@ export async function storeMembers(
   if (!isRaised && JSON.stringify(identity.members) === JSON.stringify(list)) return
   // A failed write fails the storage, and the next tick of the replica ends the node.
   await storage
-    .writeIdentity({ ...identity, members: list, ...(isRaised && { clusterVersion }) })
+    .updateIdentity({ members: list, ...(isRaised && { clusterVersion }) })
     .catch(() => undefined)
 }
 

@@ -9,11 +9,14 @@ import type { ResolvedNodeOptions, StartProgress } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
 import { AddressTracker } from '../formation/address-tracker.ts'
 import { Discovery } from '../formation/discovery.ts'
-import { awaitsFirstStart } from '../formation/first-start.ts'
+import { storeEnd, wasRemoved } from '../formation/node-end.ts'
+import { TimelineGuard } from '../formation/timeline-guard.ts'
+import { adoptTimeline, awaitsFirstStart } from '../formation/timeline-state.ts'
 import { announceKeys } from '../keys/key-announcement.ts'
 import { storedClusterVersion } from '../keys/key-rotation.ts'
 import { reloadSecrets } from '../keys/secret-reload.ts'
 import { MetricRegistry } from '../monitoring/metrics.ts'
+import { removed } from '../replica/membership/decommission.ts'
 import { PeerNetwork } from '../replica/raft/peer-network.ts'
 import { FIRST_GROUP, type Replica } from '../replica/replica.ts'
 import type { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -24,7 +27,6 @@ import { Logins } from '../server/access/logins.ts'
 import { StreamListener } from '../server/stream-listener.ts'
 import { stopGracefully } from './graceful-stop.ts'
 import {
-  adoptTimeline,
   assertCanStart,
   establishIdentity,
   storeMembers,
@@ -138,6 +140,7 @@ export class NodeServer implements AsyncDisposable {
     const logins = new Logins(clock)
     const storeClusterVersion = followClusterVersion(storage)
     let replica: Replica | undefined
+    let timelines: TimelineGuard | undefined
     try {
       replica = await openReplica({
         nodeId,
@@ -154,6 +157,8 @@ export class NodeServer implements AsyncDisposable {
         peers: options.peers,
         size,
         knownMembers: identity.members,
+        wasRemoved: wasRemoved(identity),
+        conflicts: () => timelines?.conflicts ?? [],
         compression: platform.compression,
         openReader: platform.openReader,
         readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),
@@ -172,7 +177,7 @@ export class NodeServer implements AsyncDisposable {
           void storeMembers(storage, view)
         },
         onFailed: (cause) => {
-          events.onFailure(cause)
+          void storeEnd(storage, cause).then(() => events.onFailure(cause))
           // Closed connections tell peers and clients at once to use other nodes.
           void network.close()
           clock.close()
@@ -180,8 +185,21 @@ export class NodeServer implements AsyncDisposable {
       })
       const listener = new StreamListener({ transport, network, replica, logins, audit })
       replica.beforeClose((reason) => listener.close(reason))
+      if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()
-      new AddressTracker({ caller, self, discovery, network, replica, onEvent }).start()
+      discovery.replica = replica
+      const { peers } = options
+      timelines = new TimelineGuard({
+        caller,
+        discovery,
+        storage,
+        network,
+        replica,
+        peers,
+        onEvent,
+      })
+      await timelines.listen()
+      new AddressTracker({ caller, self, discovery, network, replica, timelines, onEvent }).start()
       void reloadSecrets(key, clock, onEvent)
       await replica.start()
       const info: NodeInfo = {
@@ -205,8 +223,9 @@ export class NodeServer implements AsyncDisposable {
     await this.listener.serve(channel, true)
   }
 
-  drain(options: ResolvedStopOptions): Promise<void> {
-    return stopGracefully(this.replica, this.listener, this.#network, options)
+  async drain(options: ResolvedStopOptions): Promise<void> {
+    await stopGracefully(this.replica, this.listener, this.#network, options)
+    if (options.leave) await storeEnd(this.#resources.storage, removed())
   }
 
   stop(): Promise<void> {

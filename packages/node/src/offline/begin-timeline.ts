@@ -1,19 +1,30 @@
 import type { Random } from '@quorumlite/runtime'
 import type { Engine } from '@quorumlite/sqlite'
 import type { NodeStorage } from '@quorumlite/storage'
+import { withoutPeer } from '@quorumlite/transport'
 import {
+  createTimeline,
   decodeReplicatedState,
   encodeReplicatedState,
-  nextTimeline,
+  TIMELINE_FORKS_MAX,
   TIMELINE_RANDOM_BYTES,
+  timelineNumber,
   timelineOf,
 } from '@quorumlite/wire'
-import { awaitsFirstStart } from '../formation/first-start.ts'
+import { adoptTimeline, awaitsFirstStart, hashContent } from '../formation/timeline-state.ts'
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { installState, setOnlyVoter, type InstallOptions } from './install-state.ts'
 import { LogReplay } from './log-replay.ts'
+
+export interface TimelineOptions extends InstallOptions {
+  /**
+   * The tokens of clients stay valid, also those whose revocation is among the lost writes. By
+   * default all tokens end; principals and their grants stay.
+   */
+  readonly keepTokens?: boolean | undefined
+}
 
 const TIMELINES_CLUSTER_VERSION = 2
 
@@ -27,14 +38,36 @@ export async function beginTimeline(
   storage: NodeStorage,
   engine: Engine,
   random: Random,
-  options: InstallOptions = {},
+  options: TimelineOptions = {},
 ): Promise<StateMachine> {
+  await adoptTimeline(storage)
+  const { nodeId, timeline: last, forks = [], recovery, members, end } = storage.identity!
   const group = storage.group(FIRST_GROUP)
   const replay = new LogReplay(group)
-  // A repeated run must not raise the number, or this node would replace one that was recovered
-  // separately and serves.
-  if (awaitsFirstStart(storage)) return replay.state
-  const state = toNextTimeline(replay.state, storage, random)
+  // A repeated run takes the place of the earlier one. With a higher number, this node would
+  // replace one that was recovered separately and serves.
+  const isRepeated = last !== undefined && awaitsFirstStart(storage)
+  // Clients that have seen the timeline which has ended this node follow only to a later one.
+  const known = Math.max(timelineNumber(last), timelineNumber(end?.timeline))
+  const timeline = createTimeline(
+    isRepeated ? known : known + 1,
+    random.bytes(TIMELINE_RANDOM_BYTES),
+  )
+  const state = toTimeline(timeline, replay.state, storage, options.keepTokens ?? false)
+  const { appliedTerm: term, appliedIndex: index } = replay.state
+  const fork = { timeline: last, term, index, commitIndex: group.initialState().hardState.commit }
+  const addresses = [...members, ...replay.state.members.all()]
+    .filter((member) => member.nodeId !== nodeId)
+    .flatMap((member) => member.addresses.map(withoutPeer))
+  const earlier = isRepeated ? (recovery?.formerAddresses ?? []) : []
+  await storage.updateIdentity({
+    nextRecovery: {
+      timeline,
+      forks: isRepeated ? forks : [...forks, fork].slice(-TIMELINE_FORKS_MAX),
+      content: hashContent(state),
+      formerAddresses: [...new Set([...earlier, ...addresses])],
+    },
+  })
   await installState(
     group,
     engine,
@@ -46,10 +79,16 @@ export async function beginTimeline(
 }
 
 /** Tables that are not named here stay as they are. */
-function toNextTimeline(last: StateMachine, storage: NodeStorage, random: Random): StateMachine {
+function toTimeline(
+  timeline: string,
+  last: StateMachine,
+  storage: NodeStorage,
+  keepTokens: boolean,
+): StateMachine {
   const { nodeId, peerId } = storage.identity!
   const old = decodeReplicatedState(last.encode())
-  const timeline = nextTimeline(timelineOf(old), random.bytes(TIMELINE_RANDOM_BYTES))
+  // A checkpoint replaces only an earlier one.
+  const gap = (timelineNumber(timeline) - timelineNumber(timelineOf(old))) * TIMELINE_GAP || 1
   const formerNodes = [...old.removedNodes, ...old.members.map((member) => member.nodeId)]
   const state = StateMachine.decode(
     encodeReplicatedState({
@@ -57,15 +96,15 @@ function toNextTimeline(last: StateMachine, storage: NodeStorage, random: Random
       // Nodes of the previous release would not keep timelines apart.
       clusterVersion: Math.max(old.clusterVersion, TIMELINES_CLUSTER_VERSION),
       timelineId: Buffer.from(timeline, 'hex'),
-      appliedIndex: old.appliedIndex + TIMELINE_GAP,
+      appliedIndex: old.appliedIndex + gap,
       // Drivers ignore leaders of lower terms than they have seen.
-      appliedTerm: old.appliedTerm + TIMELINE_GAP,
+      appliedTerm: old.appliedTerm + gap,
       // At 1, the leader still has to create the first database.
-      nextDatabaseId: old.nextDatabaseId > 1 ? old.nextDatabaseId + TIMELINE_GAP : 1,
-      nextNodeId: old.nextNodeId + TIMELINE_GAP,
+      nextDatabaseId: old.nextDatabaseId > 1 ? old.nextDatabaseId + gap : 1,
+      nextNodeId: old.nextNodeId + gap,
       sessions: [],
       // A join token works once, and its use may be among the lost writes.
-      tokens: old.tokens.filter((token) => !isJoinToken(token)),
+      tokens: keepTokens ? old.tokens.filter((token) => !isJoinToken(token)) : [],
       members: [],
       removedNodes: formerNodes.filter((id) => id !== nodeId),
     }),

@@ -5,11 +5,10 @@ import { createEngine } from '@quorumlite/sqlite'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { QuorumliteError, timelineNumber, timelineOf } from '@quorumlite/wire'
 import { KEY_FILE, SET_ASIDE_PREFIX, STORAGE_DIRECTORY } from '../lifecycle/data-directory.ts'
-import { beginTimeline } from './begin-timeline.ts'
-import type { InstallOptions } from './install-state.ts'
+import { beginTimeline, type TimelineOptions } from './begin-timeline.ts'
 import { describeSurvivor, planRecovery, type RecoveryPlan } from './recovery-plan.ts'
 
-export interface RecoverOptions extends InstallOptions {
+export interface RecoverOptions extends TimelineOptions {
   /** Called before any change, while the directories are locked. Return false to inspect them only. */
   readonly confirm: (plan: RecoveryPlan) => boolean | Promise<boolean>
 }

@@ -1,6 +1,15 @@
 import type { NodeStorage } from '@quorumlite/storage'
-import { QuorumliteError, roleOf, timelineNumber, timelineOf, type Role } from '@quorumlite/wire'
+import {
+  QuorumliteError,
+  roleOf,
+  timelineNumber,
+  timelineOf,
+  type Role,
+  type TokenDescription,
+} from '@quorumlite/wire'
+import { currentIdentity, isUnused } from '../formation/timeline-state.ts'
 import { FIRST_GROUP } from '../replica/replica.ts'
+import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { LogReplay } from './log-replay.ts'
 
 /** The data directory of a stopped member. */
@@ -15,7 +24,12 @@ export interface Survivor {
   readonly timelineId: string
   /** 1 before the first recovery. */
   readonly timeline: number
-  /** Of the last log entry. The best log has the highest term, and among those the highest index. */
+  /** It was recovered, and has had no write and no other member since. */
+  readonly isUnused: boolean
+  /**
+   * Of the last log entry; with `isUnused`, of the last one before the recovery. The best log has
+   * the highest term, and among those the highest index.
+   */
   readonly term: number
   readonly index: number
   /** Entries up to here are known to be committed. Later ones may have been acknowledged too, and are kept. */
@@ -23,6 +37,10 @@ export interface Survivor {
   readonly databases: number
   /** At the end of its log. */
   readonly voters: readonly { readonly nodeId: number; readonly name: string }[]
+  /** Of clients, at the end of its log. Some may have been revoked later. */
+  readonly tokens: readonly TokenDescription[]
+  /** Why the node does not serve any more: its removal, or another timeline. */
+  readonly end?: string
 }
 
 export interface RecoveryPlan {
@@ -37,15 +55,16 @@ export interface RecoveryPlan {
 /** Undefined if the node has not received the state of a cluster. */
 export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivor | undefined {
   const group = storage.group(FIRST_GROUP)
-  if (!storage.identity || !group.checkpoint) return undefined
-  const { nodeId, clusterId, timeline, members } = storage.identity
+  const identity = currentIdentity(storage)
+  if (!identity || !group.checkpoint) return undefined
+  const { nodeId, clusterId, members, forks, end } = identity
   const { state } = new LogReplay(group)
   // A founder that has received no entry, such as a spare.
   if (state.appliedIndex === 1) return undefined
-  // The log of a spare may end before its demotion. After a recovery, the identity is outdated
-  // until the next start.
-  const isSpare =
-    timeline === timelineOf(state) && members.some((each) => each.nodeId === nodeId && each.spare)
+  // The log of a spare may end before its demotion.
+  const isSpare = members.some((each) => each.nodeId === nodeId && each.spare)
+  // The new term would make a mistaken recovery the best log.
+  const fork = isUnused(identity, state) ? forks?.at(-1) : undefined
   const nameOf = (id: number): string => state.members.get(id)?.name ?? ''
   return {
     dataDir,
@@ -57,11 +76,14 @@ export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivo
     clusterId,
     timelineId: Buffer.from(state.timelineId).toString('hex'),
     timeline: timelineNumber(timelineOf(state)),
-    term: state.appliedTerm,
-    index: state.appliedIndex,
-    commitIndex: group.initialState().hardState.commit,
+    isUnused: fork !== undefined,
+    term: fork?.term ?? state.appliedTerm,
+    index: fork?.index ?? state.appliedIndex,
+    commitIndex: fork?.commitIndex ?? group.initialState().hardState.commit,
     databases: state.databases.size,
     voters: state.confState.voters.map((id) => ({ nodeId: id, name: nameOf(id) })),
+    tokens: state.access.list().tokens.filter((token) => !isJoinToken(token)),
+    ...(end && { end: end.message }),
   }
 }
 
@@ -71,7 +93,9 @@ export function describeSurvivor(dataDir: string, storage: NodeStorage): Survivo
  * @throws QuorumliteError INVALID_ARGUMENT if there is no log, or if the logs cannot be compared
  */
 export function planRecovery(found: readonly Survivor[]): RecoveryPlan {
-  const [best, ...others] = found.toSorted((a, b) => b.term - a.term || b.index - a.index)
+  const [best, ...others] = found.toSorted(
+    (a, b) => b.term - a.term || b.index - a.index || b.timeline - a.timeline,
+  )
   if (!best) {
     throw new QuorumliteError('INVALID_ARGUMENT', 'no directory has the data of a cluster', {
       hint: "Name the directory of a surviving voter or standby. Without one, use 'quorumlite restore'.",
@@ -84,7 +108,10 @@ export function planRecovery(found: readonly Survivor[]): RecoveryPlan {
   const absentVoters = best.voters.filter(({ nodeId }) =>
     present.every((survivor) => survivor.nodeId !== nodeId),
   )
-  const hasMajority = absentVoters.length * 2 < best.voters.length
+  const startable = best.voters.filter(({ nodeId }) =>
+    present.some((survivor) => survivor.nodeId === nodeId && !survivor.end),
+  )
+  const hasMajority = startable.length * 2 > best.voters.length
   return { survivors: [best, ...others], absentVoters, hasMajority }
 }
 
@@ -95,7 +122,7 @@ function assertComparable(a: Survivor, b: Survivor): void {
       hint: 'Name the directories of one cluster.',
     })
   }
-  if (a.timeline === b.timeline && a.timelineId !== b.timelineId) {
+  if (a.timeline === b.timeline && a.timelineId !== b.timelineId && !a.isUnused && !b.isUnused) {
     throw new QuorumliteError('INVALID_ARGUMENT', `${both} were recovered separately`, {
       hint: "Choose one of them, and run 'quorumlite recover --rejoin' on the other.",
     })

@@ -4,7 +4,12 @@ import { systemRandom, syncDirectory } from '@quorumlite/runtime'
 import { createEngine, type PageStore } from '@quorumlite/sqlite'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import { loadOrCreateIdentity } from '@quorumlite/transport'
-import { CLUSTER_VERSION, QuorumliteError, type ReplicatedState } from '@quorumlite/wire'
+import {
+  CLUSTER_VERSION,
+  QuorumliteError,
+  type ReplicatedState,
+  type RoleSettings,
+} from '@quorumlite/wire'
 import { CLUSTER_ID_BYTES } from '../formation/founding.ts'
 import { FIRST_GROUP, FOUNDING_TERM, TIMELINE_GAP } from '../replica/replica.ts'
 import { AccessTable } from '../replica/state-machine/access-table.ts'
@@ -18,6 +23,8 @@ export interface Seed extends Pick<
   ReplicatedState,
   'appliedIndex' | 'databases' | 'databasePagesMax' | 'principals' | 'tokens'
 > {
+  /** Undefined: the default policy for roles. */
+  readonly policy: (RoleSettings & { readonly voters: number }) | undefined
   /** Puts the verified pages of the database with this id into an empty store. */
   readonly fill: (database: number, store: PageStore) => Promise<void>
 }
@@ -68,6 +75,11 @@ async function found(
   const nextId = (seed.databases.at(-1)?.id ?? 0) + 1
   state.databases = DatabaseCatalog.decode(seed.databases, nextId, seed.databasePagesMax)
   state.access = AccessTable.decode(seed)
+  if (seed.policy) {
+    const { voters, standbys, replaceAfterMs } = seed.policy
+    state.members.voterTarget = voters
+    state.members.roleSettings = { standbys, replaceAfterMs }
+  }
   const nodeId = state.members.nextNodeId
   setOnlyVoter(state, { nodeId, peerId, storageId: storage.storageId })
   using engine = await createEngine()

@@ -68,6 +68,8 @@ export interface Replica {
   checkpoint(): Promise<void>
   /** Calls `close` when the replica is stopped or fails, before the requests that are in progress are refused. */
   beforeClose(close: (reason: QuorumliteError) => void): void
+  /** Ends the replica at once, with this cause. */
+  fail(cause: Error): void
   /** Finishes what is being written. Idempotent. */
   stop(): Promise<void>
 }

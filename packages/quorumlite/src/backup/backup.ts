@@ -99,6 +99,7 @@ async function writeDatabases(
     position: { timelineId: toHex(position.timelineId), index: position.index },
     databasePagesMax: state.databasePagesMax,
     databases,
+    ...(state.roleSettings && { policy: { voters: state.voterTarget, ...state.roleSettings } }),
     principals: state.principals,
     tokens: state.tokens.map((token) => ({
       ...token,

@@ -25,6 +25,12 @@ export interface BackupManifest {
   /** The size limit of databases without their own, in pages; 0: not set. */
   readonly databasePagesMax: number
   readonly databases: readonly BackupDatabase[]
+  /** The policy for roles. Absent if it was never set. */
+  readonly policy?: {
+    readonly voters: number
+    readonly standbys: number
+    readonly replaceAfterMs: number
+  }
   readonly principals: readonly PrincipalState[]
   /** Verifiers, from which the tokens cannot be computed. */
   readonly tokens: readonly (TokenDescription & Record<'storedKey' | 'serverKey', string>)[]
@@ -76,8 +82,11 @@ export async function readManifest(directory: string): Promise<BackupManifest> {
 }
 
 /** An edited manifest must neither make a restore read other files, nor result in an invalid catalog. */
-function checkManifest({ position, databases }: BackupManifest): void {
+function checkManifest({ position, databases, policy }: BackupManifest): void {
   if (!Number.isSafeInteger(position.index)) throw new Error('its position is invalid')
+  const counts = policy ? [policy.voters - 1, policy.standbys, policy.replaceAfterMs] : []
+  if (!counts.every((count) => Number.isSafeInteger(count) && count >= 0))
+    throw new Error('its policy is invalid')
   const names = new Set<string>()
   let lastId = 0
   for (const { id, name, file } of databases) {

@@ -10,8 +10,13 @@ import { trackProgress, type ProgressOptions } from './progress.ts'
 export interface RestoreClusterOptions extends ProgressOptions {
   /** The data directory of the first node. It must not have the data of a node. */
   readonly dataDir: string
-  /** The new cluster has no principals, and accepts no token of the original one. */
+  /** The new cluster has no principals, and so no grants. */
   readonly withoutPrincipals?: boolean
+  /**
+   * The tokens of `manifest.tokens` are valid again, also those that were revoked after the backup.
+   * By default the new cluster accepts no token of the original one.
+   */
+  readonly keepTokens?: boolean
 }
 
 export interface RestoreDatabaseOptions extends ProgressOptions {
@@ -48,9 +53,12 @@ export async function restoreCluster(
   directory: string,
   options: RestoreClusterOptions,
 ): Promise<{ readonly clusterId: string; readonly manifest: BackupManifest }> {
-  const { dataDir, withoutPrincipals, onProgress, signal } = options
+  const { dataDir, withoutPrincipals, keepTokens, onProgress, signal } = options
+  if (withoutPrincipals && keepTokens)
+    throw new QuorumliteError('INVALID_ARGUMENT', 'tokens cannot be kept without their principals')
   const manifest = await verifyBackup(directory, options)
-  const wanted = withoutPrincipals ? { ...manifest, principals: [], tokens: [] } : manifest
+  const principals = withoutPrincipals ? [] : manifest.principals
+  const wanted = { ...manifest, principals, tokens: keepTokens ? manifest.tokens : [] }
   const clusterId = await seedDirectory(dataDir, toSeed(directory, wanted), {
     signal,
     onProgress: ({ pages, pagesTotal }) =>
@@ -133,12 +141,13 @@ async function verifyFiles(
 }
 
 function toSeed(directory: string, manifest: BackupManifest): Seed {
-  const { position, databases, databasePagesMax, principals, tokens } = manifest
+  const { position, databases, databasePagesMax, policy, principals, tokens } = manifest
   const byId = new Map(databases.map((database) => [database.id, database]))
   return {
     appliedIndex: position.index,
     databases: databases.map((each) => ({ ...each, sequence: 0, createdIndex: position.index })),
     databasePagesMax,
+    policy,
     principals,
     tokens: tokens.map((token) => ({
       ...token,

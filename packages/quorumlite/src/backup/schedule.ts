@@ -3,7 +3,7 @@ import { readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Client } from '@quorumlite/client'
 import { systemClock, type Clock, syncDirectory } from '@quorumlite/runtime'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, type ErrorCode } from '@quorumlite/wire'
 import { backup, PARTIAL_PREFIX, type BackupOptions } from './backup.ts'
 import { makeDirectory, toWriteError } from './durable-files.ts'
 import { readManifest, type BackupManifest } from './manifest.ts'
@@ -22,6 +22,8 @@ export interface BackupScheduleOptions extends BackupOptions {
 
 const EVERY_MS_MIN = 1_000
 const RETRY_MS = 60_000
+/** No later run with the same client would succeed. */
+const FINAL_CODES: ReadonlySet<ErrorCode> = new Set(['WRONG_CLUSTER', 'AUTHENTICATION_FAILED'])
 /** The time in UTC, so that names sort by age. */
 const NAME = /^\d{4}-\d\d-\d\dT\d{6}Z$/
 const NAME_CHARS = '2026-11-02T140000Z'.length
@@ -31,7 +33,8 @@ const NAME_CHARS = '2026-11-02T140000Z'.length
  * `everyMs` after the newest that is there, so that restarts neither skip backups nor displace old
  * ones. Use one schedule for each directory.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, at the start
+ * @throws QuorumliteError INVALID_ARGUMENT, at the start; WRONG_CLUSTER, AUTHENTICATION_FAILED if
+ * the cluster does not accept this client any more, as after a restore: connect again
  * @example
  * await runBackupSchedule(client, 'backups', { everyMs: 3_600_000, keep: 48, onError: console.error, signal })
  */
@@ -60,7 +63,9 @@ export async function runBackupSchedule(
       manifest = await backup(client, join(parent, name), ofBackup)
       await deleteOld(parent, name, manifest, keep)
     } catch (cause) {
-      if (!signal.aborted) onError(toWriteError(parent, cause))
+      const error = toWriteError(parent, cause)
+      if (FINAL_CODES.has(error.code)) throw error
+      if (!signal.aborted) onError(error)
     }
     if (manifest) onBackup?.(join(parent, name), manifest)
     else dueMs = clock.nowMs() + Math.min(everyMs, RETRY_MS)

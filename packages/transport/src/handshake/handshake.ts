@@ -37,6 +37,7 @@ import {
   type Proof,
   type TokenVerifier,
   type Timeline,
+  type TimelineFork,
 } from '@quorumlite/wire'
 import type { Clock, Random } from '@quorumlite/runtime'
 import { SecretRing } from '../keys/secret-ring.ts'
@@ -58,6 +59,8 @@ export interface HandshakeSide {
   readonly storageId: string
   /** For a client: the latest one that it has seen. */
   readonly timeline?: Timeline
+  /** Of a node: the recoveries that have led to its timeline. Absent if it does not know them. */
+  readonly forks?: readonly TimelineFork[] | undefined
 }
 
 /** A secret, and the role of its holders, which the caller interprets. */

@@ -8,7 +8,20 @@ import type * as pb from '../../generated/messages.js'
  */
 export type FormationPhase = 'waiting' | 'ready' | 'claiming' | 'member'
 
+/**
+ * - `starting`: the node is loading its data, or has not served since its recovery.
+ * - `unused`: it is the only member since its recovery, and has accepted no write.
+ * - `alone`: it is the only member.
+ * - `shared`: the timeline has several members.
+ */
+export type TimelineStage = 'starting' | 'unused' | 'alone' | 'shared'
+
+export interface TimelineState extends pb.TimelineState {
+  readonly stage: TimelineStage
+}
+
 /** The answer of a node on a discovery stream. */
 export interface NodeDescription extends pb.NodeDescription {
   readonly phase: FormationPhase
+  readonly state?: TimelineState | undefined
 }

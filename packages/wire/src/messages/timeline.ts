@@ -1,11 +1,16 @@
 // A timeline is one unbroken log of a cluster. Each recovery from a lost majority begins a new one.
 
+import type { TimelineFork } from '../../generated/messages.js'
 import { malformed } from '../errors.ts'
+
+export type { TimelineFork }
 
 /** The hexadecimal id of a timeline that a recovery has begun. Undefined for the first timeline, which has the id of the cluster. */
 export type Timeline = string | undefined
 
 export const TIMELINE_RANDOM_BYTES = 12
+/** Older recoveries are forgotten. Their timelines then count as not contained. */
+export const TIMELINE_FORKS_MAX = 32
 const NUMBER_DIGITS = 8
 
 /** Counts from 1. Separate recoveries from one timeline result in different timelines with the same number. */
@@ -13,9 +18,8 @@ export function timelineNumber(timeline: Timeline): number {
   return timeline === undefined ? 1 : Number.parseInt(timeline.slice(0, NUMBER_DIGITS), 16)
 }
 
-export function nextTimeline(previous: Timeline, random: Uint8Array): string {
-  const number = (timelineNumber(previous) + 1).toString(16).padStart(NUMBER_DIGITS, '0')
-  return number + Buffer.from(random).toString('hex')
+export function createTimeline(number: number, random: Uint8Array): string {
+  return number.toString(16).padStart(NUMBER_DIGITS, '0') + Buffer.from(random).toString('hex')
 }
 
 export function timelineOf(ids: { clusterId: Uint8Array; timelineId: Uint8Array }): Timeline {

@@ -30,6 +30,8 @@ function encodeHead(state: StateMachine): Uint8Array {
   const shown = new StateMachine(state.clusterId, state.timelineId)
   shown.clusterVersion = state.clusterVersion
   shown.databases = state.databases
+  shown.members.voterTarget = state.members.voterTarget
+  shown.members.roleSettings = state.members.roleSettings
   const { principals, tokens } = state.access.encode()
   shown.access = AccessTable.decode({
     principals,

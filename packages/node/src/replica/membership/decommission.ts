@@ -49,6 +49,16 @@ export class Decommission {
     return this.#isComplete
   }
 
+  /** According to the log of this node, or to another member. */
+  get isRemoved(): boolean {
+    return this.#refusedSinceMs < Infinity || this.#state.members.isRemoved(this.#nodeId)
+  }
+
+  /** An earlier run has learned of the removal, which the log of this node may lack. */
+  resume(): void {
+    this.#refusedSinceMs = Math.min(this.#refusedSinceMs, this.#clock.nowMs())
+  }
+
   /** The node leaves at its own request, and stops by itself: its removal is no failure. */
   expectRemoval(): void {
     this.#isExpected = true
@@ -56,14 +66,13 @@ export class Decommission {
 
   /** A member has refused the connection because this node was removed. This node may not have applied that yet. */
   onRefused(nodeId: number): void {
-    if (this.#refusedBy.size === 0) this.#refusedSinceMs = this.#clock.nowMs()
+    this.#refusedSinceMs = Math.min(this.#refusedSinceMs, this.#clock.nowMs())
     this.#refusedBy.add(nodeId)
     this.tick()
   }
 
   tick(): void {
-    const isRemoved = this.#state.members.isRemoved(this.#nodeId)
-    if (this.#refusedBy.size === 0 && !isRemoved) return
+    if (!this.isRemoved) return
     const voters = this.#state.confState.voters.filter((voter) => voter !== this.#nodeId)
     const nowMs = this.#clock.nowMs()
     const isConnected = voters.some((voter) => this.#network.isConnected(voter))
@@ -77,7 +86,7 @@ export class Decommission {
   }
 }
 
-function removed(): QuorumliteError {
+export function removed(): QuorumliteError {
   return new QuorumliteError('REMOVED', 'this node was removed from the cluster', {
     hint: 'To become a member again, it has to join with an empty directory.',
   })

@@ -50,6 +50,7 @@ export class PeerNetwork {
   /** Members that have refused the secrets of this node since they were last connected. */
   readonly #refusing = new Set<number>()
   readonly #wrongPeerListeners: ((peer: Peer) => void)[] = []
+  readonly #otherTimelineListeners: ((peer: Peer) => void)[] = []
   /** Undefined before `connect`: recovery replays the log without peers. */
   #connections: PeerConnections | undefined
   #isClosed = false
@@ -85,8 +86,8 @@ export class PeerNetwork {
         },
         onRefused: (nodeId, error) => {
           if (error.code === 'AUTHENTICATION_FAILED') this.#refusing.add(nodeId)
-          const peer = error.code === 'WRONG_PEER' && this.#peer(nodeId)
-          if (peer) for (const listener of this.#wrongPeerListeners) listener(peer)
+          const peer = this.#peer(nodeId)
+          if (peer) for (const listener of this.#listenersFor(error)) listener(peer)
           events.onRefused?.(nodeId, error)
         },
       },
@@ -113,6 +114,17 @@ export class PeerNetwork {
   /** Calls `listener` when a dial of a member fails because one side has another key than the other expects. */
   onWrongPeer(listener: (peer: Peer) => void): void {
     this.#wrongPeerListeners.push(listener)
+  }
+
+  /** Calls `listener` when a dial of a member fails because the two are on different timelines. */
+  onOtherTimeline(listener: (peer: Peer) => void): void {
+    this.#otherTimelineListeners.push(listener)
+  }
+
+  #listenersFor({ code }: QuorumliteError): readonly ((peer: Peer) => void)[] {
+    if (code === 'WRONG_PEER') return this.#wrongPeerListeners
+    const isOtherTimeline = code === 'TIMELINE_CHANGED' || code === 'WRONG_TIMELINE'
+    return isOtherTimeline ? this.#otherTimelineListeners : []
   }
 
   /** Accepts the new key of a member instead of its old one, if that has signed it. */

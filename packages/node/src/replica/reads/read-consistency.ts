@@ -25,6 +25,8 @@ export interface ReadConsistencyOptions {
   readonly clock: Clock
   readonly limits: Pick<NodeLimits, 'requestTimeoutMs'>
   readonly timing: Pick<RaftTiming, 'electionTimeoutMs'>
+  /** The Raft term of this node. */
+  readonly term: () => number
   /** Since this node heard from a leader: 0 on the leader, Infinity if it never did. */
   readonly stalenessMs: () => number
   /** Set while corrupted pages are repaired. */
@@ -97,8 +99,8 @@ export class ReadConsistency {
 
   /** The log position with this index, as clients keep it. */
   positionAt(index: number): LogPosition {
-    const { group, state } = this.#options
-    return { group, timelineId: state.timelineId, index }
+    const { group, state, term } = this.#options
+    return { group, timelineId: state.timelineId, index, term: term() }
   }
 
   /** Checks after each election timeout whether this node still hears from a leader. */

@@ -192,6 +192,6 @@ export function isExpired({ expiresAtMs }: TokenState, wallMs: number): boolean 
   return expiresAtMs > 0 && expiresAtMs <= wallMs
 }
 
-export function isJoinToken({ principal }: TokenState): boolean {
+export function isJoinToken({ principal }: Pick<TokenState, 'principal'>): boolean {
   return principal === JOIN_PRINCIPAL
 }

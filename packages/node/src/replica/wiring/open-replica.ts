@@ -332,8 +332,7 @@ async function connectPeers({
     onProcessGone: (peer) => cluster.leadership.detector.suspect(peer),
     onRefused: (peer, error) => {
       if (error.code === 'REMOVED') decommission.onRefused(peer)
-      else if (error.code === 'STORAGE_ID_MISMATCH' || error.code === 'TIMELINE_CHANGED')
-        teardown.fail(error)
+      else if (error.code === 'STORAGE_ID_MISMATCH') teardown.fail(error)
     },
   })
 }
@@ -355,6 +354,7 @@ function createReplica(parts: Parts): Replica {
     clock,
     limits,
     timing,
+    term: () => raft.term,
     stalenessMs: () => messages.stalenessMs,
     outOfService: () => databases.corruption,
     refusal: () => membership.spare.refusal,
@@ -414,7 +414,10 @@ function createReplica(parts: Parts): Replica {
     get outOfService() {
       return databases.corruption
     },
-    status: ({ withoutDatabases = false } = {}) => describeStatus(sources, withoutDatabases),
+    status: ({ withoutDatabases = false } = {}) => ({
+      ...describeStatus(sources, withoutDatabases),
+      conflicts: options.conflicts(),
+    }),
     currentMetrics,
     collectMetrics: () =>
       new Promise<void>((resolve) => memory.refresh(resolve)).then(currentMetrics),
@@ -422,12 +425,14 @@ function createReplica(parts: Parts): Replica {
     start: () => Promise.race([teardown.failed, start(parts)]),
     checkpoint: () => checkpointer.checkpoint(),
     beforeClose: (close) => teardown.add(close),
+    fail: teardown.fail,
     stop: () => teardown.stop(),
   }
 }
 
 async function start(parts: Parts): Promise<void> {
   const { raft, state, published, serving } = parts.core
+  if (parts.options.wasRemoved) parts.cluster.membership.decommission.resume()
   serving.hasBegun = true
   parts.pages.repair.start()
   parts.pages.scrubber.start()
@@ -437,7 +442,7 @@ async function start(parts: Parts): Promise<void> {
   if (voters.length === 1 && voters.includes(raft.id)) raft.campaign()
   await whenPublished(published, raft.commit)
   // A removed node runs only until the others know of the removal. `Decommission` ends it.
-  if (state.members.isRemoved(raft.id)) await parts.teardown.failed
+  if (parts.cluster.membership.decommission.isRemoved) await parts.teardown.failed
 }
 
 /** Runs periodic work, now and at each interval. If the process was paused, there is one tick afterwards, not many. */

@@ -23,6 +23,10 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly size: number
   /** As this node has stored them last. */
   readonly knownMembers: readonly KnownMember[]
+  /** An earlier run of this node has learned of its removal. */
+  readonly wasRemoved: boolean
+  /** For the status: the nodes with other data that this one has met. */
+  readonly conflicts: () => readonly string[]
   /** Undefined if this thread shares no memory with the SQL worker. */
   readonly openReader: OpenReader | undefined
   readonly readFreeBytes: ReadFreeBytes | undefined

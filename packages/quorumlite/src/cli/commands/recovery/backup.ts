@@ -16,7 +16,8 @@ files, and a manifest with checksums, size limits and principals. Writers are no
 appears when it is verified and on disk. Only its owner may read it.
 
 With --every, the command runs until it is stopped, and writes each backup to a subdirectory of
-DIR. A run that fails is reported, deletes no backup, and is repeated within a minute.`)
+DIR. A run that fails is reported, deletes no backup, and is repeated within a minute. The
+command exits if the cluster does not accept it any more, as after a restore.`)
     .argument('<DIR>')
     .option('--every <DURATION>', 'the interval, like 30m, 6h or 1d', durationMs)
     .option('--keep <N>', 'deletes all but the newest N backups (default: keeps all)', integer(1))

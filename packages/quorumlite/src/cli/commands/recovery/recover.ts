@@ -6,12 +6,13 @@ import { JSON_HELP, usage, type CommandIo, type DefineCommand } from '../../comm
 import { repeatable } from '../../parsers.ts'
 import { toJson } from '../../output.ts'
 import { table } from '../../shell/rendering/table-layout.ts'
+import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
-type Flags = { inspect?: true; yes?: true; json?: true }
+type Flags = { inspect?: true; keepTokens?: true; yes?: true; json?: true }
 
 export const define: DefineCommand = (command, io) => {
   command
-    .usage('--data DIR... [--inspect | --rejoin] [--yes]')
+    .usage('--data DIR... [--inspect | --rejoin] [--keep-tokens] [--yes]')
     .description(`Continues a cluster whose majority is lost for good. Stop all surviving nodes
 first. Shows the last log position of each directory and what may be missing, asks, and begins a
 new timeline from the best log. The data of the other directories is set aside. Then start all
@@ -26,6 +27,7 @@ highest term, and among those the highest index. Run --rejoin on the others.`)
       '--rejoin',
       'moves the data to DIR/set-aside-N, so that the node joins the recovered cluster at its next start',
     )
+    .addOption(new Option('--keep-tokens', KEEP_TOKENS_HELP).conflicts('rejoin'))
     .option('-y, --yes', 'does not ask')
     .option('--json', JSON_HELP)
     .action((more, { data = [], ...options }) => {
@@ -37,9 +39,12 @@ highest term, and among those the highest index. Run --rejoin on the others.`)
 
 async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): Promise<void> {
   const show = options.json ? io.err : io.out
+  const { keepTokens = false } = options
   const result = await recover(dataDirs, {
+    keepTokens,
     confirm: async (plan) => {
       show(describePlan(plan))
+      for (const line of describeTokens(plan.survivors[0].tokens, keepTokens)) show(line)
       if (options.inspect) return false
       if (!options.yes)
         await requireConsent(`Begin a new timeline from ${plan.survivors[0].dataDir}?`, io)
@@ -69,7 +74,7 @@ async function rejoin(dataDirs: string[], options: Flags, io: CommandIo): Promis
 }
 
 function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): string {
-  const [{ dataDir, role, index, commitIndex }] = survivors
+  const [{ dataDir, role, index, commitIndex, timeline, isUnused }] = survivors
   const columns = ['directory', 'node', 'name', 'role', 'timeline', 'term', 'index', 'databases']
   const rows = survivors.map((each) => [
     each.dataDir,
@@ -83,15 +88,29 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
   ])
   const lines = [table(columns, rows), '']
   if (survivors.length > 1) lines.push(`${dataDir} has the best log.`)
+  for (const each of survivors) {
+    if (each.end) lines.push(`${each.dataDir} has stopped for good: ${each.end}.`)
+    if (each.isUnused)
+      lines.push(
+        `${each.dataDir} has no write since its recovery. Term and index are from before that.`,
+      )
+    else if (each.timeline < timeline && !isUnused)
+      lines.push(
+        `${each.dataDir} is of an earlier timeline, and may have writes that the best log lacks.`,
+      )
+  }
   if (role === 'spare')
     lines.push('It is a spare, and lacks ALL writes since it became one. A backup may be newer.')
   if (commitIndex < index)
     lines.push(`Entries after index ${commitIndex} are kept, but may not have been acknowledged.`)
   const absent = absentVoters.map(({ nodeId, name }) => `node ${nodeId} (${name})`).join(', ')
+  if (hasMajority)
+    lines.push(
+      'These nodes are a majority of the voters that they know. Start them: they should need no recovery.',
+    )
+  // The voters may have changed after the end of this log.
   lines.push(
-    hasMajority
-      ? 'These nodes are a majority of the voters that they know. Start them: they should need no recovery.'
-      : `May be missing: acknowledged writes after index ${commitIndex} that reached only ${absent}.`,
+    `May be missing: acknowledged writes after index ${commitIndex} that reached only ${absent || 'other nodes'}.`,
   )
   return lines.join('\n')
 }

@@ -4,13 +4,18 @@ import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { databaseName } from '../../parsers.ts'
 import { describeBackup, showProgress } from './backup.ts'
+import { describeTokens, KEEP_TOKENS_HELP } from './describe-tokens.ts'
 
 /** The option that chooses a form of the command, and the options that only this form has. */
-const FORMS = { data: ['without-principals'], db: ['as', 'replace', 'connect'], check: [] }
+const FORMS = {
+  data: ['without-principals', 'keep-tokens'],
+  db: ['as', 'replace', 'connect'],
+  check: [],
+}
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
-    .usage(`--data DIR [--without-principals] BACKUP
+    .usage(`--data DIR [--keep-tokens | --without-principals] BACKUP
        quorumlite restore --connect ADDRESS --db NAME [--as NAME] [--replace] BACKUP
        quorumlite restore --check BACKUP`)
     .description(`With --data, founds a new cluster: run it on one machine, then start all nodes
@@ -18,7 +23,8 @@ as usual, the others with empty directories. With --db, adds one database of up 
 running cluster. A damaged backup is refused before anything changes.`)
     .argument('<BACKUP>')
     .option('-d, --data <DIR>', 'the new directory of the first node')
-    .option('--without-principals', 'the new cluster accepts no token of the original one')
+    .option('--keep-tokens', KEEP_TOKENS_HELP)
+    .option('--without-principals', 'the new cluster has no principals and no grants')
     .option('--db <NAME>', 'the database in the backup', databaseName)
     .option('--as <NAME>', 'its name in the cluster (default: the same)', databaseName)
     .option('--replace', 'replaces the content of an existing database')
@@ -36,8 +42,12 @@ running cluster. A damaged backup is refused before anything changes.`)
         if (!options.json) io.out(done)
       }
       if (dataDir !== undefined) {
-        const settings = { ...progress, dataDir, withoutPrincipals }
+        const { keepTokens = false } = options
+        const settings = { ...progress, dataDir, withoutPrincipals, keepTokens }
         const { manifest } = await restoreCluster(directory, settings)
+        const show = options.json ? io.err : io.out
+        if (!withoutPrincipals)
+          for (const line of describeTokens(manifest.tokens, keepTokens)) show(line)
         const next = 'Start it, and the others with empty directories.'
         print(manifest, `${dataDir} is the first node of a new cluster. ${next}`)
       } else if (database !== undefined) {

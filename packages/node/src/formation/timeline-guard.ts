@@ -1,0 +1,203 @@
+import type { NodeStorage, Rival } from '@quorumlite/storage'
+import {
+  acceptHandshake,
+  formatAddress,
+  TIMELINE_PROTOCOL,
+  withoutPeer,
+  type Channel,
+} from '@quorumlite/transport'
+import {
+  decodeNodeDescription,
+  encodeNodeDescription,
+  MEMBERS_MAX,
+  timelineNumber,
+  type Member,
+} from '@quorumlite/wire'
+import type { NodeEventListener } from '../api/events.ts'
+import type { PeerNetwork } from '../replica/raft/peer-network.ts'
+import { receiveFrame } from '../replica/raft/peer-request.ts'
+import type { Replica } from '../replica/replica.ts'
+import { toContender } from './contender.ts'
+import type { Discovery, FoundNode, MemberDescription } from './discovery.ts'
+import { TimelineEndError } from './node-end.ts'
+import { ANONYMOUS, callPeer, type Caller } from './peer-call.ts'
+import {
+  describeEnd,
+  describeRival,
+  isRival,
+  mustYield,
+  REJOIN,
+  type Contender,
+} from './timeline-rules.ts'
+
+export interface TimelineGuardOptions {
+  readonly caller: Caller
+  readonly discovery: Discovery
+  readonly storage: NodeStorage
+  readonly network: PeerNetwork
+  readonly replica: Replica
+  /** The option `peers`. */
+  readonly peers: readonly string[]
+  readonly onEvent: NodeEventListener
+}
+
+/**
+ * When members of two timelines find each other, they exchange their descriptions. One of them
+ * stores its end and stops. The other one stores that, if an operator has to decide about the data.
+ * Both have proven the cluster secret by then.
+ */
+export class TimelineGuard {
+  readonly #options: TimelineGuardOptions
+  /** Addresses with an exchange in progress. */
+  readonly #meeting = new Set<string>()
+  #rivals: readonly Rival[]
+  /** Listed nodes of other clusters, as of the last survey. */
+  #strangers: readonly string[] = []
+
+  constructor(options: TimelineGuardOptions) {
+    this.#options = options
+    this.#rivals = options.storage.identity!.rivals ?? []
+  }
+
+  /** For the status of this node. */
+  get conflicts(): string[] {
+    return [...this.#openRivals().map(({ problem }) => problem), ...this.#strangers]
+  }
+
+  listen(): Promise<void> {
+    const { network, caller } = this.#options
+    network.onOtherTimeline(({ addresses }) => {
+      for (const address of addresses) this.meet(address)
+    })
+    return caller.transport.handle(TIMELINE_PROTOCOL, (channel) => {
+      // The other node repeats its attempt.
+      this.#answer(channel).catch(() => undefined)
+    })
+  }
+
+  /** Called with all nodes that a survey has found. */
+  onSurvey(nodes: readonly FoundNode[]): void {
+    const { clusterId } = this.#options.storage.identity!
+    this.#strangers = nodes
+      .filter((node) => node.phase === 'member' && node.clusterId !== clusterId)
+      .map(
+        ({ address }) =>
+          `the listed node at ${formatAddress(address)} belongs to another cluster. Correct peers, or run ${REJOIN} on the nodes whose data is not to be kept`,
+      )
+    const open = this.#openRivals()
+    if (open.length < this.#rivals.length) void this.#storeRivals(open)
+  }
+
+  /** Called when a node of another timeline may be at this address. */
+  meet(address: string): void {
+    const key = withoutPeer(address)
+    if (this.#meeting.has(key)) return
+    this.#meeting.add(key)
+    // The next survey or dial repeats a failed attempt.
+    void this.#call(key)
+      .catch(() => undefined)
+      .finally(() => this.#meeting.delete(key))
+  }
+
+  async #call(address: string): Promise<void> {
+    const { caller, discovery } = this.#options
+    const [found] = await discovery.askAll([address])
+    if (!found || !this.#isOfOtherTimeline(found)) return
+    if (!found.state) return this.#meetOlderRelease(await toContender(caller, address, found))
+    const own = discovery.describeMember()
+    const request = encodeNodeDescription(own)
+    const call = { address, protocol: TIMELINE_PROTOCOL, side: ANONYMOUS, request }
+    const other = this.#decode(await callPeer(caller, call))
+    if (!other) return
+    await this.#record(own, other)
+    this.#yield(own, other)
+  }
+
+  async #answer(channel: Channel): Promise<void> {
+    const { transport, clock, random, key, onWrongProof } = this.#options.caller
+    await acceptHandshake(channel, {
+      localPeer: transport.peerId,
+      side: ANONYMOUS,
+      credentials: [{ role: 'member', key }],
+      clock,
+      random,
+      onWrongProof,
+    })
+    try {
+      const other = this.#decode(await receiveFrame(channel, clock))
+      if (!other) return
+      const own = this.#options.discovery.describeMember()
+      // Before the answer: a node that has stopped does not come back to repeat it.
+      await this.#record(own, other)
+      channel.send(encodeNodeDescription(own))
+      await channel.close()
+      this.#yield(own, other)
+    } finally {
+      void channel.close()
+    }
+  }
+
+  /** Such a node stops at any handshake with a later timeline, and for no other reason. */
+  async #meetOlderRelease(other: Contender): Promise<void> {
+    const own = this.#options.discovery.describeMember()
+    if (timelineNumber(other.timeline) > timelineNumber(own.timeline)) this.#yield(own, other)
+    else if (other.state.stage !== 'starting') await this.#addRival(own, other)
+  }
+
+  async #record(own: Contender, other: Contender): Promise<void> {
+    if (mustYield(other, own)) await this.#addRival(own, other)
+  }
+
+  #yield(sent: Contender, other: Contender): void {
+    const { discovery, replica } = this.#options
+    // This node may have accepted its first write, or found a leader, since it has described itself.
+    if (!mustYield(sent, other) || !mustYield(discovery.describeMember(), other)) return
+    replica.fail(new TimelineEndError(describeEnd(sent, other)))
+  }
+
+  async #addRival(own: Contender, other: Contender): Promise<void> {
+    const { peerId, storageId, entry, addresses } = other.self
+    if (!isRival(own, other) || this.#rivals.some((each) => each.storageId === storageId)) return
+    const problem = describeRival(own, other)
+    const peers = this.#options.peers.join()
+    const rival = { peerId, storageId, entry, addresses, problem, peers }
+    this.#options.onEvent({ kind: 'timelineConflict', message: problem })
+    await this.#storeRivals([...this.#rivals, rival].slice(-MEMBERS_MAX))
+  }
+
+  async #storeRivals(rivals: readonly Rival[]): Promise<void> {
+    this.#rivals = rivals
+    // A failed write fails the storage, and the next tick of the replica ends the node.
+    await this.#options.storage.updateIdentity({ rivals }).catch(() => undefined)
+  }
+
+  /** A conflict lasts until the machine has joined this timeline, or the list of peers has changed. */
+  #openRivals(): Rival[] {
+    const { replica, peers } = this.#options
+    return this.#rivals.filter(
+      (rival) =>
+        rival.peers === peers.join() &&
+        !replica.members.all().some((member) => succeeds(member, rival)),
+    )
+  }
+
+  #decode(frame: Uint8Array): MemberDescription | undefined {
+    const { state, ...node } = decodeNodeDescription(frame)
+    return state && this.#isOfOtherTimeline(node) ? { ...node, state } : undefined
+  }
+
+  #isOfOtherTimeline(node: Pick<FoundNode, 'clusterId' | 'timeline'>): boolean {
+    const { clusterId, timeline } = this.#options.storage.identity!
+    return node.clusterId === clusterId && node.timeline !== timeline
+  }
+}
+
+function succeeds(member: Member, rival: Rival): boolean {
+  if (member.storageId === rival.storageId) return false
+  const addresses = rival.addresses.map(withoutPeer)
+  return (
+    member.peerId === rival.peerId ||
+    member.entry === rival.entry ||
+    member.addresses.some((address) => addresses.includes(withoutPeer(address)))
+  )
+}

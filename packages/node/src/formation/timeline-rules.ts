@@ -1,0 +1,85 @@
+// Which of two timelines of a cluster continues when their nodes meet. Pure functions: both nodes
+// call them with the same two descriptions. No outcome deletes data.
+
+import type { NodeEnd } from '@quorumlite/storage'
+import { timelineNumber, type NodeDescription, type TimelineState } from '@quorumlite/wire'
+
+/** A member, as a node of another timeline sees it. */
+export interface Contender extends Pick<NodeDescription, 'self' | 'timeline' | 'forks'> {
+  readonly state: TimelineState
+}
+
+/** Of separate recoveries, the one in the later stage continues. */
+const RANKS = { starting: 0, unused: 1, alone: 2, shared: 3 } as const
+
+export const REJOIN: string = "'quorumlite recover --rejoin --data DIR'"
+
+/** Whether `own` has to stop for good. Never true in both directions. */
+export function mustYield(own: Contender, other: Contender): boolean {
+  if (own.state.stage === 'starting' || other.state.stage === 'starting') return false
+  const lead = leadOf(own, other)
+  if (lead > 0) return isNeedless(own, other)
+  if (lead < 0) return !isNeedless(other, own)
+  const rank = RANKS[own.state.stage] - RANKS[other.state.stage]
+  return rank < 0 || (rank === 0 && own.timeline! < other.timeline!)
+}
+
+/** Whether an operator has to look at the data of `other`, which yields to `own`. */
+export function isRival(own: Contender, other: Contender): boolean {
+  const lead = leadOf(own, other)
+  return lead === 0 || (lead > 0 && mayHaveMore(other, own))
+}
+
+/** Whether `old` may have acknowledged writes that the timeline of `recovered` lacks, now or at any moment. */
+export function mayHaveMore(old: Contender, recovered: Contender): boolean {
+  const { hasLeader, term, index } = old.state
+  const fork = recovered.forks?.find(({ timeline }) => timeline === old.timeline)
+  if (hasLeader || !fork) return true
+  return term > fork.term || (term === fork.term && index > fork.index)
+}
+
+/** Why `own` stops, if it has to yield. */
+export function describeEnd(own: Contender, other: Contender): NodeEnd {
+  const { timeline } = other
+  const lead = leadOf(own, other)
+  if (lead > 0) return describeNeedlessRecovery(own, other)
+  const hint = isRival(other, own)
+    ? `This directory may have acknowledged writes that the other timeline lacks; nothing was deleted. To keep the other timeline, run ${REJOIN} here. To keep this data instead, run that on the nodes of the other timeline, and 'quorumlite recover' here.`
+    : `Set its data aside with ${REJOIN}, and start it again.`
+  if (lead === 0) {
+    const message = `${nameOf(own)} and ${nameOf(other)} were recovered separately, and the latter continues`
+    return { code: 'WRONG_TIMELINE', message, hint, timeline }
+  }
+  const message = `node ${own.self.nodeId} is on timeline ${timelineNumber(own.timeline)}, but the cluster was recovered without it: node ${other.self.nodeId} is on timeline ${timelineNumber(timeline)}`
+  return { code: 'TIMELINE_CHANGED', message, hint, timeline }
+}
+
+export function describeNeedlessRecovery(own: Contender, other: Contender): NodeEnd {
+  return {
+    code: 'WRONG_TIMELINE',
+    message: `${nameOf(own)} was recovered, but the cluster still works: ${nameOf(other)} has a leader`,
+    hint: `Run ${REJOIN} on this node, and start it again: it joins that cluster. Only if the data of that cluster is to be given up, stop its nodes, and run 'quorumlite recover' here again.`,
+  }
+}
+
+/** For `status`, on the timeline that continues. */
+export function describeRival(own: Contender, other: Contender): string {
+  const what =
+    leadOf(own, other) === 0
+      ? 'was recovered separately, and may have other writes'
+      : `may have acknowledged writes of timeline ${timelineNumber(other.timeline)} that this one lacks`
+  return `${nameOf(other)} ${what}. To keep this timeline, run ${REJOIN} there, which deletes nothing, and start that node. Otherwise see docs/disaster-recovery.md`
+}
+
+export function nameOf({ self }: Pick<Contender, 'self'>): string {
+  return `node ${self.nodeId} (${self.name})`
+}
+
+/** A recovery from which nothing would be lost gives way to a majority that works. */
+function isNeedless(later: Contender, earlier: Contender): boolean {
+  return later.state.stage === 'unused' && earlier.state.hasLeader
+}
+
+function leadOf(own: Contender, other: Contender): number {
+  return timelineNumber(own.timeline) - timelineNumber(other.timeline)
+}
