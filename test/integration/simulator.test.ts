@@ -9,6 +9,7 @@ test.each([
   [200, 'core'],
   [3, 'full'],
   [2, 'formation'],
+  [1, 'recovery'],
 ] as const)('%i seeds of the %s layer are clean', async (seeds, name) => {
   const chunk = { first: SEED, seeds, batchFirst: SEED }
   expect((await runChunk(await loadLayer(name), chunk)).failures).toEqual([])

@@ -1,6 +1,6 @@
 import type { Layer } from './layer.ts'
 
-export const LAYER_NAMES = ['core', 'full', 'formation'] as const
+export const LAYER_NAMES = ['core', 'full', 'formation', 'recovery'] as const
 export type LayerName = (typeof LAYER_NAMES)[number]
 
 /** Imports only the layer that is needed, since the full layer loads WebAssembly and the whole node. */
@@ -12,5 +12,7 @@ export async function loadLayer(name: LayerName): Promise<Layer> {
       return (await import('./full/layer.ts')).fullLayer
     case 'formation':
       return (await import('./formation/layer.ts')).formationLayer
+    case 'recovery':
+      return (await import('./recovery/layer.ts')).recoveryLayer
   }
 }

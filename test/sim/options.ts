@@ -10,7 +10,8 @@ export const USAGE = `Runs whole clusters in virtual time, under faults drawn fr
 
   --layer NAME        core (default): Raft alone on simulated disks and networks, thousands of steps a seed;
                       full: whole nodes with SQLite, storage, server and driver;
-                      formation: whole nodes that start in any order, move and lose their disks
+                      formation: whole nodes that start in any order, move and lose their disks;
+                      recovery: whole nodes, and an operator who recovers the wrong one, twice, or at the wrong time
   --seeds N           how many, counted on from --seed (default: 100, or 1 if --seed is given)
   --seed S            the first one (default: a fresh one, which is printed)
   --trace             prints what happens, line by line (one seed only)

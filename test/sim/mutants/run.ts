@@ -6,12 +6,18 @@ import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import type { Mutant } from './mutant.ts'
 import { RARE } from './rare.ts'
+import { RECOVERY_MUTANTS } from './recovery.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
 
-export const MUTANTS: readonly Mutant[] = [...CORE_MUTANTS, ...FULL_MUTANTS, ...FORMATION_MUTANTS]
+export const MUTANTS: readonly Mutant[] = [
+  ...CORE_MUTANTS,
+  ...FULL_MUTANTS,
+  ...FORMATION_MUTANTS,
+  ...RECOVERY_MUTANTS,
+]
 
 /** Number of seeds for each bug, unless the time limit ends earlier. */
-const SEEDS_MAX = { core: 100_000, full: 1_500, formation: 1_500 }
+const SEEDS_MAX = { core: 100_000, full: 1_500, formation: 1_500, recovery: 1_500 }
 
 export interface MutantOptions {
   readonly first: number
