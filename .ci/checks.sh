@@ -38,14 +38,16 @@ simulate() { # simulate NAME OPTION...
   check "$1" npm run --silent sim -- --seed "$QUORUMLITE_SEED" "${@:2}"
 }
 
-# Compilers for WebAssembly and the sanitizers, the sqlite3 shell for comparison, and strace, which
-# counts syncs.
+# Compilers for WebAssembly and the sanitizers, the sqlite3 shell for comparison, strace, which counts
+# syncs, and Prometheus, whose promtool tests the alarms.
 install_tools() {
   local packages=(clang-19 lld-19 libclang-rt-19-dev libclang-rt-19-dev-wasm32 wasi-libc sqlite3 strace)
   local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -y -qq)
   [ "$(id -u)" -eq 0 ] || apt=(sudo "${apt[@]}")
-  dpkg -s "${packages[@]}" >/dev/null 2>&1 && return
-  check "apt-get update" "${apt[@]}" update && check "apt-get install" "${apt[@]}" install "${packages[@]}"
+  dpkg -s "${packages[@]}" prometheus >/dev/null 2>&1 && return
+  check "apt-get update" "${apt[@]}" update &&
+    check "apt-get install" "${apt[@]}" install "${packages[@]}" &&
+    check "apt-get install prometheus" "${apt[@]}" install --no-install-recommends prometheus
 }
 
 # Installs what the checks need, or ends the run.

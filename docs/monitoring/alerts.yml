@@ -10,6 +10,15 @@ groups:
         annotations:
           summary: A node cannot be scraped
           description: 'Start it, or read its log.'
+      # Service discovery drops the targets of deleted pods, and with them the series `up`.
+      - alert: QuorumliteAllDown
+        expr: group by (job) (last_over_time(up{job=~"quorumlite.*"}[1d])) unless on (job) up == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No node can be scraped
+          description: 'Start the nodes, or read their logs.'
       - alert: QuorumliteNoLeader
         expr: max by (job) (quorumlite_has_leader) == 0
         for: 30s
