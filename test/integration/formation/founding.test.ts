@@ -62,6 +62,8 @@ test('two wiped nodes found no cluster while the third is down, and then all nam
   for (const server of [a, b]) await cluster.start(server)
   expect(await reasonOf(a)).toContain('not all listed nodes answer')
   await cluster.start(c)
+  cluster.publishNames()
+  await cluster.inline.clock.advance(300_000)
   for (const server of [a, b, c]) expect(await reasonOf(server)).toContain('quorumlite recover')
   expect(cluster.inline.running()).toEqual([c.machine])
   const client = await cluster.connect()

@@ -15,7 +15,7 @@
 import type { NodeIdentity, NodeStorage } from '@quorumlite/storage'
 import { REDIAL_BACKOFF_RATIO } from '@quorumlite/transport'
 import { startAborted } from '../monitoring/health-monitor.ts'
-import { NO_MAJORITY_REMEDY } from '../replica/replica-health.ts'
+import { noMajorityRemedy } from '../replica/replica-health.ts'
 import type { Applicant } from '../replica/state-machine/member-table.ts'
 import type { Discovery } from './discovery.ts'
 import { planFormation, wait, type FormationStep, type Join, type Wait } from './formation-plan.ts'
@@ -44,12 +44,14 @@ const PAUSE_MAX_MS = 1_000
 export async function formCluster(options: FormationOptions): Promise<NodeIdentity> {
   const { caller, discovery, storage, signal, onWaiting } = options
   const { clock } = caller
+  const startMs = clock.nowMs()
   let waiting = { reason: '', sinceMs: 0 }
   while (!signal?.aborted) {
     const step = await plan(options)
     if (step.kind === 'found' || (step.kind === 'wait' && step.isReady))
       await options.assertMayFound()
-    const outcome = step.kind === 'wait' ? step : await claim(options, step)
+    const outcome =
+      step.kind === 'wait' ? step : await claim(options, step, clock.nowMs() - startMs)
     if ('nodeId' in outcome) {
       await storage.writeIdentity(outcome)
       return outcome
@@ -70,10 +72,14 @@ async function plan({ discovery, size }: FormationOptions): Promise<FormationSte
   return planFormation(await discovery.survey(), discovery.self, size)
 }
 
-async function claim(options: FormationOptions, step: FormationStep): Promise<NodeIdentity | Wait> {
+async function claim(
+  options: FormationOptions,
+  step: FormationStep,
+  waitedMs: number,
+): Promise<NodeIdentity | Wait> {
   const { discovery, caller } = options
   discovery.phase = 'claiming'
-  if (step.kind === 'join') return join(options, step)
+  if (step.kind === 'join') return join(options, step, waitedMs)
   const second = await plan(options)
   if (second.kind === 'adopt') return toFounderIdentity(second.founding, discovery.self)
   if (second.kind === 'found' && step.kind === 'found' && areSame(step.nodes, second.nodes)) {
@@ -88,6 +94,7 @@ async function claim(options: FormationOptions, step: FormationStep): Promise<No
 async function join(
   { caller, discovery }: FormationOptions,
   { addresses, timeline, forks }: Join,
+  waitedMs: number,
 ): Promise<NodeIdentity | Wait> {
   const { self } = discovery
   const outcome = await requestJoin(caller, { ...ANONYMOUS, timeline }, addresses, self)
@@ -99,7 +106,7 @@ async function join(
   const { failures } = outcome
   const reason = `the existing cluster has not accepted this node: ${describeFailures(failures)}`
   const hasNoLeader = failures.every(({ error }) => error.code === 'NO_LEADER')
-  return wait(hasNoLeader ? `${reason}. ${NO_MAJORITY_REMEDY}` : reason)
+  return wait(hasNoLeader ? `${reason}. ${noMajorityRemedy(waitedMs)}` : reason)
 }
 
 function areSame(first: readonly Applicant[], second: readonly Applicant[]): boolean {

@@ -1,4 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { formatAddress } from '@quorumlite/transport'
 import { type Member, roleOf } from '@quorumlite/wire'
@@ -17,13 +18,21 @@ export interface ReplicaHealthOptions {
   readonly readIndexes: ReadIndexBatcher
   readonly published: PublishedIndex
   readonly databases: DatabaseAvailability
+  readonly clock: Clock
   readonly wake: () => void
   /** Called when the health has changed. */
   readonly onHealth: (health: NodeHealth) => void
 }
 
-export const NO_MAJORITY_REMEDY: string =
-  "Start a majority of the voters with their data. If their disks are lost for good, stop the remaining nodes and run 'quorumlite recover'"
+/** An ordinary start of all machines is over by then. A recovery can lose writes, so it is not advised sooner. */
+const RECOVERY_ADVICE_MS = 300_000
+
+/** What to do about a majority that has been missing for this time. */
+export function noMajorityRemedy(waitedMs: number): string {
+  const start = 'Start a majority of the voters with their data'
+  if (waitedMs < RECOVERY_ADVICE_MS) return start
+  return `${start}. If their disks are lost for good, stop the remaining nodes and run 'quorumlite recover'`
+}
 
 /** Determines whether this node is ready for requests, or what it waits for. */
 export class ReplicaHealth {
@@ -31,14 +40,26 @@ export class ReplicaHealth {
   /** A node has caught up when it has published the index of one linearizable read. */
   #catchUp: 'unknown' | 'running' | 'done' = 'unknown'
   #last: NodeHealth | undefined
+  #startIndex: number | undefined
+  /** When a leader was known last, or the node has started. */
+  #hadLeaderMs: number
 
   constructor(options: ReplicaHealthOptions) {
     this.#options = options
+    this.#hadLeaderMs = options.clock.nowMs()
+  }
+
+  /** Entries up to this index are from before the start. Undefined until a leader has named it. */
+  get startIndex(): number | undefined {
+    return this.#startIndex
   }
 
   /** Called at each tick, and when the leader changes. */
   refresh(): void {
     const { raft, spare, onHealth } = this.#options
+    if (raft.leader !== 0) this.#hadLeaderMs = this.#options.clock.nowMs()
+    // A spare makes no read.
+    if (spare.isActive) this.#startIndex ??= raft.commit
     // `SpareMode` ends only when the node has caught up.
     if (spare.isActive) this.#catchUp = 'done'
     if (raft.leader !== 0 && this.#catchUp === 'unknown') this.#awaitCatchUp()
@@ -69,7 +90,10 @@ export class ReplicaHealth {
     }
     this.#catchUp = 'running'
     readIndexes.enqueue(
-      (index) => published.whenPublished(index, onPublished),
+      (index) => {
+        this.#startIndex ??= index
+        published.whenPublished(index, onPublished)
+      },
       () => (this.#catchUp = 'unknown'),
     )
     wake()
@@ -104,7 +128,8 @@ export class ReplicaHealth {
   }
 
   #whyNoLeader(): string {
-    const { raft, spare, network } = this.#options
+    const { raft, spare, network, clock } = this.#options
+    const remedy = noMajorityRemedy(clock.nowMs() - this.#hadLeaderMs)
     const { voters, votersOutgoing } = spare.view.confState
     const refusing = network.peers.find(({ nodeId }) => network.refusesSecrets(nodeId))
     if (refusing) {
@@ -116,12 +141,12 @@ export class ReplicaHealth {
         .filter(({ nodeId }) => group.includes(nodeId) && !network.isConnected(nodeId))
         .map(({ nodeId, addresses }) => `node ${nodeId} (${formatAddress(addresses[0] ?? '')})`)
       if (missing.length > 0 && missing.length * 2 >= group.length) {
-        return `there is no majority without ${missing.join(', ')}. ${NO_MAJORITY_REMEDY}`
+        return `there is no majority without ${missing.join(', ')}. ${remedy}`
       }
     }
     if (voters.includes(raft.id)) return 'no leader is known yet'
     // A standby may not know the voters yet. It sends them nothing, so it may not notice that their
     // connections are dead.
-    return `no leader is known yet. If this lasts, the majority may be down. ${NO_MAJORITY_REMEDY}`
+    return `no leader is known yet. If this lasts, the majority may be down. ${remedy}`
   }
 }

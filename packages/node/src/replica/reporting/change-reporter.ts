@@ -1,9 +1,11 @@
 import type { ConfState, RawNode } from '@quorumlite/raft'
+import type { Clock } from '@quorumlite/runtime'
 import { describeRoleChange } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import type { Counter, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
+import type { ReplicaHealth } from '../replica-health.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface ChangeReporterOptions {
@@ -11,9 +13,14 @@ export interface ChangeReporterOptions {
   readonly state: StateMachine
   readonly network: PeerNetwork
   readonly diskSpace: DiskSpaceMonitor
+  readonly health: Pick<ReplicaHealth, 'startIndex'>
+  readonly clock: Clock
   readonly metrics: MetricRegistry
   readonly onEvent: NodeEventListener
 }
+
+/** The message of an older change of roles has its age. */
+const RECENT_MS = 10_000
 
 /** Reports changes of leader, roles, members, connections and disk space. It compares states, so a replay of the log reports nothing old. */
 export class ChangeReporter {
@@ -24,13 +31,12 @@ export class ChangeReporter {
   #leaderTerm = 0
   #confState: ConfState | undefined
   #members = ''
-  /** Changes of roles up to this index are reported, or are from before the start. */
-  #rolesIndex: number
+  /** Changes of roles up to this index are reported, or have come in a snapshot. */
+  #rolesIndex = 0
   #isDiskLow = false
 
   constructor(options: ChangeReporterOptions) {
     this.#options = options
-    this.#rolesIndex = options.raft.commit
     this.#elections = options.metrics
       .counter('elections_total', 'Terms in which this node has known a leader.')
       .with()
@@ -42,6 +48,11 @@ export class ChangeReporter {
     this.#checkRoles()
     this.#checkMembers()
     this.#checkDisk()
+  }
+
+  /** The changes of roles in a snapshot are history. */
+  onSnapshot(): void {
+    this.#rolesIndex = this.#options.state.appliedIndex
   }
 
   checkLeader(): void {
@@ -62,13 +73,16 @@ export class ChangeReporter {
   }
 
   #checkRoles(): void {
-    const { state, onEvent } = this.#options
-    for (const change of state.members.roleChanges.filter(
-      ({ index }) => index > this.#rolesIndex,
-    )) {
-      this.#rolesIndex = change.index
-      onEvent({ kind: 'roleChanged', message: describeRoleChange(change), ...change })
+    const { state, health, clock, onEvent } = this.#options
+    const { startIndex = Infinity } = health
+    for (const change of state.members.roleChanges) {
+      if (change.index <= Math.max(this.#rolesIndex, startIndex)) continue
+      const ageMs = clock.wallMs() - change.atMs
+      const age = ageMs < RECENT_MS ? '' : ` (${Math.round(ageMs / 1000)} s ago)`
+      onEvent({ kind: 'roleChanged', message: describeRoleChange(change) + age, ...change })
     }
+    // One entry can have several changes.
+    if (startIndex < Infinity) this.#rolesIndex = state.appliedIndex
   }
 
   #checkMembers(): void {

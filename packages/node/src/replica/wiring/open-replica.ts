@@ -164,10 +164,20 @@ function buildCluster(
     readIndexes,
     published,
     databases,
+    clock,
     wake: () => loop.wake(),
     onHealth,
   })
-  const reporter = new ChangeReporter({ raft, state, network, diskSpace, metrics, onEvent })
+  const reporter = new ChangeReporter({
+    raft,
+    state,
+    network,
+    diskSpace,
+    health,
+    clock,
+    metrics,
+    onEvent,
+  })
   return { leadership, membership, upgrade, health, reporter }
 }
 
@@ -177,7 +187,7 @@ function buildPages(
   { storage, network, compression, onApplied, onMembersChanged }: ReplicaOptions,
   { raft, state, sql, loop, published, loader, restart, retention, checkpointer }: ReplicaCore,
   { databases, proposals, epochs, writes, readIndexes }: Parts['requests'],
-  { leadership, membership }: Parts['cluster'],
+  { leadership, membership, reporter }: Parts['cluster'],
 ) {
   const { group, clock, limits, onEvent, onFailure } = context
   const onStateChanged = (membersChanged: boolean): void => {
@@ -244,7 +254,10 @@ function buildPages(
     clock,
     limits,
     onEvent,
-    onStateRestored: () => onStateChanged(true),
+    onStateRestored: () => {
+      reporter.onSnapshot()
+      onStateChanged(true)
+    },
   })
   return { applier, repair, scrubber, snapshots }
 }
