@@ -37,8 +37,10 @@ import type { ExportStream } from './api/streams.ts'
 import type { ClusterTopology } from './connections/cluster-topology.ts'
 import type { ConnectionPool } from './connections/connection-pool.ts'
 import type { MemberRefresh } from './connections/member-refresh.ts'
+import type { NodeConnection } from './connections/node-connection.ts'
 import type { PositionTracker } from './connections/position-tracker.ts'
 import type { Router } from './connections/router.ts'
+import { closedAsUnavailable } from './connections/target-errors.ts'
 import { toWriteOutcome } from './encoding/decode-result.ts'
 import { encodeQuery } from './encoding/encode-statement.ts'
 import { RowAssembler } from './encoding/row-assembler.ts'
@@ -163,16 +165,17 @@ export class RemoteClient extends RemoteDatabase implements Client {
     return toWriteOutcome(result, position)
   }
 
-  async status(nodeId: number, options: OperationOptions = {}): Promise<NodeStatus> {
+  status(nodeId: number, options: OperationOptions = {}): Promise<NodeStatus> {
     const { router } = this.#options
-    using deadline = this.createDeadline(options, false)
-    return await router.status(await router.node(nodeId, deadline), deadline, {})
+    return this.#askNode(nodeId, options, (node, deadline) => router.status(node, deadline, {}))
   }
 
-  async metrics(nodeId: number, options: OperationOptions = {}): Promise<NodeMetrics> {
-    using deadline = this.createDeadline(options, false)
-    const connection = await this.#options.router.node(nodeId, deadline)
-    return await connection.request({ kind: 'metrics', value: {} }, 'metrics', deadline)
+  metrics(nodeId: number, options: OperationOptions = {}): Promise<NodeMetrics> {
+    return this.#askNode(nodeId, options, (node, deadline) => {
+      // Monitors ask each member, and have to learn of new ones before the periodic refresh.
+      this.#options.router.status(node, deadline).catch(() => undefined)
+      return node.request({ kind: 'metrics', value: {} }, 'metrics', deadline)
+    })
   }
 
   async waitForLeader(options: OperationOptions = {}): Promise<number> {
@@ -239,6 +242,20 @@ export class RemoteClient extends RemoteDatabase implements Client {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
+  }
+
+  /** One attempt at one member. */
+  async #askNode<T>(
+    nodeId: number,
+    options: OperationOptions,
+    ask: (node: NodeConnection, deadline: Deadline) => Promise<T>,
+  ): Promise<T> {
+    using deadline = this.createDeadline(options, false)
+    try {
+      return await ask(await this.#options.router.node(nodeId, deadline), deadline)
+    } catch (error) {
+      throw deadline.reason ? error : closedAsUnavailable(error)
+    }
   }
 
   async #write(operation: WriteOperation, options: OperationOptions): Promise<void> {

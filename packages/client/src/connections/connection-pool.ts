@@ -24,7 +24,7 @@ import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.t
 import { NodeConnection } from './node-connection.ts'
 import type { PositionTracker } from './position-tracker.ts'
 import { shuffled } from './shuffled.ts'
-import { isPermanent, TargetErrors } from './target-errors.ts'
+import { closedAsUnavailable, isPermanent, TargetErrors } from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
   readonly transport: Dialer
@@ -103,7 +103,8 @@ export class ConnectionPool {
       const connection = this.get(target.nodeId ?? 0) ?? (await this.#connect(target))
       this.errors.delete(target)
       return connection
-    } catch (error) {
+    } catch (cause) {
+      const error = this.#closing.signal.aborted ? cause : closedAsUnavailable(cause)
       this.errors.set(target, error as Error)
       throw error
     }

@@ -57,3 +57,9 @@ const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
 export function isPermanent(error: unknown): boolean {
   return error instanceof QuorumliteError && PERMANENT_CODES.has(error.code)
 }
+
+/** To callers, CLOSED means that their client is closed. A node that closes a stream is stopping, and may return. */
+export function closedAsUnavailable(cause: unknown): unknown {
+  if (!(cause instanceof QuorumliteError) || cause.code !== 'CLOSED') return cause
+  return new QuorumliteError('UNAVAILABLE', cause.message, { cause })
+}

@@ -11,6 +11,11 @@ export interface SessionOptions {
   readonly timer: boolean
 }
 
+export interface Connecting {
+  readonly client: Promise<Client>
+  readonly abort: AbortController
+}
+
 /** `lost`: statements are rejected until COMMIT, ROLLBACK or BEGIN. They were meant to be part of the transaction. */
 export type TransactionState =
   | { readonly kind: 'none' }
@@ -29,6 +34,7 @@ export class Session {
   timer: boolean
   readonly settings: SessionSettings = new SessionSettings()
   readonly #connect: (signal: AbortSignal) => Promise<Client>
+  #connecting: Connecting | undefined
   #client: Client | undefined
   #transaction: TransactionState = { kind: 'none' }
 
@@ -40,10 +46,28 @@ export class Session {
     this.timer = timer
   }
 
-  /** Connects at the first call, and again after a failed attempt. */
+  /** Waits for the connection. `signal` ends the attempt. */
   async client(signal: AbortSignal): Promise<Client> {
-    this.#client ??= await this.#connect(signal)
-    return this.#client
+    const { client, abort } = this.startConnecting()
+    const onAbort = (): void => abort.abort(signal.reason)
+    signal.addEventListener('abort', onAbort, { once: true })
+    try {
+      return await client
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+    }
+  }
+
+  /** Begins to connect, unless that has begun or succeeded. After a failure, the next call tries again. */
+  startConnecting(): Connecting {
+    if (this.#connecting) return this.#connecting
+    const abort = new AbortController()
+    const client = this.#connect(abort.signal)
+    client.then(
+      (connected) => (this.#client = connected),
+      () => (this.#connecting = undefined),
+    )
+    return (this.#connecting = { client, abort })
   }
 
   async db(signal: AbortSignal): Promise<Database> {
@@ -124,6 +148,8 @@ export class Session {
   async close(): Promise<boolean> {
     const state = this.#transaction
     this.#transaction = { kind: 'none' }
+    this.#connecting?.abort.abort()
+    await this.#connecting?.client.catch(() => undefined)
     // The node rolls back the transactions of a closed connection.
     await this.#client?.close()
     return state.kind === 'open'

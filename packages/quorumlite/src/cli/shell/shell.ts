@@ -60,6 +60,8 @@ class Shell {
   }
 
   async run(): Promise<number> {
+    // The node at the given address may be gone by the first statement: it names the others now.
+    this.#session.startConnecting()
     await this.#greet()
     while (!this.#hasEnded) {
       const event = await this.#input.read(this.#prompt())
