@@ -304,6 +304,6 @@ function checkSize(member: Member): void {
 function singleNode(): QuorumliteError {
   return new QuorumliteError(
     'UNAVAILABLE',
-    'it runs as a cluster of one node: start it with the list of all peers instead of bootstrap, so that it accepts members',
+    'it runs as a cluster of one node: start it with the list of all peers instead of bootstrap, or with a higher size, so that it accepts members',
   )
 }
