@@ -29,6 +29,7 @@ import {
 } from './pages/page-reading.ts'
 import { SpaceReclaimer } from './pages/space-reclaimer.ts'
 import { type KeyRange, pageRange, stagingKey } from './rows/keys.ts'
+import type { RowStore } from './rows/row-store.ts'
 import type { StagingRow } from './rows/rows.ts'
 import type { SuperblockChange } from './rows/superblock.ts'
 import type { PagePosition } from './snapshots/staged-ranges.ts'
@@ -41,7 +42,6 @@ import type {
   PageWrite,
   PinnedCheckpoint,
   SnapshotStaging,
-  StorageLevel,
   StoredPage,
 } from './storage.ts'
 import type { WriteSequencer } from './write-sequencer.ts'
@@ -56,7 +56,7 @@ const NO_CONF_STATE: ConfState = {
 
 /** The parts of a node's storage that all groups use. */
 export interface SharedStorage {
-  readonly level: StorageLevel
+  readonly level: RowStore
   readonly sequencer: WriteSequencer
   readonly journal: Journal
   readonly tasks: BackgroundTasks

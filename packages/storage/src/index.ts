@@ -14,6 +14,7 @@ export type {
   StorageLevel,
   StoredPage,
 } from './storage.ts'
+export type { DiskQueue } from './disk-queue.ts'
 export type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
 export { coveredIndex } from './snapshots/staged-ranges.ts'
 export { inspectStorage } from './storage-inspection.ts'

@@ -3,11 +3,13 @@
 import assert from 'node:assert/strict'
 
 import { BackgroundTasks } from './background-tasks.ts'
+import { DiskQueue } from './disk-queue.ts'
 import { type RecoveredGroup, emptyGroup } from './group-recovery.ts'
 import { type SharedStorage, LevelGroupStorage } from './group-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import { Journal } from './journal/journal.ts'
 import { directoryKey, GROUP_ID_MAX } from './rows/keys.ts'
+import { queuedRowStore } from './rows/row-store.ts'
 import { DIRECTORY_OWNER, encodeDirectory } from './rows/rows.ts'
 import {
   type DirectoryOwner,
@@ -25,6 +27,7 @@ import type {
 import { WriteSequencer } from './write-sequencer.ts'
 
 export class LevelNodeStorage implements NodeStorage {
+  readonly disk: DiskQueue = new DiskQueue()
   readonly #shared: SharedStorage
   readonly #groups = new Map<number, LevelGroupStorage>()
   #owner: DirectoryOwner
@@ -33,16 +36,18 @@ export class LevelNodeStorage implements NodeStorage {
   #closing: Promise<void> | undefined
 
   private constructor(
-    level: StorageLevel,
+    database: StorageLevel,
     files: JournalFiles,
     { lastWrite, owner, journal: recovered, groups }: RecoveredStorage,
     { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
     const { storageId } = owner
+    const level = queuedRowStore(database, this.disk)
     const sequencer = new WriteSequencer(level, lastWrite)
     const saveRange = (): Promise<void> => this.#writeDirectory()
     const journal = new Journal({
       files,
+      disk: this.disk,
       storageId,
       sequencer,
       recovered,

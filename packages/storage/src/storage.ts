@@ -4,6 +4,7 @@ import type { AbstractLevel } from 'abstract-level'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
 import type { ErrorCode, KeySuccession, Member, Timeline, TimelineFork } from '@quorumlite/wire'
 
+import type { DiskQueue } from './disk-queue.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'
 
@@ -169,6 +170,8 @@ export interface NodeStorage extends AsyncDisposable {
   groups(): readonly number[]
   /** The error of the first failed write; no write is possible after it. */
   readonly failed: Error | undefined
+  /** Runs all operations of this storage. Other files of the node use it too, so that one bound holds for all. */
+  readonly disk: DiskQueue
   /** Counted since the storage was opened. */
   readonly counters: StorageCounters
   /** Resolves when the background deletions that were started are done. */

@@ -9,7 +9,7 @@ import assert from 'node:assert/strict'
 
 import { closed, writeFailed } from './errors.ts'
 import { encodeWriteRow } from './rows/rows.ts'
-import type { StorageLevel } from './storage.ts'
+import type { RowStore } from './rows/row-store.ts'
 
 /** If both are queued, urgent and background writes alternate. */
 export type WritePriority = 'urgent' | 'background'
@@ -40,7 +40,7 @@ interface QueuedJob extends WriteJob {
 const SYNCED = { sync: true }
 
 export class WriteSequencer {
-  readonly #level: StorageLevel
+  readonly #level: RowStore
   readonly #urgent: QueuedJob[] = []
   readonly #background: QueuedJob[] = []
   #lastNumber: number
@@ -51,7 +51,7 @@ export class WriteSequencer {
   #syncedWrites = 0
   #writtenBytes = 0
 
-  constructor(level: StorageLevel, lastNumber: number) {
+  constructor(level: RowStore, lastNumber: number) {
     this.#level = level
     this.#lastNumber = lastNumber
   }

@@ -5,6 +5,7 @@
 // The directory row in LevelDB names the first and last segment. It is written before a segment is
 // first used, and before an obsolete one is removed or reused.
 
+import type { DiskQueue } from '../disk-queue.ts'
 import { closed, corrupted, isDiskFull, readFailed } from '../errors.ts'
 import type { WriteSequencer } from '../write-sequencer.ts'
 import type { JournalFile, JournalFiles, JournalRange } from './journal-files.ts'
@@ -34,6 +35,7 @@ export interface WrittenRecord extends RecordLocation {
 
 export class Journal {
   readonly #files: JournalFiles
+  readonly #disk: DiskQueue
   readonly #storageId: string
   readonly #sequencer: WriteSequencer
   readonly #segmentBytes: number
@@ -59,6 +61,7 @@ export class Journal {
 
   constructor(options: {
     readonly files: JournalFiles
+    readonly disk: DiskQueue
     readonly storageId: string
     readonly sequencer: WriteSequencer
     readonly recovered: RecoveredJournal
@@ -68,6 +71,7 @@ export class Journal {
   }) {
     const { recovered } = options
     this.#files = options.files
+    this.#disk = options.disk
     this.#storageId = options.storageId
     this.#sequencer = options.sequencer
     this.#segmentBytes = options.segmentBytes
@@ -113,7 +117,7 @@ export class Journal {
 
   /** Resolves when the record is durable. Records are written one at a time, in the order of the calls. */
   append(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<WrittenRecord> {
-    const append = this.#lastAppend.then(() => this.#append(fields))
+    const append = this.#lastAppend.then(() => this.#disk.run('append', () => this.#append(fields)))
     this.#lastAppend = append.catch(() => undefined)
     return append
   }
@@ -188,7 +192,8 @@ export class Journal {
   async #createNextSegment(): Promise<number> {
     const number = (this.#writer?.number ?? this.#lastSegment) + 1
     if (number <= this.#range.last) return number
-    await this.#files.create(number, this.#segmentBytes, this.#reusableFiles.pop())
+    const reuse = this.#reusableFiles.pop()
+    await this.#disk.run('untimed', () => this.#files.create(number, this.#segmentBytes, reuse))
     this.#sizes.set(number, this.#segmentBytes)
     this.#range = { ...this.#range, last: number }
     await this.#saveRange()
@@ -230,7 +235,8 @@ export class Journal {
       if (this.#reader?.segment === number) this.#closeReader()
       this.#release(number)
     }
-    for (const number of this.#obsoleteFiles.splice(0)) await this.#files.remove(number)
+    for (const number of this.#obsoleteFiles.splice(0))
+      await this.#disk.run('write', () => this.#files.remove(number))
   }
 
   /** Marks a file for reuse, or for removal by the next trim. */

@@ -1,10 +1,9 @@
 // Reads pages from LevelDB: those of one generation, or of a generation with staged changes.
 
-import type { AbstractIterator } from 'abstract-level'
-
 import { readFailed } from '../errors.ts'
 import { type KeyRange, generationRange, pageKey, pageRange, parsePageKey } from '../rows/keys.ts'
 import { firstKey, readBatches } from '../rows/read-rows.ts'
+import type { RowIterator, RowStore } from '../rows/row-store.ts'
 import { decodePageRow } from '../rows/rows.ts'
 import type { PagePosition } from '../snapshots/staged-ranges.ts'
 import type {
@@ -12,7 +11,6 @@ import type {
   DatabasePage,
   InspectedPages,
   PinnedCheckpoint,
-  StorageLevel,
   StoredPage,
 } from '../storage.ts'
 
@@ -23,7 +21,7 @@ export function decodePage(key: Uint8Array, bytes: Uint8Array): DatabasePage {
 
 /** Databases that have pages in this generation. */
 export async function listDatabases(
-  level: StorageLevel,
+  level: RowStore,
   group: number,
   generation: number,
 ): Promise<readonly number[]> {
@@ -40,7 +38,7 @@ export async function listDatabases(
 
 /** Implements GroupStorage.inspectPages. */
 export async function inspectPageRows(
-  level: StorageLevel,
+  level: RowStore,
   group: number,
   generation: number,
   after: PagePosition | undefined,
@@ -49,7 +47,7 @@ export async function inspectPageRows(
   const all = generationRange(group, 'page', generation)
   const from = after && { gt: pageKey(group, generation, after.database, after.pgno) }
   const rows = await level
-    .iterator<Uint8Array, Uint8Array>({ ...(from ?? { gte: all.gte }), lt: all.lt, limit: rowsMax })
+    .iterator({ ...(from ?? { gte: all.gte }), lt: all.lt, limit: rowsMax })
     .all()
     .catch((error: unknown) => {
       throw readFailed('a page of the checkpoint', error)
@@ -70,7 +68,7 @@ export async function inspectPageRows(
 }
 
 export async function* readPageRows(
-  level: StorageLevel,
+  level: RowStore,
   range: KeyRange,
 ): AsyncGenerator<readonly DatabasePage[]> {
   for await (const rows of readBatches(level, range)) {
@@ -80,7 +78,7 @@ export async function* readPageRows(
 
 /** The pages of a database as they will be after generation `staged` is merged into generation `base`. */
 export async function* readMergedPages(
-  level: StorageLevel,
+  level: RowStore,
   group: number,
   database: number,
   base: number,
@@ -136,13 +134,13 @@ class PageCursor {
 /** A LevelDB iterator reads the database as of its creation. */
 export class CheckpointPin implements PinnedCheckpoint {
   readonly checkpoint: Checkpoint
-  readonly #iterator: AbstractIterator<StorageLevel, Uint8Array, Uint8Array>
+  readonly #iterator: RowIterator
 
-  constructor(level: StorageLevel, group: number, generation: number, checkpoint: Checkpoint) {
+  constructor(level: RowStore, group: number, generation: number, checkpoint: Checkpoint) {
     this.checkpoint = checkpoint
     // An option of classic-level that abstract-level's types do not have.
     const readAhead = { highWaterMarkBytes: 512 * 1024 }
-    this.#iterator = level.iterator<Uint8Array, Uint8Array>({
+    this.#iterator = level.iterator({
       ...generationRange(group, 'page', generation),
       ...readAhead,
     })

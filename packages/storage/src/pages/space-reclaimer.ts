@@ -5,15 +5,10 @@ import type { GroupWriter } from '../group-writer.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type GenerationKind, type KeyRange, generationRange, pageKey } from '../rows/keys.ts'
 import type { PagePosition } from '../snapshots/staged-ranges.ts'
-import type { StorageLevel } from '../storage.ts'
+import type { RowStore } from '../rows/row-store.ts'
 import type { WriteSequencer } from '../write-sequencer.ts'
 
 const KEYS_PER_BATCH = 512
-
-/** A method of classic-level that abstract-level does not have. */
-interface Compactable {
-  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>
-}
 
 /**
  * Deleted rows stay on disk until LevelDB compacts them, and searches have to skip their
@@ -23,7 +18,7 @@ interface Compactable {
  */
 export class SpaceReclaimer {
   readonly #writer: GroupWriter
-  readonly #level: StorageLevel
+  readonly #level: RowStore
   readonly #tasks: BackgroundTasks
   readonly #sequencer: WriteSequencer
   readonly #journal: Journal
@@ -36,7 +31,7 @@ export class SpaceReclaimer {
   constructor(
     writer: GroupWriter,
     shared: {
-      readonly level: StorageLevel
+      readonly level: RowStore
       readonly tasks: BackgroundTasks
       readonly sequencer: WriteSequencer
       readonly journal: Journal
@@ -100,16 +95,9 @@ export class SpaceReclaimer {
     this.#isCompacting = true
     this.#tasks.run(async () => {
       for (const { gte, lt } of ranges) {
-        // Databases in memory have nothing to compact.
-        if (!this.#tasks.stopping && isCompactable(this.#level)) {
-          await this.#level.compactRange(gte, lt)
-        }
+        if (!this.#tasks.stopping) await this.#level.compactRange?.(gte, lt)
       }
       this.#isCompacting = false
     })
   }
-}
-
-function isCompactable(level: object): level is Compactable {
-  return typeof (level as Partial<Compactable>).compactRange === 'function'
 }

@@ -1,7 +1,7 @@
 // Reads rows from LevelDB. Errors of LevelDB become QuorumliteErrors that name the row.
 
 import { readFailed } from '../errors.ts'
-import type { StorageLevel } from '../storage.ts'
+import type { RowStore } from './row-store.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 
 const READ_ROWS = 256
@@ -9,10 +9,7 @@ const READ_ROWS = 256
 // be read at a time.
 const READ_AHEAD = { highWaterMarkBytes: 1024 * 1024 }
 
-export async function getRow(
-  level: StorageLevel,
-  key: Uint8Array,
-): Promise<Uint8Array | undefined> {
+export async function getRow(level: RowStore, key: Uint8Array): Promise<Uint8Array | undefined> {
   try {
     return await level.get(key)
   } catch (error) {
@@ -20,16 +17,13 @@ export async function getRow(
   }
 }
 
-export async function firstKey(
-  level: StorageLevel,
-  range: KeyRange,
-): Promise<Uint8Array | undefined> {
+export async function firstKey(level: RowStore, range: KeyRange): Promise<Uint8Array | undefined> {
   const found = await level.keys({ ...range, limit: 1 }).all()
   return found[0]
 }
 
 export async function* readRange(
-  level: StorageLevel,
+  level: RowStore,
   range: KeyRange,
 ): AsyncGenerator<[Uint8Array, Uint8Array]> {
   for await (const rows of readBatches(level, range)) yield* rows
@@ -37,7 +31,7 @@ export async function* readRange(
 
 /** Reads the next batch while the caller processes the current one. */
 export async function* readBatches(
-  level: StorageLevel,
+  level: RowStore,
   range: KeyRange,
   rowsMax: number = READ_ROWS,
 ): AsyncGenerator<[Uint8Array, Uint8Array][]> {

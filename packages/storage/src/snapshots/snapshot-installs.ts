@@ -13,14 +13,9 @@ import type { SpaceReclaimer } from '../pages/space-reclaimer.ts'
 import { addChecksum } from '../rows/checksummed-row.ts'
 import { GENERATION_MAX, generationRange, pageKey, pageRange, stagingKey } from '../rows/keys.ts'
 import { readBatches } from '../rows/read-rows.ts'
+import type { RowStore } from '../rows/row-store.ts'
 import { type StagingRow, encodeStaging } from '../rows/rows.ts'
-import type {
-  Checkpoint,
-  PageWrite,
-  SnapshotStaging,
-  StorageLevel,
-  StoredPage,
-} from '../storage.ts'
+import type { Checkpoint, PageWrite, SnapshotStaging, StoredPage } from '../storage.ts'
 import { type Coverage, type PagePosition, extendCoverage } from './staged-ranges.ts'
 
 /** Makes the staged pages the current ones. */
@@ -33,7 +28,7 @@ type SwitchToStaged = (
 const MERGED_PAGES_PER_BATCH = 64
 
 export class SnapshotInstalls {
-  readonly #level: StorageLevel
+  readonly #level: RowStore
   readonly #writer: GroupWriter
   readonly #reclaimer: SpaceReclaimer
   readonly switchTo: SwitchToStaged
@@ -43,7 +38,7 @@ export class SnapshotInstalls {
   #row: StagingRow | undefined
 
   constructor(
-    level: StorageLevel,
+    level: RowStore,
     writer: GroupWriter,
     reclaimer: SpaceReclaimer,
     recovered: { readonly nextGeneration: number; readonly staging: StagingRow | undefined },

@@ -1,0 +1,69 @@
+// The part of abstract-level that this package uses, so that all of it can go through `DiskQueue`.
+
+import type { DiskQueue } from '../disk-queue.ts'
+import type { StorageLevel } from '../storage.ts'
+
+type Row = [key: Uint8Array, value: Uint8Array]
+
+interface RangeOptions {
+  readonly gt?: Uint8Array
+  readonly gte?: Uint8Array
+  readonly lt?: Uint8Array
+  readonly limit?: number
+}
+
+export interface RowIterator {
+  nextv(rowsMax: number): Promise<Row[]>
+  all(): Promise<Row[]>
+  close(): Promise<void>
+}
+
+interface RowBatch {
+  put(key: Uint8Array, value: Uint8Array): void
+  del(key: Uint8Array): void
+  write(options: object): Promise<void>
+  close(): Promise<void>
+}
+
+export interface RowStore {
+  get(key: Uint8Array): Promise<Uint8Array | undefined>
+  keys(range: RangeOptions): { all(): Promise<Uint8Array[]> }
+  iterator(range: RangeOptions): RowIterator
+  batch(): RowBatch
+  /** A method of classic-level. Databases in memory have nothing to compact. */
+  compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>
+  close(): Promise<void>
+}
+
+/** Iterators are created at once: they read the database as of the call. */
+export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStore {
+  const level: RowStore = database
+  return {
+    get: (key) => disk.run('read', () => level.get(key)),
+    keys: (range) => {
+      const keys = level.keys(range)
+      return { all: () => disk.run('read', () => keys.all()) }
+    },
+    iterator: (range) => queuedIterator(level.iterator(range), disk),
+    batch: () => {
+      const batch = level.batch()
+      return {
+        put: (key, value) => batch.put(key, value),
+        del: (key) => batch.del(key),
+        write: (options) => disk.run('write', () => batch.write(options)),
+        close: () => batch.close(),
+      }
+    },
+    compactRange: (start, end) => disk.run('untimed', async () => level.compactRange?.(start, end)),
+    close: () => level.close(),
+  }
+}
+
+/** A read that is still queued when its iterator is closed fails with LEVEL_ITERATOR_NOT_OPEN. */
+function queuedIterator(iterator: RowIterator, disk: DiskQueue): RowIterator {
+  return {
+    nextv: (rowsMax) => disk.run('read', () => iterator.nextv(rowsMax)),
+    all: () => disk.run('read', () => iterator.all()),
+    close: () => iterator.close(),
+  }
+}

@@ -1,0 +1,52 @@
+import { openStorage } from '@quorumlite/storage'
+import { createSimulatedDisk } from '@quorumlite/testing'
+import { expect, test } from 'vitest'
+import { DiskQueue } from '../../../packages/storage/src/disk-queue.ts'
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+test('a hung disk holds three threads of the pool at most, and all operations end when it returns', async () => {
+  let hung: (() => void)[] | undefined
+  const schedule = (resume: () => void): void => void (hung ? hung.push(resume) : resume())
+  const disk = createSimulatedDisk({ random: { next: () => 0 }, schedule })
+  await using storage = await openStorage(disk.open())
+  const group = storage.group(1)
+  const operations: (() => void)[] = (hung = [])
+  const reads = [1, 2, 3, 4].flatMap((database) => [
+    group.readPages(database)[Symbol.asyncIterator]().next(),
+    group.inspectPages(undefined, 1),
+    group.databasesWithPages(),
+  ])
+  const entries = [{ index: 1, term: 1, type: 0, data: new Uint8Array(1) } as const]
+  const append = group.append({ entries, hardState: { term: 1, vote: 0, commit: 0 } })
+  const write = group.writeNewPages(1, [
+    { database: 1, pgno: 1, data: new Uint8Array(4096), hash: new Uint8Array(8) },
+  ])
+  await turn()
+  const count = operations.length
+  hung = undefined
+  for (const resume of operations) resume()
+  await Promise.all([...reads, append, write])
+  expect(count).toBe(3)
+  expect(storage.disk.progress).toBeUndefined()
+})
+
+test('an append does not wait for other operations, and is progress while they stand still', async () => {
+  const disk = new DiskQueue()
+  const never = (): Promise<void> => new Promise(() => undefined)
+  void disk.run('untimed', never)
+  expect(disk.progress).toBeUndefined()
+  void disk.run('write', never)
+  const before = disk.progress
+  await disk.run('append', async () => undefined)
+  expect(disk.progress).toBeGreaterThan(before!)
+})
+
+test('reads that end do not hide a write that hangs, and one that fails frees its thread', async () => {
+  const disk = new DiskQueue()
+  void disk.run('append', () => new Promise(() => undefined))
+  const before = disk.progress
+  for (let i = 0; i < 3; i++)
+    await expect(disk.run('read', () => Promise.reject(new Error('EIO')))).rejects.toThrow('EIO')
+  expect(disk.progress).toBe(before)
+})
