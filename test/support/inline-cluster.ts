@@ -24,7 +24,7 @@ import {
   type VirtualClock,
 } from '@quorumlite/testing'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
-import { createSeededRandom, type SeededRandom } from '@quorumlite/runtime'
+import { createSeededRandom, type Clock, type SeededRandom } from '@quorumlite/runtime'
 import { generateSecret, type Transport, loadSecrets, SecretRing } from '@quorumlite/transport'
 import { STABLE_LIMITS } from '@quorumlite/wire'
 import { createStoppableClock, type StoppableClock } from './stoppable-clock.ts'
@@ -82,6 +82,8 @@ interface Machine {
   keyFiles?: NodeKeyFiles
   /** As its last process has reported it. */
   health?: NodeHealth
+  /** While set, its SQL worker gets no commands and sends no reports. */
+  isWorkerHung?: boolean
   readonly disk: SimulatedDisk
   readonly random: SeededRandom
   clock: StoppableClock | undefined
@@ -95,6 +97,7 @@ interface Machine {
 const ROUTINE_EVENT =
   /^((leader|members)Changed|peer(C|Disc)onnected|snapshot(Sent|Installed)|checkpointWritten)$/
 const LIMIT_MS = 120_000
+const HELD_POLL_MS = 50
 const IDLE_TURNS_MAX = 10_000
 
 /**
@@ -196,6 +199,7 @@ export class InlineCluster {
     const clock = this.#options.machineClock?.(this.clock, i) ?? createStoppableClock(this.clock)
     machine.clock = clock
     delete machine.health
+    delete machine.isWorkerHung
     const given = { ...this.#options.node, ...overrides }
     const stable = Object.entries(given.limits ?? {}).filter(([name]) => name in STABLE_LIMITS)
     const resolved = resolveNodeOptions(
@@ -232,6 +236,7 @@ export class InlineCluster {
       random: life,
       compression: this.#options.compression ?? inlineCompression,
       portDelayMs: () => life.next() * 0.2,
+      portClock: heldClock(clock, () => machine.isWorkerHung === true),
       openStorage: async () => {
         const storage = await openStorage({
           ...machine.disk.open(),
@@ -359,6 +364,18 @@ export class InlineCluster {
 
   async close(): Promise<void> {
     for (const i of this.running()) await this.stopNode(i)
+  }
+}
+
+/** A clock whose timers are held back for as long as `isHeld`. They cannot be cancelled then. */
+function heldClock(clock: Clock, isHeld: () => boolean): Clock {
+  const hold = (callback: () => void) => (): void =>
+    isHeld() ? void clock.setTimer(HELD_POLL_MS, hold(callback)) : callback()
+  return {
+    nowMs: () => clock.nowMs(),
+    wallMs: () => clock.wallMs(),
+    setTimer: (delayMs, callback) => clock.setTimer(delayMs, hold(callback)),
+    setImmediate: (callback) => clock.setImmediate(hold(callback)),
   }
 }
 

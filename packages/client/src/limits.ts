@@ -63,6 +63,8 @@ export const MAJORITY_WAIT_MS = 2000
 export const STATUS_TIMEOUT_MS = 2000
 /** For this long after a leader could not be reached, other nodes' reports that it leads are ignored. */
 export const SUSPICION_MS = 1000
+/** For this long after a node has refused a read or lost it, reads prefer the other nodes. */
+export const AVOID_READER_MS = 10_000
 /** Spare connections are opened this long after start, so that services that start together do not all connect at once. */
 export const SPARE_CONNECTIONS_DELAY_MS = 1000
 /** How often the list of members is refreshed ... */

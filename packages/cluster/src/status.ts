@@ -25,7 +25,7 @@ export interface NodeReport {
 }
 
 export interface ClusterStatus {
-  /** There is one leader, and all nodes have the same data. */
+  /** There is one leader, stalled nodes do not keep it from writing, and all nodes have the same data. */
   readonly healthy: boolean
   /** What an operator should check, the most severe first. A healthy cluster can have some, for example a node that is down. */
   readonly problems: readonly string[]
@@ -73,8 +73,9 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
     ...new Set(statuses.flatMap((status) => status.conflicts ?? [])),
     ...differentChecksums(statuses),
   ]
+  const isStuck = statuses.some(({ stall }) => stall) && (!!leader?.stall || tolerates.nodes < 0)
   return {
-    healthy: leader !== undefined && conflicts.length === 0,
+    healthy: leader !== undefined && conflicts.length === 0 && !isStuck,
     problems: [
       ...conflicts,
       ...(leader ? [] : ['there is no leader: nothing can be written']),
@@ -116,9 +117,9 @@ function latest(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   )
 }
 
-/** A node that answers this client may still be cut off from the others, and then does not help their majority. */
+/** A node that answers this client may still be stalled or cut off from the others, and then does not help their majority. */
 function isUp(status: NodeStatus | undefined, leader: NodeStatus | undefined): boolean {
-  return status?.failure === '' && (!leader || status.leaderId !== 0)
+  return status?.failure === '' && !status.stall && (!leader || status.leaderId !== 0)
 }
 
 function leadersInOneTerm(leaders: readonly NodeStatus[], term: number): string[] {
@@ -165,6 +166,7 @@ function failures(nodes: readonly NodeReport[], leader: NodeStatus | undefined):
     if (error?.code === 'UNAVAILABLE' && role === 'spare' && isConnected) return []
     if (error) return [`node ${nodeId} does not answer: ${error.message}`]
     if (status?.failure) return [`node ${nodeId} has failed: ${status.failure}`]
+    if (status?.stall) return [`node ${nodeId} is stalled: ${status.stall}`]
     return role === 'voter' && !isUp(status, leader)
       ? [`node ${nodeId} does not hear from the leader`]
       : []

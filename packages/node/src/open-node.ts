@@ -13,6 +13,12 @@ import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-di
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
 
+const BLOCKED = {
+  ready: false,
+  leader: false,
+  reason: 'the node is stalled: its replica thread is blocked, probably by its disk',
+}
+
 /**
  * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or
  * joined a cluster. Resolves when the node answers requests: its pages are loaded and its log is
@@ -40,7 +46,9 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     monitor.end(cause)
     log.onFailed(cause)
   }
-  const health = (): NodeHealth => monitor.health
+  let started: Node | undefined
+  const health = (): NodeHealth =>
+    monitor.health.live && started?.isBlocked ? { ...monitor.health, ...BLOCKED } : monitor.health
   const server =
     options.health === undefined
       ? undefined
@@ -50,6 +58,7 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     await server?.close()
     throw cause
   })
+  started = node
   log.onStarted(node.info)
   void node.failed.then(onFailure)
   const metrics = createMetricsReader(node, monitor)

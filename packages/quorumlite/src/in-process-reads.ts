@@ -47,7 +47,9 @@ export class InProcessReads {
 
   #isLocal({ consistency, maxStalenessMs = Infinity, readFrom, signal }: QueryOptions): boolean {
     if (consistency !== 'stale' || maxStalenessMs !== Infinity || signal?.aborted) return false
-    if (this.#node.health().role === 'spare') return false
+    // A node that is not ready may be stalled: it decides itself whether it answers.
+    const { ready, role } = this.#node.health()
+    if (!ready || role === 'spare') return false
     const { nodeId } = this.#node.info
     if (readFrom === undefined || readFrom === 'leader') return this.#client.leaderId === nodeId
     return readFrom === nodeId || readFrom === 'any'

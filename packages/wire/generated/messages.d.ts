@@ -279,8 +279,8 @@ export interface ExecuteBatch {
   /** Run with PRAGMA foreign_keys = OFF (for schema changes that need it). */
   readonly foreignKeysOff: boolean
   /**
-   * Run with the time limit of maintenance statements. With foreign_keys_off: check foreign keys
-   * before the commit.
+   * Run with the time limit of maintenance statements. Begin with foreign keys off, and check them
+   * before the commit. Before protocol 4, both need foreign_keys_off.
    */
   readonly migration?: boolean | undefined
 }
@@ -715,6 +715,8 @@ export interface NodeStatus {
   readonly checkpointIndex: number
   /** Why the node has stopped; empty while it runs. */
   readonly failure: string
+  /** Set while the node is stalled: what stands still, and for how long. */
+  readonly stall?: string | undefined
   readonly storage: StorageStatus
   /** Set while the node receives a snapshot. */
   readonly receiving?: SnapshotProgress | undefined
@@ -1095,6 +1097,8 @@ export declare const SlowStatement: MessageCodec<SlowStatement>
 export interface RaftFrame {
   readonly group: number
   readonly messages: readonly RaftMessage[]
+  /** Set while the sender is stalled: for how long its disk, apply loop or SQL worker has stood still. */
+  readonly stalledMs?: number | undefined
 }
 
 export declare const RaftFrame: MessageCodec<RaftFrame>

@@ -5212,6 +5212,7 @@ export const NodeStatus = {
     if (m.conflicts != null && m.conflicts.length) {
       for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
     }
+    if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -5377,6 +5378,12 @@ export const NodeStatus = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.failure = v
           else m.failure = ''
+          continue
+        }
+        case 110: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.stall = v
+          else delete m.stall
           continue
         }
         case 30: {
@@ -7823,6 +7830,11 @@ export const RaftFrame = {
       for (var i = 0; i < m.messages.length; ++i)
         RaftMessage.encode(m.messages[i], w.uint32(18).fork(), q + 1).ldelim()
     }
+    if (
+      m.stalledMs != null &&
+      (typeof m.stalledMs === 'object' ? m.stalledMs.low || m.stalledMs.high : m.stalledMs !== 0)
+    )
+      w.uint32(880).uint64(m.stalledMs)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -7858,6 +7870,12 @@ export const RaftFrame = {
           if (u !== 2) break
           if (!(m.messages && m.messages.length)) m.messages = []
           m.messages.push(RaftMessage.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 110: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalledMs = v
+          else delete m.stalledMs
           continue
         }
       }

@@ -20,6 +20,10 @@ export const ERROR_CODES = {
     retryable: true,
     hint: 'Check that the addresses are right, that the nodes are up, and that the network allows connections to them.',
   },
+  NODE_STALLED: {
+    retryable: true,
+    hint: 'Read from another node: the driver does so unless readFrom names this one. Check its disk, or restart it if its disk works.',
+  },
   TIMEOUT: {
     retryable: true,
     hint: 'Raise the timeout, or reduce the load of the cluster.',

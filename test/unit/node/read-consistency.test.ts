@@ -11,6 +11,8 @@ const timelineId = new Uint8Array([1])
 let clock: ReturnType<typeof createVirtualClock>
 let published: PublishedIndex
 let stalenessMs: number
+let isAlone: boolean
+let loaded: (() => void)[] | undefined
 let corruption: QuorumliteError | undefined
 let reads: ReadConsistency
 let results: string[]
@@ -19,6 +21,8 @@ beforeEach(() => {
   clock = createVirtualClock()
   published = new PublishedIndex(5)
   stalenessMs = 0
+  isAlone = true
+  loaded = undefined
   results = []
   corruption = undefined
   reads = new ReadConsistency({
@@ -32,9 +36,15 @@ beforeEach(() => {
     timing: { electionTimeoutMs: 1000 },
     term: () => 1,
     stalenessMs: () => stalenessMs,
+    stalls: {
+      behindMs: 0,
+      blockage: undefined,
+      refusal: (why) => new QuorumliteError('UNAVAILABLE', why),
+    },
+    isAlone: () => isAlone,
     refusal: () => undefined,
     outOfService: () => corruption,
-    whenLoaded: (run) => run(),
+    whenLoaded: (run) => (loaded ? void loaded.push(run) : run()),
   })
 })
 
@@ -51,7 +61,7 @@ async function advance(durationMs: number): Promise<void> {
   }
 }
 
-test('while there is a leader, a read waits for its position until the timeout', async () => {
+test('on the only node of a cluster, a read waits for its position until the timeout', async () => {
   waitFor(5, 3000)
   waitFor(6, 3000)
   waitFor(7, 3000)
@@ -60,6 +70,26 @@ test('while there is a leader, a read waits for its position until the timeout',
   expect(results).toEqual(['done', 'done'])
   await advance(500)
   expect(results).toEqual(['done', 'done', 'TIMEOUT'])
+})
+
+test('a node that catches up refuses a read after an election timeout, although it advances', async () => {
+  isAlone = false
+  waitFor(100, 10_000)
+  await advance(500)
+  published.advance(6)
+  await advance(450)
+  expect(results).toEqual([])
+  await advance(50)
+  expect(results).toEqual(['UNAVAILABLE'])
+})
+
+test('a read waits an election timeout for the pages of a snapshot, and is not run later', async () => {
+  loaded = []
+  const fail = (error: unknown): void => void results.push((error as { code: string }).code)
+  reads.wait({ consistency: 'stale', stalenessMaxMs: 0 }, 0, () => void results.push('done'), fail)
+  await advance(1_000)
+  for (const run of loaded) run()
+  expect(results).toEqual(['UNAVAILABLE'])
 })
 
 test('without a leader, the wait for a position ends after an election timeout', async () => {

@@ -84,7 +84,7 @@ export interface ReadOptions {
   readonly consistency?: ConsistencyLevel
   /** For `session`: the minimum log position to read from. Default: the latest that this client has received. */
   readonly position?: LogPosition
-  /** For `stale`: rejects nodes that have not heard from a leader for longer than this. Default: no limit. */
+  /** For `stale`: rejects nodes that have not heard from a leader, or have stood still, for longer than this. Default: no limit. */
   readonly maxStalenessMs?: number
   /** Default: the leader if it is connected, otherwise any connected node. */
   readonly readFrom?: ReadFrom

@@ -1,7 +1,7 @@
 import type { Clock } from '@quorumlite/runtime'
 import { withoutPeer, withPeer } from '@quorumlite/transport'
 import { type Member, type NodeStatus, type QuorumliteError, type Timeline } from '@quorumlite/wire'
-import { SUSPICION_MS } from '../limits.ts'
+import { AVOID_READER_MS, SUSPICION_MS } from '../limits.ts'
 
 /** A node, or an address that was configured and may belong to one. */
 export interface Target {
@@ -33,6 +33,8 @@ export class ClusterTopology {
   #leaderReportedMs: number | undefined
   /** Leaders that could not be reached, with the time until which reports that they lead are ignored. */
   readonly #unreachable = new Map<number, number>()
+  /** Nodes that could not answer a read, with the time until which reads prefer others. */
+  readonly #avoidedReaders = new Map<number, number>()
 
   constructor(seeds: readonly string[], clock: Clock) {
     this.#seeds = seeds
@@ -128,6 +130,22 @@ export class ClusterTopology {
   get unreachableLeader(): number {
     const nodeId = [...this.#unreachable.keys()].at(-1) ?? 0
     return (this.#unreachable.get(nodeId) ?? 0) > this.#clock.nowMs() ? nodeId : 0
+  }
+
+  avoidReader(nodeId: number): void {
+    this.#avoidedReaders.set(nodeId, this.#clock.nowMs() + AVOID_READER_MS)
+  }
+
+  trustReader(nodeId: number): void {
+    this.#avoidedReaders.delete(nodeId)
+  }
+
+  isAvoidedReader(nodeId: number): boolean {
+    const untilMs = this.#avoidedReaders.get(nodeId)
+    if (untilMs === undefined) return false
+    if (untilMs > this.#clock.nowMs()) return true
+    this.#avoidedReaders.delete(nodeId)
+    return false
   }
 
   isMember(nodeId: number): boolean {

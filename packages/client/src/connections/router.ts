@@ -74,14 +74,17 @@ export class Router {
   /** The connection that `reader` would return, if one is open. */
   openReader(readFrom: ReadFrom | undefined, deadline: Deadline): NodeConnection | undefined {
     if (readFrom === 'leader') return this.openLeader(deadline)
-    const nodeId = readFrom === 'any' ? this.#pool.inProcessNodeId : readFrom
-    if (nodeId !== undefined) return this.#pool.get(nodeId)
-    const { leader } = this.#topology
-    const connection = readFrom === undefined && leader ? this.#pool.get(leader.nodeId) : undefined
-    return connection ?? this.#pool.open[0]
+    if (typeof readFrom === 'number') return this.#pool.get(readFrom)
+    const topology = this.#topology
+    const first = readFrom === 'any' ? this.#pool.inProcessNodeId : topology.leader?.nodeId
+    if (first !== undefined && !topology.isAvoidedReader(first)) {
+      const connection = this.#pool.get(first)
+      if (connection || readFrom === 'any') return connection
+    }
+    return this.#pool.open.find(({ nodeId }) => !topology.isAvoidedReader(nodeId))
   }
 
-  /** A connection for a read. Spares and nodes that have `failed` are used only if no other node answers. */
+  /** A connection for a read. Spares, nodes that have `failed` and avoided ones are used only if no other node answers. */
   async reader(
     readFrom: ReadFrom | undefined,
     failed: ReadonlySet<number>,
@@ -90,12 +93,19 @@ export class Router {
     if (readFrom === 'leader') return this.leader(deadline)
     if (typeof readFrom === 'number') return this.node(readFrom, deadline)
     const ownId = readFrom === 'any' ? this.#pool.inProcessNodeId : undefined
-    if (ownId !== undefined && !failed.has(ownId)) {
-      // Other nodes answer if this one has failed or was removed.
-      const own = await this.node(ownId, deadline).catch(() => undefined)
+    const topology = this.#topology
+    if (ownId !== undefined && !failed.has(ownId) && !topology.isAvoidedReader(ownId)) {
+      // Other nodes answer if this one has failed, hangs or was removed.
+      const own = await this.#pool
+        .connectQuickly(topology.target(ownId), deadline)
+        .catch(() => undefined)
       if (own) return own
+      if (!deadline.reason) topology.avoidReader(ownId)
     }
-    const avoid = new Set([...failed, ...this.#topology.spares])
+    const avoided = topology.members
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => topology.isAvoidedReader(nodeId))
+    const avoid = new Set([...failed, ...topology.spares, ...avoided])
     const open = this.#pool.open.filter(({ nodeId }) => !avoid.has(nodeId))
     const leaderId = this.#topology.leader?.nodeId
     const leader = open.find(({ nodeId }) => nodeId === leaderId)
@@ -115,9 +125,17 @@ export class Router {
     }
   }
 
+  /** A node has refused a read because of its own state, or has lost it. */
+  avoidReader({ nodeId }: NodeConnection, readFrom: ReadFrom | undefined): void {
+    this.#topology.avoidReader(nodeId)
+    // A leader that stands still has a successor soon, and reads would not be told.
+    if (readFrom === 'leader') this.#topology.clearLeader(nodeId)
+  }
+
   /** Reads without a known leader use this node from now on, because others have failed. */
   preferReader(connection: NodeConnection): void {
     this.#pool.moveToFront(connection)
+    this.#topology.trustReader(connection.nodeId)
   }
 
   /** The connection to one member, in a single attempt. @throws QuorumliteError NOT_A_MEMBER, UNAVAILABLE */

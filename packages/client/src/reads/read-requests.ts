@@ -162,6 +162,11 @@ export class ReadRequests {
     const onFailure = ({ connection, error }: FailedAttempt): void => {
       if (deadline.reason) deadline.throwIfEnded(error === deadline.reason ? lastError : error)
       const isRepeated = avoid.has(connection.nodeId) || typeof readFrom === 'number'
+      const code = error instanceof QuorumliteError ? error.code : undefined
+      if (code === 'UNAVAILABLE' || code === 'NODE_STALLED')
+        this.#router.avoidReader(connection, readFrom)
+      // The end of a stall is not foreseeable, unlike that of a restart.
+      if (code === 'NODE_STALLED' && typeof readFrom === 'number') throw error
       if (!this.#canRetry(connection, error, isRepeated)) throw error
       lastError = error
       avoid.add(connection.nodeId)

@@ -14,6 +14,7 @@ export type NodeEvent =
   | PeerEvent
   | CheckpointEvent
   | DiskSpaceEvent
+  | StallEvent
   | SlowStatementEvent
   | AuditEvent
   | DamagedEvent
@@ -38,6 +39,8 @@ export const EVENT_LEVELS: Readonly<Record<NodeEvent['kind'], LogLevel>> = {
   checkpointWritten: 'debug',
   diskLow: 'error',
   diskRecovered: 'info',
+  stalled: 'error',
+  stallEnded: 'info',
   slowStatement: 'warn',
   audit: 'info',
   damaged: 'error',
@@ -86,6 +89,15 @@ export interface CheckpointEvent {
 export interface DiskSpaceEvent {
   readonly kind: 'diskLow' | 'diskRecovered'
   readonly message: string
+}
+
+export type StalledPart = 'disk' | 'SQL worker' | 'apply loop'
+
+/** A part of this node has had work and made no progress for five election timeouts, or works again. See docs/operations.md. */
+export interface StallEvent {
+  readonly kind: 'stalled' | 'stallEnded'
+  readonly message: string
+  readonly part: StalledPart
 }
 
 /** A statement has spent `limits.slowStatementMs` or more in SQLite. */

@@ -9,6 +9,8 @@ export interface Node extends AsyncDisposable {
   readonly info: NodeInfo
   /** Resolves with the cause if the node fails. It then answers no requests, and has to be stopped and opened again. */
   readonly failed: Promise<Error>
+  /** Its replica runs in another thread, which has been blocked for five election timeouts. */
+  readonly isBlocked?: boolean
   /**
    * Opens a client stream to this node within the process. The driver at its other end, which calls
    * itself `peerId`, proves the cluster secret like any other client.
@@ -29,7 +31,7 @@ export interface Node extends AsyncDisposable {
    * @throws QuorumliteError only with `leave`, if the node may still be a member
    */
   drain(options?: StopOptions): Promise<void>
-  /** Closes all streams, finishes what is being written and releases the data directory. Idempotent. */
+  /** Closes all streams, finishes what is being written and releases the data directory. Does not wait for a disk that hangs. Idempotent. */
   stop(): Promise<void>
 }
 
@@ -64,7 +66,7 @@ export interface ReadMetrics {
 export interface NodeHealth {
   /** The node has neither failed nor stopped. It may still wait for others. */
   readonly live: boolean
-  /** It knows a leader, has caught up since its start, and accepts requests. */
+  /** It knows a leader, has caught up since its start, is not stalled, and accepts requests. */
   readonly ready: boolean
   readonly leader: boolean
   /** Absent while the node starts, and after its end. A promoted spare reports `spare` until it has caught up. */

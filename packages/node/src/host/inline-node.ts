@@ -1,5 +1,5 @@
 import type { Engine } from '@quorumlite/sqlite'
-import { createInlinePorts, type PortDelay } from '@quorumlite/runtime'
+import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
 import type { SqlCommand, SqlReport } from '@quorumlite/sql'
 import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -15,6 +15,8 @@ import { createThreadChannel, type ThreadFrame } from './thread-channel.ts'
 export interface InlinePlatform extends Platform {
   /** Delays messages between replica and SQL worker, in both directions. */
   readonly portDelayMs?: PortDelay
+  /** Delivers these messages. Simulations stop it to make the SQL worker hang. */
+  readonly portClock?: Clock
   /** For simulations with a virtual clock, which cannot wait until an engine is loaded. */
   readonly engine?: Engine
 }
@@ -25,8 +27,8 @@ export async function openInlineNode(
   platform: InlinePlatform = systemPlatform,
   listeners: Omit<NodeServerEvents, 'onFailure'> = {},
 ): Promise<InlineNode> {
-  const { clock, random, portDelayMs } = platform
-  const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(clock, portDelayMs)
+  const { clock, random, portDelayMs, portClock = clock } = platform
+  const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const databases: InlineDatabases = new InlineDatabases((id) => sql.loadDatabase(id))
   const sqlOptions = { port: sqlPort, options, clock, random, storeListener: databases }

@@ -1,5 +1,10 @@
 import type { MessagePort } from 'node:worker_threads'
-import { createThreadPort, startBufferCollector, systemClock } from '@quorumlite/runtime'
+import {
+  createScopedClock,
+  createThreadPort,
+  startBufferCollector,
+  systemClock,
+} from '@quorumlite/runtime'
 import {
   openReader,
   SQL_COMMAND_PACKING,
@@ -17,6 +22,7 @@ import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
 import { AppliedPosition } from './applied-position.ts'
 import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
+import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
 /** Messages from the host thread to the replica worker. */
 export type HostCommand =
@@ -39,7 +45,8 @@ export type HostReport =
   /** The node did not start, or has failed since. No other report follows. */
   | { readonly kind: 'failed'; readonly failure: Failure }
   | { readonly kind: 'drained'; readonly failure: Failure | undefined }
-  | { readonly kind: 'stopped' }
+  /** `isClosed` is false if the disk hangs. The worker then ends by itself when it has closed the storage. */
+  | { readonly kind: 'stopped'; readonly isClosed: boolean }
 
 /** The `workerData` of the replica worker. */
 export interface ReplicaWorkerData {
@@ -48,6 +55,8 @@ export interface ReplicaWorkerData {
   readonly hostPort: MessagePort
   /** Memory of an `AppliedPosition`. */
   readonly appliedMemory: SharedArrayBuffer
+  /** Memory of a `ThreadHeartbeat`. */
+  readonly heartbeatMemory: SharedArrayBuffer
 }
 
 /** Runs the node in this thread. */
@@ -56,8 +65,11 @@ export function startReplicaWorker({
   sqlPort,
   hostPort,
   appliedMemory,
+  heartbeatMemory,
 }: ReplicaWorkerData): void {
   startBufferCollector(systemClock)
+  const heartbeatClock = createScopedClock(systemClock)
+  new ThreadHeartbeat(heartbeatClock, heartbeatMemory).beat()
   const host = createThreadPort<HostReport, HostCommand>(hostPort, systemClock)
   const fail = (cause: unknown): void =>
     host.post({ kind: 'failed', failure: errorToFailure(cause) })
@@ -109,8 +121,9 @@ export function startReplicaWorker({
     if (command.kind === 'stop') {
       await server?.stop()
       sqlPort.close()
-      host.post({ kind: 'stopped' })
+      host.post({ kind: 'stopped', isClosed: server?.isClosed ?? true })
       host.close()
+      heartbeatClock.close()
       return
     }
     if (command.kind === 'collectMetrics') {

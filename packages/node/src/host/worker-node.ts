@@ -16,6 +16,7 @@ import { installationFault } from './installed-files.ts'
 import { openSharedMemoryDatabases } from './local-databases.ts'
 import type { HostCommand, HostReport, ReplicaWorkerData } from './replica-worker.ts'
 import { THREAD_FRAME_PACKING, createThreadChannel } from './thread-channel.ts'
+import { ThreadHeartbeat } from './thread-heartbeat.ts'
 
 type Listeners = Pick<NodeServerEvents, 'onProgress' | 'onEvent' | 'onHealth' | 'signal'>
 
@@ -52,11 +53,12 @@ class WorkerNode implements Node {
   /** To the SQL worker, for reads in this thread. */
   readonly #localPort: MessagePort
   readonly #applied = new AppliedPosition()
+  readonly #heartbeat = new ThreadHeartbeat(systemClock)
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
   readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
   #fail: (cause: Error) => void = () => undefined
-  #onStopped: () => void = () => undefined
+  #onStopped: (isClosed: boolean) => void = () => undefined
   #onDrained: (error: Error | undefined) => void = () => undefined
   #draining: Promise<void> | undefined
   #stopping: Promise<void> | undefined
@@ -73,12 +75,22 @@ class WorkerNode implements Node {
       RESOURCE_LIMITS,
     )
     const { memory: appliedMemory } = this.#applied
-    const data = { options, sqlPort: sql.port2, hostPort: host.port2, appliedMemory }
+    const data = {
+      options,
+      sqlPort: sql.port2,
+      hostPort: host.port2,
+      appliedMemory,
+      heartbeatMemory: this.#heartbeat.memory,
+    }
     this.#replicaWorker = startReplicaWorker(data)
     this.failed = new Promise((resolve) => (this.#fail = resolve))
     this.ready = new Promise((resolve, reject) => {
+      const onReady = (): void => {
+        this.#heartbeat.watch(options.timing.electionTimeoutMs)
+        resolve()
+      }
       createThreadPort<HostCommand, HostReport>(this.#hostPort, systemClock).onBatch((batch) => {
-        for (const report of batch) this.#onReport(report, resolve)
+        for (const report of batch) this.#onReport(report, onReady)
       })
       void this.failed.then(reject)
     })
@@ -88,6 +100,10 @@ class WorkerNode implements Node {
   get info(): NodeInfo {
     if (!this.#info) throw new QuorumliteError('CLOSED', 'the node has not started')
     return this.#info
+  }
+
+  get isBlocked(): boolean {
+    return this.#heartbeat.isStalled
   }
 
   connect(peerId: string): Channel {
@@ -128,16 +144,25 @@ class WorkerNode implements Node {
   async #drain(options: ResolvedStopOptions): Promise<void> {
     const drained = new Promise<Error | undefined>((resolve) => (this.#onDrained = resolve))
     this.#hostPort.postMessage([{ kind: 'drain', options } satisfies HostCommand])
-    const error = await Promise.race([drained, this.failed])
+    const error = await this.#heartbeat.unlessStalled(
+      Promise.race([drained, this.failed]),
+      new QuorumliteError(
+        'NODE_STALLED',
+        'the node may still be a member: its replica thread is blocked',
+      ),
+    )
     if (error && options.leave && (error as QuorumliteError).code !== 'REMOVED') throw error
   }
 
   async #stop(): Promise<void> {
-    const stopped = new Promise<void>((resolve) => (this.#onStopped = resolve))
+    const stopped = new Promise<boolean>((resolve) => (this.#onStopped = resolve))
     this.#hostPort.postMessage([{ kind: 'stop' } satisfies HostCommand])
     // A worker that has exited has this id, and does not answer.
-    if (this.#replicaWorker.threadId !== -1) await stopped
-    await Promise.all([this.#sqlWorker.terminate(), this.#replicaWorker.terminate()])
+    const isClosed =
+      this.#replicaWorker.threadId === -1 || (await this.#heartbeat.unlessStalled(stopped, false))
+    // A thread cannot be terminated while it waits for a disk.
+    if (!isClosed) this.#replicaWorker.unref()
+    await Promise.all([this.#sqlWorker.terminate(), isClosed && this.#replicaWorker.terminate()])
     this.#hostPort.close()
     this.#localPort.close()
   }
@@ -152,7 +177,7 @@ class WorkerNode implements Node {
       case 'drained':
         return this.#onDrained(report.failure && failureToError(report.failure))
       case 'stopped':
-        return this.#onStopped()
+        return this.#onStopped(report.isClosed)
       case 'progress':
         return this.#listeners.onProgress?.({ pages: report.pages, pagesTotal: report.pagesTotal })
       case 'health':
@@ -167,7 +192,7 @@ class WorkerNode implements Node {
   /** The node fails if one of its workers exits. The process of the application continues. */
   #watch(worker: Worker): void {
     const onExit = (cause: Error): void => {
-      if (this.#stopping) return this.#onStopped()
+      if (this.#stopping) return this.#onStopped(true)
       this.#fail(
         new QuorumliteError('NODE_FAILED', `a worker exited: ${cause.message}`, {
           cause,

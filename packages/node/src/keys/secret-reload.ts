@@ -1,4 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
+import type { DiskQueue } from '@quorumlite/storage'
 import type { SecretRing } from '@quorumlite/transport'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
 import type { NodeEventListener } from '../api/events.ts'
@@ -10,6 +11,7 @@ const RELOAD_MS = 1_000
 /** Follows the file of the cluster secret until the clock is closed. */
 export async function reloadSecrets(
   secrets: SecretRing,
+  disk: DiskQueue,
   clock: Clock,
   onEvent: NodeEventListener,
 ): Promise<void> {
@@ -19,7 +21,7 @@ export async function reloadSecrets(
   let reported = describe()
   for (;;) {
     await pause(clock, RELOAD_MS)
-    const failure = await secrets.reload().catch((cause: Error) => cause)
+    const failure = await disk.run('untimed', () => secrets.reload()).catch((cause: Error) => cause)
     const message = failure ? `${describe()} as before, because ${failure.message}` : describe()
     if (message === reported) continue
     reported = message

@@ -56,6 +56,7 @@ export class NodeServer implements AsyncDisposable {
   readonly #resources: PlatformResources
   readonly #network: PeerNetwork
   #stopping: Promise<void> | undefined
+  #isClosed = false
 
   private constructor(
     info: NodeInfo,
@@ -154,6 +155,7 @@ export class NodeServer implements AsyncDisposable {
         sqlPort,
         network,
         storage: storage.group(FIRST_GROUP),
+        disk: storage.disk,
         peers: options.peers,
         size,
         knownMembers: identity.members,
@@ -161,7 +163,8 @@ export class NodeServer implements AsyncDisposable {
         conflicts: () => timelines?.conflicts ?? [],
         compression: platform.compression,
         openReader: platform.openReader,
-        readFreeBytes: readFreeBytes && (() => readFreeBytes(options)),
+        readFreeBytes:
+          readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options))),
         readProcessMemory: platform.readProcessMemory,
         storageFailure: () => storage.failed,
         onEvent,
@@ -200,7 +203,7 @@ export class NodeServer implements AsyncDisposable {
       })
       await timelines.listen()
       new AddressTracker({ caller, self, discovery, network, replica, timelines, onEvent }).start()
-      void reloadSecrets(key, clock, onEvent)
+      void reloadSecrets(key, storage.disk, clock, onEvent)
       await replica.start()
       const info: NodeInfo = {
         nodeId: identity.nodeId,
@@ -225,9 +228,17 @@ export class NodeServer implements AsyncDisposable {
 
   async drain(options: ResolvedStopOptions): Promise<void> {
     await stopGracefully(this.replica, this.listener, this.#network, options)
-    if (options.leave) await storeEnd(this.#resources.storage, removed())
+    if (!options.leave) return
+    const { storage, platform } = this.#resources
+    await this.replica.stalls.unlessStalled(storeEnd(storage, removed()), ['disk'], platform.clock)
   }
 
+  /** The directory is released. After `stop`, this is false only while its disk hangs. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Does not wait for a disk or an SQL worker that stands still: all that was acknowledged is durable. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
@@ -238,11 +249,13 @@ export class NodeServer implements AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    const { clock, storage } = this.#resources
-    await this.replica.stop()
+    const { clock, storage, platform } = this.#resources
+    const { stalls } = this.replica
+    await stalls.unlessStalled(this.replica.stop(), ['disk', 'SQL worker'], platform.clock)
     await this.#network.close()
     clock.close()
-    await storage.close()
+    const closed = storage.close().then(() => void (this.#isClosed = true))
+    await stalls.unlessStalled(closed, ['disk'], platform.clock)
   }
 }
 

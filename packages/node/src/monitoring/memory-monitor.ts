@@ -15,7 +15,7 @@ export class MemoryMonitor {
   readonly #readProcess: () => ProcessMemory
   #figures: MemoryFigures = NO_FIGURES
   #isRefreshing = false
-  #waiting: (() => void)[] = []
+  readonly #waiting = new Set<() => void>()
 
   constructor(
     sql: Pick<SqlClient, 'ask'>,
@@ -33,15 +33,13 @@ export class MemoryMonitor {
 
   /** Calls `onRefreshed` when the SQL worker has sent its figures, or after a timeout. */
   refresh(onRefreshed: () => void): void {
-    let isOver = false
     const finish = (): void => {
-      if (isOver) return
-      isOver = true
+      this.#waiting.delete(finish)
       timer.cancel()
       onRefreshed()
     }
     const timer = this.#clock.setTimer(REFRESH_TIMEOUT_MS, finish)
-    this.#waiting.push(finish)
+    this.#waiting.add(finish)
     if (this.#isRefreshing) return
     this.#isRefreshing = true
     this.#sql.ask({ kind: 'measureMemory' }, (report) => {
@@ -50,7 +48,7 @@ export class MemoryMonitor {
         const { kind: _kind, requestId: _requestId, ...figures } = report
         this.#figures = figures
       }
-      for (const each of this.#waiting.splice(0)) each()
+      for (const each of Array.from(this.#waiting)) each()
     })
   }
 }

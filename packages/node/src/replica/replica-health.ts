@@ -4,6 +4,7 @@ import type { PublishedIndex } from '@quorumlite/sql'
 import { formatAddress } from '@quorumlite/transport'
 import { type Member, roleOf } from '@quorumlite/wire'
 import type { NodeHealth } from '../api/node.ts'
+import type { StallDetector } from '../monitoring/stall-detector.ts'
 import type { DatabaseAvailability } from './checkpoint/database-availability.ts'
 import type { SpareMode } from './membership/spare-mode.ts'
 import type { PeerNetwork } from './raft/peer-network.ts'
@@ -19,6 +20,7 @@ export interface ReplicaHealthOptions {
   readonly published: PublishedIndex
   readonly databases: DatabaseAvailability
   readonly clock: Clock
+  readonly stalls: StallDetector
   readonly wake: () => void
   /** Called when the health has changed. */
   readonly onHealth: (health: NodeHealth) => void
@@ -37,7 +39,7 @@ export function noMajorityRemedy(waitedMs: number): string {
 /** Determines whether this node is ready for requests, or what it waits for. */
 export class ReplicaHealth {
   readonly #options: ReplicaHealthOptions
-  /** A node has caught up when it has published the index of one linearizable read. */
+  /** A node has caught up when it has published the index of one linearizable read, since its start or last stall. */
   #catchUp: 'unknown' | 'running' | 'done' = 'unknown'
   #last: NodeHealth | undefined
   #startIndex: number | undefined
@@ -56,13 +58,14 @@ export class ReplicaHealth {
 
   /** Called at each tick, and when the leader changes. */
   refresh(): void {
-    const { raft, spare, onHealth } = this.#options
+    const { raft, spare, stalls, onHealth } = this.#options
     if (raft.leader !== 0) this.#hadLeaderMs = this.#options.clock.nowMs()
     // A spare makes no read.
     if (spare.isActive) this.#startIndex ??= raft.commit
     // `SpareMode` ends only when the node has caught up.
     if (spare.isActive) this.#catchUp = 'done'
-    if (raft.leader !== 0 && this.#catchUp === 'unknown') this.#awaitCatchUp()
+    else if (stalls.stall) this.#catchUp = 'unknown'
+    else if (raft.leader !== 0 && this.#catchUp === 'unknown') this.#awaitCatchUp()
     const reason = this.#whyNotReady()
     const leader = raft.role === 'leader'
     const role = spare.isActive ? 'spare' : roleOf({ nodeId: raft.id }, spare.view.confState.voters)
@@ -100,7 +103,8 @@ export class ReplicaHealth {
   }
 
   #whyNotReady(): string | undefined {
-    const { raft, databases } = this.#options
+    const { raft, databases, stalls } = this.#options
+    if (stalls.stall) return `the node is stalled: its ${stalls.stall.part} makes no progress`
     if (raft.leader === 0) return this.#whyNoLeader()
     if (databases.corruption) return databases.corruption.message
     if (this.#catchUp !== 'done') return 'the node is catching up with the leader'

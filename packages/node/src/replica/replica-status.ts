@@ -7,6 +7,7 @@ import type { RaftTiming } from '../api/options.ts'
 import { PRODUCT_VERSION } from '../api/version.ts'
 import type { DiskSpaceMonitor } from '../monitoring/disk-space-monitor.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
+import { describeStall, type StallDetector } from '../monitoring/stall-detector.ts'
 import type { Checkpointer } from './checkpoint/checkpointer.ts'
 import type { EvictedDatabaseLoader } from './checkpoint/evicted-database-loader.ts'
 import type { Repair } from './integrity/repair.ts'
@@ -31,6 +32,7 @@ export interface StatusSources {
   readonly scrubber: Scrubber
   readonly diskSpace: DiskSpaceMonitor
   readonly memory: MemoryMonitor
+  readonly stalls: StallDetector
   readonly clock: Clock
   readonly limits: NodeLimits
   readonly startMs: number
@@ -40,6 +42,7 @@ export interface StatusSources {
 export function describeStatus(sources: StatusSources, withoutDatabases: boolean): NodeStatus {
   const { raft, state, storage, network, loader, snapshots, repair, diskSpace } = sources
   const { id, role, leader, term, commit, firstIndex, lastIndex, peers } = raft.status()
+  const { stall } = sources.stalls
   return {
     nodeId: id,
     peerId: network.peerId,
@@ -83,6 +86,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     },
     checkpointIndex: storage.checkpoint?.index ?? 0,
     failure: '',
+    ...(stall && { stall: describeStall(stall) }),
     storage: {
       ...sources.checkpointer.metrics,
       diskFreeBytes: diskSpace.freeBytes,

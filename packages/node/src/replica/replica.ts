@@ -5,6 +5,7 @@ import type { NodeMetrics, NodeStatus, QuorumliteError, StatusRequest } from '@q
 import type { NodeLimits } from '../api/limits.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
+import type { StallDetector } from '../monitoring/stall-detector.ts'
 import type { Leadership } from './leadership/leadership.ts'
 import type { Membership } from './membership/membership.ts'
 import type { RaftMessageReceiver } from './raft/message-receiver.ts'
@@ -48,6 +49,7 @@ export interface Replica {
   readonly leadership: Leadership
   readonly snapshots: SnapshotExchange
   readonly memory: MemoryMonitor
+  readonly stalls: StallDetector
   readonly metrics: MetricRegistry
   /** Set while corrupt pages are repaired: the node then answers only requests about the cluster. */
   readonly outOfService: QuorumliteError | undefined

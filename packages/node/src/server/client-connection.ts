@@ -118,6 +118,13 @@ export class ClientConnection {
     this.#isDraining = true
   }
 
+  /** The SQL worker does not answer. Transactions that have begun end with their stream, which releases all that they hold. */
+  onBlocked(error: QuorumliteError): void {
+    this.#reads.onBlocked(error)
+    this.#transactions.onBlocked(error)
+    if (error.code === 'NODE_STALLED' && this.#transactions.isBusy) this.close(error)
+  }
+
   flush(): Promise<void> {
     return this.#channel.close()
   }

@@ -3,6 +3,7 @@ import {
   type BackupRequest,
   type ClientRequest,
   type GrantCreditRequest,
+  type QuorumliteError,
 } from '@quorumlite/wire'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -67,6 +68,11 @@ export class ReadHandler {
 
   cancel(requestId: number): void {
     this.#streams.get(requestId)?.cancel()
+  }
+
+  onBlocked(error: QuorumliteError): void {
+    for (const [, stream] of this.#streams.entries())
+      if (stream instanceof ResultStream) stream.onBlocked(error)
   }
 
   close(): void {

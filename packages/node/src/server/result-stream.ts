@@ -102,6 +102,14 @@ export class ResultStream {
     else if (this.#startInSlot && this.#slots.withdraw(this.#startInSlot)) this.fail(cancelled())
   }
 
+  /** The SQL worker does not answer. Only a read without results can move to another node, so the others wait until this one is stalled. */
+  onBlocked(error: QuorumliteError): void {
+    if (this.#requestId === undefined && !this.#startInSlot) return
+    if (this.#origin && error.code !== 'NODE_STALLED') return
+    this.fail(error)
+    this.cancel()
+  }
+
   #query(database: number, statement: Uint8Array): void {
     const rows = this.#replica.points.query(database, statement)
     if (rows)
@@ -194,6 +202,7 @@ export class ResultStream {
   }
 
   #send(chunk: ChunkBody): void {
+    if (this.#hasFailed) return
     // Most results are a single chunk.
     if (chunk.value.last && !this.#isSending) {
       this.#onEnd()

@@ -65,6 +65,9 @@ export class StreamListener {
       .counter('reads_delayed_total', 'Reads that were queued behind a long statement.')
       .with()
     sql.on('readDelayed', () => delayed.add())
+    replica.stalls.onBlocked((error) => {
+      for (const connection of this.#connections) connection.onBlocked(error)
+    })
     sql.on('transactionEnded', ({ transaction, failure }) =>
       this.transactions.end(transaction, failureToError(failure)),
     )

@@ -24,6 +24,8 @@ type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' |
 interface OpenTransaction {
   readonly database: number
   readonly readOnly: boolean
+  /** Set until BEGIN is answered. */
+  refuseBegin?: ((error: QuorumliteError) => void) | undefined
   /** Statements that are not answered. */
   steps: number
 }
@@ -77,6 +79,15 @@ export class TransactionHandler {
     }
   }
 
+  get isBusy(): boolean {
+    return this.#open.size > 0
+  }
+
+  /** The SQL worker does not answer. A transaction that has not begun can still move to another node. */
+  onBlocked(error: QuorumliteError): void {
+    for (const { refuseBegin } of this.#open.values()) refuseBegin?.(error)
+  }
+
   /** Whether this is a write transaction in which no statement runs. */
   isIdleWriter(transaction: number): boolean {
     const open = this.#open.get(transaction)
@@ -107,6 +118,7 @@ export class TransactionHandler {
     if (!request.readOnly) {
       this.#replica.writes.assertCanBegin()
       assertFormed(this.#replica.state)
+      if (this.#replica.stalls.blockage) throw this.#replica.stalls.blockage
       return start()
     }
     const fail = (error: unknown): void => responder.fail(error)
@@ -126,12 +138,21 @@ export class TransactionHandler {
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
     else this.#admitWriter(database)
     const transaction = this.#registry.open((error) => this.#onEnded(transaction, error))
-    this.#open.set(transaction, { database, readOnly, steps: 0 })
+    const open: OpenTransaction = { database, readOnly, steps: 0 }
+    this.#open.set(transaction, open)
     if (!readOnly) this.#replica.writes.openTransactions.add(transaction)
     let timedOut = false
+    open.refuseBegin = (error) => {
+      open.refuseBegin = undefined
+      timer.cancel()
+      this.abandon(transaction)
+      responder.fail(error)
+    }
     const requestId: number = sql.ask(
       { kind: 'begin', transaction, database, readOnly, stream, principal },
       (report) => {
+        if (!open.refuseBegin) return
+        open.refuseBegin = undefined
         timer.cancel()
         if (report.kind === 'begun') {
           const position = reads.positionAt(state.appliedIndex)

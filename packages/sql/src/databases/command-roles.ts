@@ -45,6 +45,7 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'setSizeLimit':
     case 'resetDatabases':
     case 'setLeadership':
+    case 'ping':
     case 'step':
     case 'commit':
     case 'rollback':

@@ -14,8 +14,9 @@ export type ReplicationCommand =
   | MarkAppliedCommand
   | AbortSpeculationCommand
   | SetLeadershipCommand
+  | PingCommand
 
-export type ReplicationReport = Applied | EncodedFragment
+export type ReplicationReport = Applied | EncodedFragment | Pong
 
 /** Publishes the oldest speculative commit of the database, which must be this one. */
 export interface PublishCommitCommand {
@@ -88,6 +89,14 @@ export interface SetLeadershipCommand {
   readonly epochs: readonly { readonly database: number; readonly epoch: number }[]
 }
 
+/** Answer: `pong`, in any state. */
+export interface PingCommand {
+  readonly kind: 'ping'
+}
+
+export interface Pong {
+  readonly kind: 'pong'
+}
 export interface Applied {
   readonly kind: 'applied'
   readonly index: number
@@ -195,6 +204,11 @@ export interface Started {
   readonly blankPage1: Uint8Array
   /** The checksum of an empty database, 16 hex digits. */
   readonly blankChecksum: string
+  /**
+   * A counter in shared memory. It changes with each command, and while a statement checks its time
+   * limit: the worker can send no report then. Absent if it runs in the thread of the replica.
+   */
+  readonly steps?: Int32Array
 }
 /** The SQL worker stops, because of a bug or because it has no memory. The node fails with this cause. */
 export interface SqlFailed {

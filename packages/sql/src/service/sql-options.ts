@@ -26,6 +26,8 @@ export interface SqlServiceOptions {
   readonly readerThreads?: ReaderThreadsOptions | undefined
   /** Reads the databases in the host thread. */
   readonly storeListener?: StoreListener | undefined
+  /** See `Started`. */
+  readonly steps?: Int32Array | undefined
   /** Why an earlier service has lost its databases. Commands are refused until `resetDatabases`. */
   readonly corruption?: Failure | undefined
   /** The engine has failed, and this service has stopped. Another one has to continue on the port. */

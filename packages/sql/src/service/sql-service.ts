@@ -69,11 +69,15 @@ export class SqlService {
 
   constructor(options: SqlServiceOptions) {
     const { port, engine, clock, limits, pipeline = true, readerThreads, storeListener } = options
+    const { steps } = options
     const scheduler = new Scheduler(
       clock,
       limits.sliceMs,
       (error) => this.#onError(error),
-      () => this.#verifyAfterTrap(),
+      () => {
+        if (steps) Atomics.add(steps, 0, 1)
+        this.#verifyAfterTrap()
+      },
     )
     const report: SendReport = (message, transfer) => {
       if (!scheduler.isStopped) port.post(message, transfer)
@@ -156,7 +160,7 @@ export class SqlService {
     reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#receive(command)))
     port.onClosed(() => this.close())
-    scheduler.run(() => this.#start(limits))
+    scheduler.run(() => this.#start(limits, steps))
   }
 
   /** Loads a database if it is evicted. */
@@ -178,7 +182,7 @@ export class SqlService {
     this.#port.close()
   }
 
-  #start({ statementTimeLimitMs }: NodeLimits): void {
+  #start({ statementTimeLimitMs }: NodeLimits, steps: Int32Array | undefined): void {
     this.#engine.setTimeLimit(statementTimeLimitMs, 'statementTimeLimitMs')
     const blankPage1 = this.#engine.blankPage1()
     using store = this.#engine.createStore('blank')
@@ -186,7 +190,13 @@ export class SqlService {
     restore.put(1, blankPage1)
     restore.finish(1)
     const { sqliteVersion } = this.#engine
-    this.#report({ kind: 'started', sqliteVersion, blankPage1, blankChecksum: store.checksum })
+    this.#report({
+      kind: 'started',
+      sqliteVersion,
+      blankPage1,
+      blankChecksum: store.checksum,
+      ...(steps && { steps }),
+    })
   }
 
   #stopTimers(): void {
@@ -226,7 +236,7 @@ export class SqlService {
   #receive(command: SqlCommand): void {
     this.#snapshots.onCommand()
     this.#pausedPrincipals.onCommand(command)
-    if (this.#corruption) this.#refuse(command, this.#corruption)
+    if (this.#corruption && command.kind !== 'ping') this.#refuse(command, this.#corruption)
     else this.#handle(command)
   }
 
@@ -301,6 +311,8 @@ export class SqlService {
       case 'markApplied':
         this.#addresses.endReplay()
         return this.#report({ kind: 'applied', index: command.index })
+      case 'ping':
+        return this.#report({ kind: 'pong' })
       case 'abortSpeculation':
         return databases.find(command.database)?.writer.abort(command.epoch)
       case 'setLeadership':

@@ -30,6 +30,7 @@ await startSqlService({
   random: systemRandom,
   createMemory: sharedMemory,
   startReader: startReaderThread,
+  steps: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
 })
 

@@ -26,12 +26,14 @@ export interface StartSqlOptions {
   readonly hostPort?: Port<AddressReport, AddressCommand>
   /** Reads databases in the calling thread. */
   readonly storeListener?: StoreListener
+  /** Shows a replica in another thread that this one works: see `Started`. */
+  readonly steps?: Int32Array
 }
 
 /** Starts SQLite and the SQL service in this thread. */
 export async function startSqlService(options: StartSqlOptions): Promise<SqlSupervisor> {
-  const { clock, random, createMemory } = options
-  return new SqlSupervisor(options, await createNodeEngine(clock, random, createMemory?.()))
+  const { clock, random, createMemory, steps } = options
+  return new SqlSupervisor(options, await createNodeEngine(clock, random, createMemory?.(), steps))
 }
 
 /** Starts SQLite with the clock and the randomness of the node. */
@@ -39,11 +41,16 @@ export function createNodeEngine(
   clock: Pick<Clock, 'nowMs' | 'wallMs'>,
   random: Random,
   memory?: WebAssemblyMemory,
+  steps?: Int32Array,
 ): Promise<Engine> {
   return createEngine({
     ...(memory && { memory }),
     now: () => clock.wallMs(),
-    monotonicMs: () => clock.nowMs(),
+    // SQLite reads this clock for as long as a statement runs, and ends the statement at its limit.
+    monotonicMs: () => {
+      if (steps) Atomics.add(steps, 0, 1)
+      return clock.nowMs()
+    },
     random: (into) => into.set(random.bytes(into.length)),
   })
 }
@@ -75,7 +82,7 @@ export class SqlSupervisor {
   }
 
   #serve(engine: Engine, corruption?: Failure): SqlService {
-    const { options, clock, startReader, storeListener } = this.#options
+    const { options, clock, startReader, storeListener, steps } = this.#options
     const { pipeline, limits, readerThreads: threadsMax } = options
     const { memoryBytesMax, readerThreadsReserve: reserve } = limits
     engine.setMemoryLimit(memoryBytesMax)
@@ -90,18 +97,19 @@ export class SqlSupervisor {
       storeListener: this.#hostPort
         ? connectHostThread(this.#hostPort, engine, (database) => this.loadDatabase(database))
         : storeListener,
+      steps,
       corruption,
       onEngineFailed: (why) => void this.#restart(why),
     })
   }
 
   async #restart(why: Failure): Promise<void> {
-    const { clock, random, createMemory } = this.#options
+    const { clock, random, createMemory, steps } = this.#options
     this.#port.pause()
     this.#hostPort?.pause()
     this.#hostPort?.post({ kind: 'engineFailed' })
     try {
-      const engine = await createNodeEngine(clock, random, createMemory?.())
+      const engine = await createNodeEngine(clock, random, createMemory?.(), steps)
       if (this.#port.isClosed) return
       this.#service = this.#serve(engine, why)
       this.#hostPort?.resume()

@@ -13,28 +13,30 @@ const ENTRY_FIELDS_BYTES = 24
 export interface RaftFrame {
   readonly group: number
   readonly messages: readonly Message[]
+  /** Set while the sender is stalled: for how long it has stood still. */
+  readonly stalledMs?: number
 }
 
 /**
  * Encodes only the metadata of snapshots, which are sent on separate streams. The indexes of
  * entries are not encoded: they follow from that of their message.
  */
-export function encodeRaftFrame({ group, messages }: RaftFrame): Uint8Array {
-  return encodeMessage(pb.RaftFrame, { group, messages: messages.map(writeMessage) })
+export function encodeRaftFrame({ group, messages, stalledMs = 0 }: RaftFrame): Uint8Array {
+  return encodeMessage(pb.RaftFrame, { group, messages: messages.map(writeMessage), stalledMs })
 }
 
 /**
  * Encodes the messages of one tick in as few frames as possible. A frame ends with the message that
  * reaches `RAFT_FRAME_BYTES`, so that it never exceeds the frame limit.
  */
-export function encodeRaftFrames({ group, messages }: RaftFrame): Uint8Array[] {
+export function encodeRaftFrames({ group, messages, stalledMs = 0 }: RaftFrame): Uint8Array[] {
   const frames: Uint8Array[] = []
   let start = 0
   let bytes = 0
   for (let end = 1; end <= messages.length; end++) {
     bytes += messageBytesMax(messages[end - 1]!)
     if (bytes < RAFT_FRAME_BYTES && end < messages.length) continue
-    frames.push(encodeRaftFrame({ group, messages: messages.slice(start, end) }))
+    frames.push(encodeRaftFrame({ group, messages: messages.slice(start, end), stalledMs }))
     start = end
     bytes = 0
   }
@@ -43,8 +45,9 @@ export function encodeRaftFrames({ group, messages }: RaftFrame): Uint8Array[] {
 
 /** The data of entries are views of `bytes`: copy what is kept. */
 export function decodeRaftFrame(bytes: Uint8Array): RaftFrame {
-  const { group, messages } = decodeMessage(pb.RaftFrame, bytes)
-  return { group, messages: messages.map(readMessage) }
+  const { group, messages, stalledMs } = decodeMessage(pb.RaftFrame, bytes)
+  const frame = { group, messages: messages.map(readMessage) }
+  return stalledMs ? { ...frame, stalledMs } : frame
 }
 
 // A record, so that the compiler reports a missing type.

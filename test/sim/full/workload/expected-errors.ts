@@ -6,6 +6,7 @@ export const EXPECTED_CODES: ReadonlySet<string> = new Set([
   'DATABASE_NOT_FOUND',
   'DISK_LOW',
   'NO_LEADER',
+  'NODE_STALLED',
   'NOT_A_MEMBER',
   'NOT_EXECUTED',
   'NOT_LEADER',

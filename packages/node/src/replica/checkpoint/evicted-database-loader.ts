@@ -23,6 +23,7 @@ export class EvictedDatabaseLoader {
   readonly #queue: PagesRequested[] = []
   #isSuspended = false
   #loads = 0
+  #batches = 0
 
   constructor(
     storage: Pick<GroupStorage, 'readPages'>,
@@ -48,6 +49,15 @@ export class EvictedDatabaseLoader {
   /** Completed loads since the node started. */
   get loads(): number {
     return this.#loads
+  }
+
+  /** Batches of pages that were read since the node started. */
+  get batches(): number {
+    return this.#batches
+  }
+
+  get isLoading(): boolean {
+    return this.#running.size > 0
   }
 
   /** A snapshot is about to replace all pages on disk. Resolves when none is being read. */
@@ -116,6 +126,7 @@ export class EvictedDatabaseLoader {
     stored: readonly StoredPage[],
     last: boolean,
   ): Promise<boolean> {
+    this.#batches++
     const pages = packPages(stored)
     const command = { kind: 'loadPages', database, load, pages, last } as const
     try {

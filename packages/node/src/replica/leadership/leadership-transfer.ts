@@ -3,6 +3,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { AdminQueue } from '../membership/admin-queue.ts'
+import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
@@ -16,6 +17,7 @@ export interface LeadershipTransferOptions {
   readonly writes: WriteService
   readonly loop: ReadyLoop
   readonly network: PeerNetwork
+  readonly messages: RaftMessageReceiver
   readonly timing: RaftTiming
   readonly limits: Pick<NodeLimits, 'transferDrainMs'>
 }
@@ -39,7 +41,7 @@ export class LeadershipTransfer {
    * `transferDrainMs`. If the transfer fails, this node continues as the leader.
    */
   transfer(target: number): Promise<void> {
-    const { adminQueue, raft, state, writes, limits } = this.#options
+    const { adminQueue, raft, state, writes, messages, limits } = this.#options
     return adminQueue.run(async () => {
       if (!writes.isOpen) throw notLeader(raft, state)
       const nodeId = target === 0 ? this.#successors()[0] : target
@@ -47,6 +49,7 @@ export class LeadershipTransfer {
         throw new QuorumliteError('UNAVAILABLE', 'there is no other voter that is reachable')
       if (nodeId === raft.id) return
       state.members.require(nodeId)
+      if (messages.stalledMsOf(nodeId) > 0) throw notTransferred(nodeId, 'it is stalled')
       await this.#whileDrained(limits.transferDrainMs, async () => {
         const why = await this.#transferTo(nodeId)
         if (why) throw notTransferred(nodeId, why)
@@ -104,8 +107,9 @@ export class LeadershipTransfer {
 
   /** Empty on a follower. */
   #successors(): number[] {
-    const { raft, state, network } = this.#options
-    return votersByProgress(raft, state).filter((nodeId) => network.isConnected(nodeId))
+    return votersByProgress(this.#options).filter((nodeId) =>
+      this.#options.network.isConnected(nodeId),
+    )
   }
 
   #reachesMajority(): boolean {
@@ -117,13 +121,18 @@ export class LeadershipTransfer {
   }
 }
 
-/** The other voters that are reachable, the one with the highest match index first. */
-export function votersByProgress(raft: RawNode, { confState }: StateMachine): number[] {
+/** The other voters that are reachable and not stalled, the one with the highest match index first. */
+export function votersByProgress({
+  raft,
+  state: { confState },
+  messages,
+}: Pick<LeadershipTransferOptions, 'raft' | 'state' | 'messages'>): number[] {
   return raft
     .status()
     .peers.filter(
       ({ id, recentlyActive }) => id !== raft.id && recentlyActive && confState.voters.includes(id),
     )
+    .filter(({ id }) => messages.stalledMsOf(id) === 0)
     .toSorted((a, b) => b.match - a.match)
     .map(({ id }) => id)
 }

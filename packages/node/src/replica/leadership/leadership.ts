@@ -23,6 +23,7 @@ export function createLeadership(
   others: Collaborators<Options, 'transfers' | 'detector'>,
 ): Leadership {
   const { raft, state, loop, network, messages, writes, databases, diskSpace, adminQueue } = others
+  const { stalls } = others
   const activation = new LeaderActivation(raft, state, writes, databases)
   const transfers = new LeadershipTransfer({
     raft,
@@ -31,6 +32,7 @@ export function createLeadership(
     writes,
     loop,
     network,
+    messages,
     timing,
     limits,
   })
@@ -41,6 +43,8 @@ export function createLeadership(
     databases,
     transfers,
     diskSpace,
+    stalls,
+    messages,
     loop,
     clock,
     timing,

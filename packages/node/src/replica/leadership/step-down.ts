@@ -2,7 +2,9 @@ import type { RawNode } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
 import type { RaftTiming } from '../../api/options.ts'
 import type { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
+import { STALL_TIMEOUTS, type StallDetector } from '../../monitoring/stall-detector.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
@@ -15,22 +17,22 @@ export interface StepDownOptions {
   readonly databases: DatabaseAvailability
   readonly transfers: LeadershipTransfer
   readonly diskSpace: DiskSpaceMonitor
+  readonly stalls: StallDetector
+  readonly messages: RaftMessageReceiver
   readonly loop: ReadyLoop
   readonly clock: Clock
   readonly timing: RaftTiming
 }
 
-/** A write to the log may take an election timeout, and this many times as long as the slowest recent one ... */
+/** A write to the log may take an election timeout, and this many times as long as the slowest recent one. */
 const APPEND_FACTOR = 4
-/** ... but at most this many election timeouts. Under heavy load, single writes of three seconds were measured. */
-const DISK_TIMEOUTS_MAX = 5
 /** If the disks of all nodes are nearly full, the leadership moves this often. */
 const LOW_DISK_PAUSE_MS = 60_000
 
 /**
- * Gives up the leadership when this node cannot serve writes: its databases are corrupt, its disk
- * hangs, or its disk is nearly full. If no other voter is reachable, it stays the leader, since an
- * election without a majority would not help.
+ * Gives up the leadership when this node cannot serve writes: its databases are corrupt, it is
+ * stalled, or its disk is much slower than usual or nearly full. If no other voter is reachable, it
+ * stays the leader, since an election without a majority would not help.
  */
 export class StepDown {
   readonly #options: StepDownOptions
@@ -51,15 +53,16 @@ export class StepDown {
 
   tick(): void {
     const isDiskHung = this.#isDiskHung()
-    if (isDiskHung || this.#options.databases.corruption) this.transferNow()
+    if (isDiskHung || this.#isStalledAndReplaceable() || this.#options.databases.corruption)
+      this.transferNow()
     else if (this.#options.diskSpace.isLow) this.#transferInTurn()
   }
 
   /** Transfers the leadership without waiting for writes in flight, to the voter with the highest match index first. */
   transferNow(): void {
-    const { raft, state, loop, clock, timing } = this.#options
+    const { raft, loop, clock, timing } = this.#options
     if (raft.role !== 'leader' || clock.nowMs() < this.#nextTransferMs) return
-    const voters = votersByProgress(raft, state)
+    const voters = votersByProgress(this.#options)
     if (voters.every((id) => this.#tried.has(id))) this.#tried.clear()
     const target = voters.find((id) => !this.#tried.has(id))
     if (target === undefined) return
@@ -68,6 +71,15 @@ export class StepDown {
     this.#nextTransferMs = clock.nowMs() + timing.electionTimeoutMs
     raft.transferLeader(target)
     loop.wake()
+  }
+
+  /** Without its disk this node cannot vote for a successor. If that needs the vote, this node stays, and still confirms reads. */
+  #isStalledAndReplaceable(): boolean {
+    const { stalls, state, timing } = this.#options
+    if (stalls.stall?.part !== 'disk') return stalls.stall !== undefined
+    // Other disks may have failed at the same moment. Their nodes report that a little later.
+    if (stalls.stall.ms < (STALL_TIMEOUTS + 1) * timing.electionTimeoutMs) return false
+    return votersByProgress(this.#options).length * 2 > state.confState.voters.length
   }
 
   /**
@@ -84,9 +96,7 @@ export class StepDown {
       return false
     }
     const timeoutMs = electionTimeoutMs + APPEND_FACTOR * loop.appendDuration.ms
-    return (
-      ++this.#waitingTicks * tickMs >= Math.min(timeoutMs, DISK_TIMEOUTS_MAX * electionTimeoutMs)
-    )
+    return ++this.#waitingTicks * tickMs >= Math.min(timeoutMs, STALL_TIMEOUTS * electionTimeoutMs)
   }
 
   /** Transfers the leadership to each of the other voters in turn: only the next leader knows whether its own disk has space. */
@@ -109,9 +119,8 @@ export class StepDown {
 
   /** The other voters that are reachable and up to date, by id. */
   #replicatingVoters(): number[] {
-    const { raft, state } = this.#options
-    const { peers } = raft.status()
-    return votersByProgress(raft, state)
+    const { peers } = this.#options.raft.status()
+    return votersByProgress(this.#options)
       .filter((voter) => peers.some(({ id, state: mode }) => id === voter && mode === 'replicate'))
       .toSorted((a, b) => a - b)
   }

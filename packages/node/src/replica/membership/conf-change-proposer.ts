@@ -19,6 +19,7 @@ import {
   type RoleChange,
 } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
+import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { notLeader } from '../raft/not-leader.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { Proposals } from '../raft/proposals.ts'
@@ -32,6 +33,7 @@ export interface ConfChangeProposerOptions {
   readonly state: StateMachine
   readonly adminQueue: AdminQueue
   readonly network: PeerNetwork
+  readonly messages: RaftMessageReceiver
   readonly proposals: Proposals
   readonly published: PublishedIndex
   readonly loop: ReadyLoop
@@ -83,7 +85,7 @@ export class ConfChangeProposer {
 
   /** A node that has just failed still counts as active. So this commits an entry, and only those that acknowledge it are up. */
   async probe(): Promise<(nodeId: number) => boolean> {
-    const { raft, state, network } = this.#options
+    const { raft, state, network, messages } = this.#options
     const self = state.members.get(raft.id)
     if (!self) throw this.#notLeader()
     await this.put(self)
@@ -91,7 +93,8 @@ export class ConfChangeProposer {
     return (nodeId) => {
       if (raft.role !== 'leader') throw this.#notLeader()
       const match = raft.status().peers.find(({ id }) => id === nodeId)?.match ?? 0
-      return nodeId === raft.id || (match >= index && network.isConnected(nodeId))
+      const works = network.isConnected(nodeId) && messages.stalledMsOf(nodeId) === 0
+      return nodeId === raft.id || (match >= index && works)
     }
   }
 

@@ -3,6 +3,7 @@ import type { Clock } from '@quorumlite/runtime'
 import { withoutPeer } from '@quorumlite/transport'
 import { fixedRoleOf, roleOf, type Role } from '@quorumlite/wire'
 import type { RaftTiming } from '../../api/options.ts'
+import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { ObservedMember } from './membership-plan.ts'
@@ -11,6 +12,7 @@ export interface MemberObserverOptions {
   readonly raft: RawNode
   readonly state: StateMachine
   readonly network: PeerNetwork
+  readonly messages: RaftMessageReceiver
   readonly clock: Clock
   readonly timing: RaftTiming
   /** The list in the options of this node. */
@@ -31,7 +33,7 @@ interface History {
   readonly missedIndex: number
 }
 
-/** On the leader: keeps track of how long each member has been silent, or stable. */
+/** On the leader: keeps track of how long each member has been silent, or stable. A stalled member counts as silent since its last progress. */
 export class MemberObserver {
   readonly #options: MemberObserverOptions
   #histories = new Map<number, History>()
@@ -42,7 +44,7 @@ export class MemberObserver {
 
   /** Has to be called at each tick. Empty unless this node leads. */
   observe(): ObservedMember[] {
-    const { raft, state, network, clock, timing } = this.#options
+    const { raft, state, network, messages, clock, timing } = this.#options
     const histories = this.#histories
     this.#histories = new Map()
     if (raft.role !== 'leader') return []
@@ -54,11 +56,13 @@ export class MemberObserver {
       const peer = peers.find(({ id }) => id === nodeId)
       const role = roleOf(member, state.confState.voters)
       const isLeader = nodeId === raft.id
-      const answers = isLeader || (peer?.recentlyActive === true && network.isConnected(nodeId))
+      const isHeard = peer?.recentlyActive === true && network.isConnected(nodeId)
+      const stalledMs = isHeard && !isLeader ? messages.stalledMsOf(nodeId) : 0
+      const answers = isLeader || (isHeard && stalledMs === 0)
       const missedIndex = role === 'spare' ? commit : (before?.missedIndex ?? 0)
       const required = Math.max(missedIndex, commit - PROMOTION_LAG_ENTRIES_MAX)
       const isCurrent = answers && (isLeader || role === 'spare' || hasReached(peer, required))
-      const heardMs = answers ? nowMs : (before?.heardMs ?? nowMs)
+      const heardMs = answers ? nowMs : Math.min(before?.heardMs ?? nowMs, nowMs - stalledMs)
       const currentSinceMs = isCurrent && before?.role === role ? before.currentSinceMs : nowMs
       this.#histories.set(nodeId, { role, heardMs, currentSinceMs, missedIndex })
       return {
@@ -68,6 +72,7 @@ export class MemberObserver {
         isLeader,
         isListed: this.#options.peers.some((entry) => member.entry.endsWith(withoutPeer(entry))),
         silentMs: answers ? 0 : Math.max(nowMs - heardMs, 1),
+        isStalled: stalledMs > 0,
         isCurrent,
         isStable: nowMs - currentSinceMs >= STABLE_TIMEOUTS * timing.electionTimeoutMs,
       }

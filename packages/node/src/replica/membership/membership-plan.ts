@@ -16,6 +16,8 @@ export interface ObservedMember extends Pick<
   readonly isListed: boolean
   /** For how long it has not answered this leader; 0 while it answers. */
   readonly silentMs: number
+  /** It counts as silent because it makes no progress. */
+  readonly isStalled?: boolean
   /** It answers, and has what its role needs of the log. */
   readonly isCurrent: boolean
   /** It has been current, in the same role, for so long that it is not restarting or flapping. */
@@ -105,11 +107,15 @@ function replaceVoter(members: Members, policy: MembershipPolicy): Plan {
   const superseded = voters.find((voter) => isSuperseded(voter, members, policy))
   if (superseded) return replace(superseded, 'has a successor at its address')
   const lost = voters.find(({ silentMs }) => silentMs >= policy.replaceAfterMs)
-  if (lost) return replace(lost, `has not answered for ${Math.round(lost.silentMs / 1000)} s`)
+  if (lost) return replace(lost, describeSilence(lost))
   const leaving = voters.find(
     (voter) => voter.fixedRole && othersOf(voter).every(({ silentMs }) => silentMs === 0),
   )
   return leaving && replace(leaving, 'hands over its vote')
+}
+
+function describeSilence({ isStalled, silentMs }: ObservedMember): string {
+  return `has ${isStalled ? 'made no progress' : 'not answered'} for ${Math.round(silentMs / 1000)} s`
 }
 
 function confirmArrival(members: Members): Plan {

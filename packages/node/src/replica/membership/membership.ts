@@ -23,13 +23,14 @@ export function createMembership(
   { nodeId, group, clock, timing, limits, onFailure }: ReplicaContext,
   others: Collaborators<Options, 'observer' | 'proposer'>,
 ): Membership {
-  const { raft, state, network, published, adminQueue, peers, size } = others
-  const observer = new MemberObserver({ raft, state, network, clock, timing, peers })
+  const { raft, state, network, messages, published, adminQueue, peers, size } = others
+  const observer = new MemberObserver({ raft, state, network, messages, clock, timing, peers })
   const proposer = new ConfChangeProposer({
     raft,
     state,
     adminQueue,
     network,
+    messages,
     published,
     proposals: others.proposals,
     loop: others.loop,
@@ -56,7 +57,7 @@ export function createMembership(
     state,
     network,
     published,
-    messages: others.messages,
+    messages,
     readIndexes: others.readIndexes,
     clock,
     knownMembers: others.knownMembers,

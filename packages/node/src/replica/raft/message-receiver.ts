@@ -30,6 +30,7 @@ export class RaftMessageReceiver {
   readonly #options: RaftMessageReceiverOptions
   #lastLeaderContactMs = -Infinity
   #isSpare: boolean | undefined
+  readonly #stalledMs = new Map<number, number>()
 
   constructor(options: RaftMessageReceiverOptions) {
     this.#options = options
@@ -51,12 +52,19 @@ export class RaftMessageReceiver {
     return this.#options.raft.role === 'leader' ? false : this.#isSpare
   }
 
+  /** For how long a member had stood still according to its last frame; 0 unless it was stalled. */
+  stalledMsOf(nodeId: number): number {
+    return this.#stalledMs.get(nodeId) ?? 0
+  }
+
   onFrame(nodeId: number, frame: Uint8Array): void {
     const { group, network, loop } = this.#options
     const decoded = decodeOrUndefined(frame)
     // Later frames of this stream cannot be trusted either.
     if (!decoded) return network.reconnect(nodeId)
     if (decoded.group !== group) return
+    if (decoded.stalledMs) this.#stalledMs.set(nodeId, decoded.stalledMs)
+    else this.#stalledMs.delete(nodeId)
     for (const message of decoded.messages) {
       if (message.from !== nodeId) continue
       // Snapshots come on a stream of their own, with their pages.

@@ -1,8 +1,9 @@
-import type { Clock } from '@quorumlite/runtime'
+import type { Clock, Timer } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { QuorumliteError, type Consistency, type LogPosition } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
+import type { StallDetector } from '../../monitoring/stall-detector.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { noLeader, type ReadIndexBatcher } from './read-index-batcher.ts'
 
@@ -27,6 +28,9 @@ export interface ReadConsistencyOptions {
   readonly timing: Pick<RaftTiming, 'electionTimeoutMs'>
   /** The Raft term of this node. */
   readonly term: () => number
+  readonly stalls: Pick<StallDetector, 'behindMs' | 'blockage' | 'refusal'>
+  /** Whether the cluster has no other member: a read then waits here, however long it takes. */
+  readonly isAlone: () => boolean
   /** Since this node heard from a leader: 0 on the leader, Infinity if it never did. */
   readonly stalenessMs: () => number
   /** Set while corrupted pages are repaired. */
@@ -50,10 +54,10 @@ export class ReadConsistency {
 
   /**
    * Calls `run` as soon as the published state of this node satisfies the requirement, or `onError` if
-   * it does not in time. A node without contact to a leader fails after an election timeout with
-   * NO_LEADER, so that the client asks another one. Thousands of reads can become due together, so
-   * both calls go through `schedule`.
-   * @throws QuorumliteError STALE, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
+   * it does not in time. It fails after an election timeout, so that the client asks another node:
+   * with NO_LEADER if there is no contact to a leader, otherwise with UNAVAILABLE or NODE_STALLED.
+   * Thousands of reads can become due together, so both calls go through `schedule`.
+   * @throws QuorumliteError STALE, NODE_STALLED, UNAVAILABLE, INVALID_ARGUMENT, TIMELINE_CHANGED
    */
   wait(
     { consistency, minimum, stalenessMaxMs }: ReadRequirement,
@@ -62,9 +66,10 @@ export class ReadConsistency {
     onError: (error: unknown) => void,
     schedule: (task: () => void) => void = (task) => task(),
   ): void {
-    const { readIndexes, whenLoaded } = this.#options
+    const { readIndexes } = this.#options
     this.#assertReplicates()
-    const runLoaded = (): void => schedule(() => whenLoaded(() => this.#runOrFail(run, onError)))
+    this.#assertAdvances()
+    const runLoaded = (): void => schedule(() => this.#whenLoaded(run, onError))
     const fail = (error: unknown): void => schedule(() => onError(error))
     if (consistency === 'linearizable') {
       const deadlineMs = this.#deadlineMs(timeoutMs)
@@ -103,7 +108,7 @@ export class ReadConsistency {
     return { group, timelineId: state.timelineId, index, term: term() }
   }
 
-  /** Checks after each election timeout whether this node still hears from a leader. */
+  /** Checks after each election timeout whether the read should go to another node. */
   #whenPublished(
     index: number,
     deadlineMs: number,
@@ -111,6 +116,7 @@ export class ReadConsistency {
     fail: (error: unknown) => void,
   ): void {
     const { nodeId, published, clock, timing, stalenessMs, outOfService } = this.#options
+    const { stalls, isAlone } = this.#options
     const { electionTimeoutMs } = timing
     const checkAtMs = Math.min(deadlineMs, clock.nowMs() + electionTimeoutMs)
     const expire = (): void => {
@@ -118,9 +124,27 @@ export class ReadConsistency {
       if (error) return fail(error)
       if (clock.nowMs() >= deadlineMs) return fail(notReached(index, published.index))
       if (stalenessMs() >= electionTimeoutMs) return fail(noLeader(nodeId, electionTimeoutMs))
-      this.#whenPublished(index, deadlineMs, run, fail)
+      if (isAlone()) return this.#whenPublished(index, deadlineMs, run, fail)
+      fail(stalls.refusal(`it is at index ${published.index}, and the read needs ${index}`))
     }
     published.whenPublished(index, run, { deadlineMs: checkAtMs, expire })
+  }
+
+  #whenLoaded(run: () => void, fail: (error: unknown) => void): void {
+    const { whenLoaded, stalls, clock, timing } = this.#options
+    let isOver = false
+    let timer: Timer | undefined
+    whenLoaded(() => {
+      if (isOver) return
+      isOver = true
+      timer?.cancel()
+      this.#runOrFail(run, fail)
+    })
+    if (isOver) return
+    timer = clock.setTimer(timing.electionTimeoutMs, () => {
+      isOver = true
+      fail(stalls.refusal('it is loading a snapshot'))
+    })
   }
 
   #runOrFail(run: () => void, fail: (error: unknown) => void): void {
@@ -146,6 +170,14 @@ export class ReadConsistency {
     if (refusal) throw refusal
   }
 
+  /** Also for stale reads: this node hears from the leader, so its client would never notice. */
+  #assertAdvances(): void {
+    const { stalls, isAlone, timing } = this.#options
+    if (stalls.blockage) throw stalls.blockage
+    if (stalls.behindMs < timing.electionTimeoutMs || isAlone()) return
+    throw stalls.refusal(`it has applied no committed entry for ${stalls.behindMs} ms`)
+  }
+
   /** A node that has just joined has no state until the leader has sent a snapshot. */
   #assertJoined(): void {
     if (this.#options.state.timelineId.length > 0) return
@@ -162,7 +194,7 @@ export class ReadConsistency {
   }
 
   #assertNotStale(stalenessMaxMs: number): void {
-    const stalenessMs = this.#options.stalenessMs()
+    const stalenessMs = Math.max(this.#options.stalenessMs(), this.#options.stalls.behindMs)
     if (stalenessMaxMs === 0 || stalenessMs <= stalenessMaxMs) return
     const age = Number.isFinite(stalenessMs) ? `${Math.round(stalenessMs)} ms` : 'an unknown age'
     const message = `this node's state is of ${age}, more than the ${stalenessMaxMs} ms allowed`

@@ -3,6 +3,7 @@ import { encodeRaftFrames } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
+import { StallDetector } from '../../monitoring/stall-detector.ts'
 import { Applier } from '../apply/applier.ts'
 import { ApplyQueue } from '../apply/apply-queue.ts'
 import { MemoryAdmission } from '../apply/memory-admission.ts'
@@ -81,9 +82,10 @@ interface Parts {
 /** Writes, reads, and messages of peers. */
 function buildRequests(
   context: ReplicaContext,
-  { network, readFreeBytes, openReader }: ReplicaOptions,
-  { raft, state, sql, loop, published, checkpointer, blank }: ReplicaCore,
+  { network, disk, readFreeBytes, openReader }: ReplicaOptions,
+  core: ReplicaCore,
 ) {
+  const { raft, state, sql, loop, published, checkpointer, blank } = core
   const { group, clock, random, timing, limits, onFailure } = context
   const wake = (): void => loop.wake()
   const databases = new DatabaseAvailability(checkpointer)
@@ -106,7 +108,32 @@ function buildRequests(
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
   const points = new PointReads({ sql, clock, openReader, onFailure })
   const messages = new RaftMessageReceiver({ group, raft, loop, network, clock, onFailure })
-  return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages }
+  const stalls = createStallDetector(context, core, disk, databases)
+  return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages, stalls }
+}
+
+function createStallDetector(
+  { nodeId, timing, onEvent }: ReplicaContext,
+  { raft, state, sql, published, checkpointer, loader, blank }: ReplicaCore,
+  disk: ReplicaOptions['disk'],
+  databases: DatabaseAvailability,
+): StallDetector {
+  return new StallDetector({
+    nodeId,
+    disk,
+    sql,
+    steps: blank.steps,
+    readApplyProgress: () => ({
+      commitIndex: raft.commit,
+      appliedIndex: state.appliedIndex,
+      publishedIndex: published.index,
+      pageTransfers: loader.batches + (checkpointer.metrics.checkpointRunning ? disk.writes : 0),
+      isLoadingDatabase: loader.isLoading,
+      isReplacingDatabases: databases.state !== 'serving' || databases.corruption !== undefined,
+    }),
+    timing,
+    onEvent,
+  })
 }
 
 /** Leadership and members, and the reports of their changes. */
@@ -114,7 +141,7 @@ function buildCluster(
   context: ReplicaContext,
   { network, peers, size, knownMembers, onMembersChanged, onHealth }: ReplicaOptions,
   { raft, state, loop, published }: ReplicaCore,
-  { databases, diskSpace, proposals, writes, readIndexes, messages }: Parts['requests'],
+  { databases, diskSpace, proposals, writes, readIndexes, messages, stalls }: Parts['requests'],
 ) {
   const { clock, limits, metrics, onEvent } = context
   const adminQueue = new AdminQueue(clock)
@@ -127,6 +154,7 @@ function buildCluster(
     writes,
     databases,
     diskSpace,
+    stalls,
     adminQueue,
   })
   const membership = createMembership(context, {
@@ -165,6 +193,7 @@ function buildCluster(
     published,
     databases,
     clock,
+    stalls,
     wake: () => loop.wake(),
     onHealth,
   })
@@ -296,7 +325,8 @@ async function replayLog({ options, core, requests, cluster, pages }: Parts): Pr
       cluster.health.refresh()
     },
     send: (to, messages) => {
-      for (const frame of encodeRaftFrames({ group, messages })) network.send(to, frame)
+      const stalledMs = Math.ceil(requests.stalls.stall?.ms ?? 0)
+      for (const frame of encodeRaftFrames({ group, messages, stalledMs })) network.send(to, frame)
     },
     sendSnapshot: (message) => snapshots.send(message),
     apply: (entries) => applier.apply(entries),
@@ -355,6 +385,7 @@ function createReplica(parts: Parts): Replica {
   const { nodeId, group, clock, limits, timing, metrics, onEvent } = parts.context
   const { raft, state, sql, published, checkpointer } = core
   const { databases, diskSpace, proposals, writes, readIndexes, points, messages } = parts.requests
+  const { stalls } = parts.requests
   const { leadership, membership } = parts.cluster
   const { snapshots, repair, scrubber } = parts.pages
   const memory = new MemoryMonitor(sql, clock, options.readProcessMemory)
@@ -368,7 +399,9 @@ function createReplica(parts: Parts): Replica {
     limits,
     timing,
     term: () => raft.term,
+    stalls,
     stalenessMs: () => messages.stalenessMs,
+    isAlone: () => state.confState.voters.length + state.confState.learners.length === 1,
     outOfService: () => databases.corruption,
     refusal: () => membership.spare.refusal,
     whenLoaded: (run) => snapshots.whenLoaded(run),
@@ -391,6 +424,7 @@ function createReplica(parts: Parts): Replica {
     spare: membership.spare,
     diskSpace,
     memory,
+    stalls,
     clock,
     limits,
     timing,
@@ -421,6 +455,7 @@ function createReplica(parts: Parts): Replica {
     leadership,
     snapshots,
     memory,
+    stalls,
     get members() {
       return membership.spare.view.members
     },
@@ -466,6 +501,7 @@ function tick(parts: Parts): void {
   if (failure) return teardown.fail(failure)
   context.clock.setTimer(context.timing.tickMs, () => tick(parts))
   core.raft.tick()
+  requests.stalls.tick()
   cluster.leadership.heartbeats.tick()
   core.checkpointer.tick()
   cluster.upgrade.tick()

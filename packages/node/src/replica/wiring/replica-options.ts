@@ -1,6 +1,6 @@
 import type { Port } from '@quorumlite/runtime'
 import type { OpenReader, SqlCommand, SqlReport } from '@quorumlite/sql'
-import type { GroupStorage, KnownMember } from '@quorumlite/storage'
+import type { DiskQueue, GroupStorage, KnownMember } from '@quorumlite/storage'
 import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
@@ -14,6 +14,7 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly clusterId: Uint8Array
   readonly storage: GroupStorage
+  readonly disk: DiskQueue
   readonly sqlPort: Port<SqlCommand, SqlReport>
   /** Connected by `openReplica`, once this node has recovered its state. */
   readonly network: PeerNetwork

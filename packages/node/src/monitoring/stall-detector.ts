@@ -1,0 +1,220 @@
+import type { Clock, Timer } from '@quorumlite/runtime'
+import type { SqlClient } from '@quorumlite/sql'
+import type { DiskQueue } from '@quorumlite/storage'
+import { QuorumliteError } from '@quorumlite/wire'
+import type { NodeEventListener, StalledPart } from '../api/events.ts'
+import type { RaftTiming } from '../api/options.ts'
+
+/** A node is stalled after this many election timeouts. Under heavy load, single disk writes of three seconds were measured. */
+export const STALL_TIMEOUTS = 5
+/** An SQL worker that has work, and is silent for this share of an election timeout, is asked for an answer. */
+const PING_TIMEOUTS = 1 / 4
+
+export interface Stall {
+  readonly part: StalledPart
+  /** Since its last progress. */
+  readonly ms: number
+}
+
+/** The state of the apply loop. */
+export interface ApplyProgress {
+  readonly commitIndex: number
+  /** Of the state machine. The SQL worker has been sent all changes up to it. */
+  readonly appliedIndex: number
+  readonly publishedIndex: number
+  /** Grows while a checkpoint is written or an evicted database is loaded: applying may wait for both. */
+  readonly pageTransfers: number
+  readonly isLoadingDatabase: boolean
+  /** A snapshot or a repair replaces the databases. Nothing is published meanwhile. */
+  readonly isReplacingDatabases: boolean
+}
+
+export interface StallDetectorOptions {
+  readonly nodeId: number
+  readonly disk: Pick<DiskQueue, 'progress'>
+  readonly sql: Pick<SqlClient, 'on' | 'send' | 'pending'>
+  /** The counter of an SQL worker in another thread. */
+  readonly steps: Int32Array | undefined
+  readonly readApplyProgress: () => ApplyProgress
+  readonly timing: Pick<RaftTiming, 'tickMs' | 'electionTimeoutMs'>
+  readonly onEvent: NodeEventListener
+}
+
+/**
+ * Detects that this node answers but does not work: its disk, its SQL worker or its apply loop has
+ * work and makes no progress. After one election timeout, reads that depend on that part are
+ * refused, since another node answers them sooner. After `STALL_TIMEOUTS` the node is stalled: it
+ * is not ready, does not lead, and the leader treats it like a node that does not answer.
+ */
+export class StallDetector {
+  readonly #options: StallDetectorOptions
+  readonly #disk: Standstill
+  readonly #worker: Standstill
+  readonly #apply: Standstill
+  /** As `#apply`, without its excuses: they are of no use to a read. */
+  readonly #published: Standstill
+  readonly #blockedListeners: ((error: QuorumliteError) => void)[] = []
+  #reports = 0
+  /** The time for which the SQL worker has had work and sent no report. */
+  readonly #silence: Standstill
+  #isPinging = false
+  #stall: Stall | undefined
+  #blockage: QuorumliteError | undefined
+
+  constructor(options: StallDetectorOptions) {
+    this.#options = options
+    const { tickMs } = options.timing
+    this.#disk = new Standstill(tickMs)
+    this.#worker = new Standstill(tickMs)
+    this.#apply = new Standstill(tickMs)
+    this.#published = new Standstill(tickMs)
+    this.#silence = new Standstill(tickMs)
+    options.sql.on('batchEnd', () => this.#reports++)
+    options.sql.on('pong', () => (this.#isPinging = false))
+  }
+
+  get stall(): Stall | undefined {
+    return this.#stall
+  }
+
+  /** For how long this node has known of committed entries without publishing any. */
+  get behindMs(): number {
+    return this.#published.ms
+  }
+
+  /** Set while the SQL worker cannot answer reads: it stands still, or waits for pages from a disk that does. */
+  get blockage(): QuorumliteError | undefined {
+    return this.#blockage
+  }
+
+  /** Calls `listener` at each tick for as long as there is a `blockage`. */
+  onBlocked(listener: (error: QuorumliteError) => void): void {
+    this.#blockedListeners.push(listener)
+  }
+
+  /** The error for a read that has to go to another node: NODE_STALLED, or UNAVAILABLE while this node may only be slow. */
+  refusal(why: string): QuorumliteError {
+    const node = `node ${this.#options.nodeId}`
+    if (this.#stall)
+      return new QuorumliteError(
+        'NODE_STALLED',
+        `${node} is stalled: ${describeStall(this.#stall)}`,
+      )
+    const hint = "Read from another node, or try again. 'quorumlite status' shows its progress."
+    return new QuorumliteError('UNAVAILABLE', `${node} cannot answer now: ${why}`, { hint })
+  }
+
+  tick(): void {
+    const { readApplyProgress, timing } = this.#options
+    const progress = readApplyProgress()
+    this.#observe(progress)
+    this.#report(this.#findStall())
+    const { electionTimeoutMs } = timing
+    const waitsForDisk = progress.isLoadingDatabase && this.#disk.ms >= electionTimeoutMs
+    if (this.#worker.ms >= electionTimeoutMs)
+      this.#block(describeStall({ part: 'SQL worker', ms: this.#worker.ms }))
+    else if (waitsForDisk) this.#block(describeStall({ part: 'disk', ms: this.#disk.ms }))
+    else this.#blockage = undefined
+  }
+
+  /** For the stop of a node, which ends its ticks: resolves with `work`, or earlier if a part that it needs is stalled. */
+  async unlessStalled(
+    work: Promise<void>,
+    needs: readonly StalledPart[],
+    clock: Clock,
+  ): Promise<void> {
+    const { readApplyProgress, timing } = this.#options
+    let timer: Timer | undefined
+    const stalled = new Promise<void>((resolve) => {
+      const check = (): void => {
+        this.#observe(readApplyProgress())
+        const part = this.#findStall()?.part
+        if (part && needs.includes(part)) resolve()
+        else timer = clock.setTimer(timing.tickMs, check)
+      }
+      timer = clock.setTimer(timing.tickMs, check)
+    })
+    await Promise.race([work, stalled]).finally(() => timer?.cancel())
+  }
+
+  #observe(progress: ApplyProgress): void {
+    const { disk, sql, steps, timing } = this.#options
+    const { commitIndex, appliedIndex, publishedIndex, pageTransfers } = progress
+    this.#disk.tick(disk.progress)
+
+    const hasWork = sql.pending > 0 || appliedIndex > publishedIndex || this.#isPinging
+    this.#silence.tick(hasWork ? this.#reports : undefined)
+    this.#worker.tick(hasWork ? this.#reports + (steps ? Atomics.load(steps, 0) : 0) : undefined)
+
+    const isBehind = commitIndex > publishedIndex
+    this.#published.tick(isBehind ? publishedIndex : undefined)
+    if (!isBehind || progress.isReplacingDatabases) this.#apply.tick(undefined)
+    // A worker that has not answered the ping runs a long statement, or is stalled itself.
+    else this.#apply.tick(publishedIndex + pageTransfers, this.#isPinging)
+
+    // Requests may wait in a worker that is idle, for example for an open transaction.
+    if (this.#isPinging || this.#silence.ms < timing.electionTimeoutMs * PING_TIMEOUTS) return
+    this.#isPinging = true
+    sql.send({ kind: 'ping' })
+  }
+
+  /** The apply loop is last, because it also stands still if one of the others does. */
+  #findStall(): Stall | undefined {
+    if (this.#isOverdue(this.#disk)) return { part: 'disk', ms: this.#disk.ms }
+    if (this.#isOverdue(this.#worker)) return { part: 'SQL worker', ms: this.#worker.ms }
+    return this.#isOverdue(this.#apply) ? { part: 'apply loop', ms: this.#apply.ms } : undefined
+  }
+
+  #isOverdue({ ms }: Standstill): boolean {
+    return ms >= STALL_TIMEOUTS * this.#options.timing.electionTimeoutMs
+  }
+
+  #report(stall: Stall | undefined): void {
+    const { onEvent } = this.#options
+    const before = this.#stall
+    this.#stall = stall
+    if (stall && !before) {
+      const message = `this node is stalled: ${describeStall(stall)}`
+      onEvent({ kind: 'stalled', message, part: stall.part })
+    } else if (before && !stall) {
+      const message = `the ${before.part} of this node works again, after ${toSeconds(before.ms)} s`
+      onEvent({ kind: 'stallEnded', message, part: before.part })
+    }
+  }
+
+  #block(why: string): void {
+    const error = this.refusal(why)
+    this.#blockage = error
+    for (const listener of this.#blockedListeners) listener(error)
+  }
+}
+
+export function describeStall({ part, ms }: Stall): string {
+  return `its ${part} has made no progress for ${toSeconds(ms)} s`
+}
+
+function toSeconds(ms: number): number {
+  return Math.round(ms / 100) / 10
+}
+
+/** Measures for how long a part has had work without progress. In ticks, because a pause of the whole process is no fault of that part. */
+class Standstill {
+  readonly #tickMs: number
+  #progress: number | undefined
+  #ticks = 0
+
+  constructor(tickMs: number) {
+    this.#tickMs = tickMs
+  }
+
+  get ms(): number {
+    return this.#ticks * this.#tickMs
+  }
+
+  /** `progress` changes with each step, and is undefined without work. `isExcused`: this tick does not count. */
+  tick(progress: number | undefined, isExcused = false): void {
+    if (progress === undefined || progress !== this.#progress) this.#ticks = 0
+    else if (!isExcused) this.#ticks++
+    this.#progress = progress
+  }
+}
