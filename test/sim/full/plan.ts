@@ -25,6 +25,8 @@ export const FAULTS = [
   'frozen network',
   'write burst',
   'heal',
+  'hung disk',
+  'hung worker',
   'isolate machine',
   'repeat frames',
   'repeat requests',
@@ -97,7 +99,7 @@ export interface FullPlan {
   readonly faultMs: number
   readonly faults: readonly Fault[]
   /** Run one after the other at the end, when all other faults are over. */
-  readonly scenarios: readonly (ScenarioName | 'write burst' | 'frozen machine')[]
+  readonly scenarios: readonly (ScenarioName | 'write burst' | 'frozen machine' | 'stalled node')[]
   /** Clock rate of each machine. */
   readonly rates: readonly number[]
   /** Duration of a disk write. */
@@ -127,6 +129,7 @@ export function drawPlan(random: SeededRandom): FullPlan {
         [
           'write burst',
           'frozen machine',
+          'stalled node',
           're-elect leader',
           'isolate leader',
           'split record',

@@ -16,6 +16,7 @@ import { createTracedClock } from './cluster/traced-clock.ts'
 import { FaultInjector, PLENTY_BYTES } from './faults/fault-injector.ts'
 import { checkFrozenMachine } from './faults/frozen-machine.ts'
 import { MessageReplay } from './faults/message-replay.ts'
+import { checkStalledNode } from './faults/stalled-node.ts'
 import { ACKNOWLEDGED_MIN, drawPlan, type FullPlan } from './plan.ts'
 import { LEDGER, SCHEMA } from './workload/schema.ts'
 import { Workload } from './workload/workload.ts'
@@ -219,6 +220,7 @@ class FullRun {
       disk.failNextSync(undefined)
       disk.brokenPart = undefined
       machines.resume(i)
+      machines.endHang(i)
     }
     const beganMs = cluster.clock.nowMs()
     const known = workload.acknowledged
@@ -251,6 +253,8 @@ class FullRun {
     if (name === 'frozen machine') {
       const violations = await checkFrozenMachine(this.#machines, this.#random)
       if (violations.length > 0) throw new Error(violations.join('\n'))
+    } else if (name === 'stalled node') {
+      await checkStalledNode(this.#machines, this.#random, this.#coverage)
     } else if (name === 'write burst') {
       for (let i = 0; i < BURSTS; i++) {
         injector.closeSessionInBurst()

@@ -23,7 +23,12 @@ export interface MachineStatus {
   stepsToCrash: number
   /** Longest delay of a disk write. */
   slowMs: number
+  isDiskHung: boolean
+  /** It may report a stall until this time; Infinity while it hangs. */
+  mayStallUntilMs: number
 }
+
+export type Hang = 'hung disk' | 'hung worker'
 
 /** The applied index of a replica, and the checksums of its databases there. */
 export interface ReplicaState {
@@ -41,12 +46,16 @@ const INITIAL_STATUS: MachineStatus = {
   isPaused: false,
   stepsToCrash: Infinity,
   slowMs: 0,
+  isDiskHung: false,
+  mayStallUntilMs: -Infinity,
 }
 
 /** `slowMs` of a disk that hangs. */
 export const HANGING_MS = 20_000
 /** A delayed disk write checks so often whether the disk is fast again. */
 const POLL_MS = 200
+/** After a hang, a node has noticed its end within this time. */
+const AFTER_HANG_MS = 1_000
 
 export class Machines {
   readonly cluster: InlineCluster
@@ -57,6 +66,7 @@ export class Machines {
   readonly #random: SeededRandom
   readonly #nodeIds: number[] = []
   #handledFailures = 0
+  #handledEvents = 0
 
   constructor(cluster: InlineCluster, random: SeededRandom, trace: Trace, coverage: Coverage) {
     this.cluster = cluster
@@ -113,13 +123,14 @@ export class Machines {
       this.crash(i, this.#random.pick(['all', 'suffix', 'any'] as const))
       return undefined
     }
+    if (status.isDiskHung) return this.#delayDisk(() => status.isDiskHung, Infinity)
     if (status.slowMs === 0) return undefined
-    return this.#delayDisk(status, this.#random.next() * status.slowMs)
+    return this.#delayDisk(() => status.slowMs > 0, this.#random.next() * status.slowMs)
   }
 
   /** Ends early if the disk becomes fast again. */
-  async #delayDisk(status: MachineStatus, delayMs: number): Promise<void> {
-    for (let leftMs = delayMs; leftMs > 0 && status.slowMs > 0; leftMs -= POLL_MS) {
+  async #delayDisk(isSlow: () => boolean, delayMs: number): Promise<void> {
+    for (let leftMs = delayMs; leftMs > 0 && isSlow(); leftMs -= POLL_MS) {
       const pauseMs = Math.min(leftMs, POLL_MS)
       await new Promise<void>((resolve) => void this.clock.setTimer(pauseMs, resolve))
     }
@@ -166,6 +177,19 @@ export class Machines {
     status.stepsToCrash = Infinity
   }
 
+  /** Until `endHang`, no write of its disk ends, or its SQL worker does nothing. A restart ends only the latter. */
+  hang(i: number, what: Hang): void {
+    this.log(`machine ${i} has a ${what}`)
+    this.statuses[i]!.mayStallUntilMs = Infinity
+    if (what === 'hung disk') this.statuses[i]!.isDiskHung = true
+    else this.cluster.machines[i]!.isWorkerHung = true
+  }
+
+  endHang(i: number): void {
+    this.statuses[i]!.isDiskHung = false
+    this.cluster.machines[i]!.isWorkerHung = false
+  }
+
   pause(i: number): void {
     this.#clockOf(i)?.pause()
     this.freezeNetwork(i)
@@ -204,6 +228,28 @@ export class Machines {
       this.#coverage.count('machine started')
     }
     this.#handleFailures()
+    this.#checkStalls()
+  }
+
+  /** Only a node that hangs may call itself stalled: no other fault and no load makes it so. */
+  #checkStalls(): void {
+    const { events, machines } = this.cluster
+    for (const { machine, event } of events.slice(this.#handledEvents)) {
+      if (event.kind === 'stallEnded') this.#coverage.count('stall ended')
+      if (event.kind !== 'stalled') continue
+      this.#coverage.count(`stalled ${event.part}`)
+      if (event.part === 'apply loop' || this.statuses[machine]!.mayStallUntilMs === -Infinity)
+        this.violations.push(`machine ${machine} is stalled without a reason: ${event.message}`)
+    }
+    this.#handledEvents = events.length
+    const nowMs = this.clock.nowMs()
+    for (const [i, status] of this.statuses.entries()) {
+      const { isDiskHung, slowMs, isPaused, mayStallUntilMs: untilMs } = status
+      const hangs = isDiskHung || slowMs === HANGING_MS || machines[i]!.isWorkerHung
+      if (hangs || (isPaused && untilMs > -Infinity)) status.mayStallUntilMs = Infinity
+      else if (untilMs < nowMs) status.mayStallUntilMs = -Infinity
+      else status.mayStallUntilMs = Math.min(untilMs, nowMs + AFTER_HANG_MS)
+    }
   }
 
   /** A node may fail only after a disk error, after its disk was damaged, or when it was removed. */

@@ -163,7 +163,18 @@ export class FaultInjector {
       case 'repeat requests':
         return this.#run(fault, () => this.#repeatRequests(i))
       case 'slow disk':
-        return this.#run(fault, () => (status.slowMs = random.pick([0, 5, 60, HANGING_MS])))
+        return this.#run(fault, () => {
+          status.slowMs = random.pick([0, 5, 60, HANGING_MS])
+          if (status.slowMs === HANGING_MS) status.mayStallUntilMs = Infinity
+        })
+      case 'hung disk':
+      case 'hung worker':
+        return this.#run(fault, () => {
+          machines.hang(i, fault)
+          machines.clock.setTimer(random.between(500, HANGING_MS), () => {
+            if (!this.#isOver) machines.endHang(i)
+          })
+        })
       case 'pause':
       case 'frozen network':
         return this.#run(fault, () => {
