@@ -158,6 +158,15 @@ test('transactions on a node whose SQL worker hangs move to another node, or fai
   await inline.until(() => inline.pins(LEADER) === 0, 'released snapshots', 1_000)
 })
 
+test('a client opens its session at the next leader if the SQL worker of the first one hangs', async () => {
+  const cluster = await LoadedCluster.start(0)
+  const { inline } = cluster
+  const client = await inline.connect()
+  cluster.hang(LEADER, 'SQL worker')
+  expect(await inline.run(client.execute('insert into t values (1)'))).toMatchObject({ changes: 1 })
+  await inline.run(client.close())
+})
+
 test('with the disks of a majority hung, the cluster is not healthy, and the leader still answers reads', async () => {
   const cluster = await LoadedCluster.start(0)
   const { inline, client } = cluster

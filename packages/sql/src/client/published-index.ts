@@ -42,7 +42,7 @@ export class PublishedIndex {
     for (const waiter of ready) waiter.run()
   }
 
-  /** All databases were discarded: ends the waits that have a timeout. */
+  /** All databases were discarded, or the node is stalled: ends the waits that have a timeout. */
   abandon(): void {
     const abandoned = this.#waiters
     this.#waiters = abandoned.filter(({ timeout }) => !timeout)

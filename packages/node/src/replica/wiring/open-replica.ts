@@ -510,6 +510,8 @@ function tick(parts: Parts): void {
   cluster.health.refresh()
   cluster.reporter.tick()
   requests.readIndexes.expire()
+  // Answers of a former leader may wait for its SQL worker without a deadline.
+  if (requests.stalls.stall && core.raft.role !== 'leader') core.published.abandon()
   core.published.expire(context.clock.nowMs())
   core.loop.wake()
 }
