@@ -37,6 +37,14 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Make the statement cheaper, for example by an index, or raise the limit that the message names.',
   },
+  CANCELLED: {
+    retryable: false,
+    hint: 'It was ended with `quorumlite cancel`, and has changed nothing. Ask the operator before you repeat it.',
+  },
+  ACTIVITY_NOT_FOUND: {
+    retryable: false,
+    hint: 'It may have ended already. `quorumlite activity` lists what you may see.',
+  },
   ENGINE_FAILED: {
     retryable: false,
     hint: 'The request changed nothing, and the node recovers by itself. Do not repeat the statement: report it as a bug.',

@@ -152,7 +152,7 @@ describe('a request that fails', () => {
     let readings = 0
     clock.nowMs = () => start + readings++
     const wallMs = vi.spyOn(clock, 'wallMs')
-    const before = Array.from({ length: 8 }, (_, id) => `INSERT INTO t VALUES (${id}, NULL)`)
+    const before = Array.from({ length: 9 }, (_, id) => `INSERT INTO t VALUES (${id}, NULL)`)
     const { outcomes } = await together(...before, "INSERT INTO t VALUES (0, datetime('now'))")
     expect(outcomes.map((outcome) => outcome?.error?.code)).toEqual([
       ...before.map(() => undefined),

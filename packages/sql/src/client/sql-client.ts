@@ -1,5 +1,6 @@
 import { SequentialIdMap, QuorumliteError, errorToFailure, failureToError } from '@quorumlite/wire'
 import type { Port } from '@quorumlite/runtime'
+import { SQL_WORKER_THREAD, ThreadSignals } from '../execution/thread-signals.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type {
   CommitCommand,
@@ -39,6 +40,7 @@ export class SqlClient {
   readonly #port: Port<SqlCommand, SqlReport>
   readonly #listeners = new Map<SqlEvent['kind'], ((event: SqlEvent) => void)[]>()
   readonly #requests = new SequentialIdMap<PendingRequest>()
+  #signals: ThreadSignals | undefined
   #nextRequestId = 1
   #closed = false
 
@@ -48,6 +50,7 @@ export class SqlClient {
       for (const report of batch) this.#deliver(report)
       this.#emit({ kind: 'batchEnd' })
     })
+    this.on('started', ({ signals }) => (this.#signals = new ThreadSignals(signals)))
     // The service that had these requests has stopped.
     this.on('engineFailed', () =>
       this.refuseAll(new QuorumliteError('DIVERGED', 'the engine of this node has crashed')),
@@ -84,14 +87,15 @@ export class SqlClient {
   /**
    * Runs a write. `respond` gets it back with the outcome, and all writes that ran in the same
    * transaction with it: `writes` has one for the report and one for each of its `others`.
+   * Returns the request id. Those of further coalesced writes follow it.
    */
   execute<Write>(
     command: WriteCommand,
     write: Write,
     respond: (report: WriteReport, writes: readonly Write[]) => void,
     transfer?: readonly ArrayBuffer[],
-  ): void {
-    this.#post(command, { write, respond }, transfer)
+  ): number {
+    return this.#post(command, { write, respond }, transfer)
   }
 
   /** After `writesSplit`: the coalesced writes have an outcome each. */
@@ -147,6 +151,29 @@ export class SqlClient {
 
   cancel(requestId: number): void {
     if (this.#requests.has(requestId)) this.#port.post({ kind: 'cancel', requestId })
+  }
+
+  /**
+   * As `cancel`, but also stops a running write or step, and works while the threads read no
+   * messages. A write is refused with CANCELLED and leaves nothing behind, unless it has run already.
+   */
+  interrupt(requestId: number): void {
+    this.#signals?.cancel(requestId)
+    this.#port.post({ kind: 'cancel', requestId })
+  }
+
+  /** Whether the request still lacks its last answer. Coalesced writes are known by their first id. */
+  isPending(requestId: number): boolean {
+    return this.#requests.has(requestId)
+  }
+
+  /** The ids of the requests that run at this moment: in any thread, and in the SQL worker (0: none). */
+  running(): { readonly all: readonly number[]; readonly inSqlWorker: number } {
+    const signals = this.#signals
+    return {
+      all: signals?.allRunning() ?? [],
+      inSqlWorker: signals?.running(SQL_WORKER_THREAD) ?? 0,
+    }
   }
 
   #post(

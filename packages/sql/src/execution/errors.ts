@@ -115,9 +115,14 @@ export function isOrdinarySqlError(error: unknown): error is SqliteError {
   return error instanceof SqliteError && error.interruptedBy === undefined
 }
 
-/** The request has used up its time, or has crashed SQLite. It must not run again. */
+/** The request has used up its time, was cancelled, or has crashed SQLite. It must not run again. */
 export function wasStopped({ code }: Failure): boolean {
-  return code === 'INTERRUPTED' || code === 'ENGINE_FAILED'
+  return code === 'INTERRUPTED' || code === 'CANCELLED' || code === 'ENGINE_FAILED'
+}
+
+/** For a request that `ThreadSignals` has as cancelled. */
+export function cancelled(): QuorumliteError {
+  return new QuorumliteError('CANCELLED', 'the statement was cancelled')
 }
 
 /** The page store found no memory, and has changed nothing. */
@@ -173,6 +178,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
   const refuse = (code: ErrorCode, hint?: string): QuorumliteError =>
     new QuorumliteError(code, error.message, { cause: error, details, ...(hint && { hint }) })
 
+  if (error.interruptedBy === 'flag') return cancelled()
   if (error.deniedReason !== undefined) {
     return refuse('STATEMENT_REFUSED', refusalHint(error.deniedReason))
   }

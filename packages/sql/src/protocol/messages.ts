@@ -18,6 +18,7 @@ import type {
 } from './replication-messages.ts'
 import type {
   RequestCommand,
+  RequestOwner,
   RequestReport,
   CancelCommand,
   CommitCommand,
@@ -67,21 +68,25 @@ export type ReaderCommand =
   | CancelCommand
   | CloseStoreCommand
 
-export interface ReaderQuery {
+interface ForOwner {
+  readonly owner: RequestOwner
+}
+
+export interface ReaderQuery extends ForOwner {
   readonly kind: 'query'
   readonly requestId: number
   readonly store: StoreAddress
   readonly statement: Statement
   readonly credit: number
 }
-export interface ReaderBegin {
+export interface ReaderBegin extends ForOwner {
   readonly kind: 'begin'
   readonly requestId: number
   readonly transaction: number
   readonly store: StoreAddress
 }
 /** Checks the copy of a file before it is imported. Answer: `rolledBack` if it passed, otherwise `refused`. */
-export interface ReaderCheck {
+export interface ReaderCheck extends ForOwner {
   readonly kind: 'check'
   readonly requestId: number
   readonly store: StoreAddress
@@ -103,6 +108,7 @@ export type ReaderReport = Extract<
       | 'rolledBack'
       | 'transactionEnded'
       | 'slowStatement'
+      | 'sqlTime'
   }
 >
 

@@ -199,6 +199,8 @@ export interface MeasureMemoryCommand {
 /** The first report. */
 export interface Started {
   readonly kind: 'started'
+  /** The buffer of the `ThreadSignals` of this service. */
+  readonly signals: SharedArrayBuffer
   readonly sqliteVersion: string
   /** The only page of an empty database. */
   readonly blankPage1: Uint8Array

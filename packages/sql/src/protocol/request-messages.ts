@@ -29,6 +29,7 @@ export type RequestReport =
   | ReadDelayed
   | ExportChunkReport
   | SlowStatementReport
+  | SqlTimeReport
 
 /**
  * Identifies what a writer executed. The replica keeps it with the log entry. If term or epoch are
@@ -50,6 +51,11 @@ export interface FromStream {
   readonly stream?: number | undefined
   /** The id of the stream's principal; 0 or absent for the cluster secret. Principals take turns before their streams do. */
   readonly principal?: number | undefined
+}
+
+/** On whose behalf a request runs. */
+export interface RequestOwner extends Pick<FromStream, 'principal'> {
+  readonly database: number
 }
 
 /** One write, or coalesced writes. Answer: `executed`, `refused`, or `writesSplit`. */
@@ -151,8 +157,8 @@ export interface GrantCreditCommand {
   readonly count: number
 }
 /**
- * Cancels a request that waits, or a read that runs: it is refused with ABORTED. Has no effect on
- * writes that have run. No answer of its own.
+ * Cancels a request that waits, or a read that runs: it is refused with ABORTED, or with CANCELLED
+ * if `ThreadSignals` has it as cancelled. Has no effect on writes that have run. No answer of its own.
  */
 export interface CancelCommand {
   readonly kind: 'cancel'
@@ -226,6 +232,17 @@ export interface ExportChunkReport {
   readonly pageCount: number
   readonly data: Uint8Array
   readonly last: boolean
+}
+
+/** The time that threads have run SQL since the last such report. Precedes each `memory` report. */
+export interface SqlTimeReport {
+  readonly kind: 'sqlTime'
+  readonly times: readonly SqlTime[]
+}
+export interface SqlTime {
+  readonly database: number
+  readonly principal: number
+  ms: number
 }
 
 /** A statement has run for `slowStatementMs` or longer, whether it succeeded or not. */

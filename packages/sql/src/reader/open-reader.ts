@@ -20,7 +20,7 @@ export interface AttachedReader {
  */
 export async function openReader(
   { sharing, reader }: AttachedReader,
-  hooks: Pick<ReaderEngineOptions, 'onPoll' | 'mayGrow'> = {},
+  hooks: Pick<ReaderEngineOptions, 'mayGrow'> = {},
 ): Promise<ReaderEngine> {
   try {
     return await createReaderEngine({

@@ -10,6 +10,7 @@ import { describeStatement } from './describe-statement.ts'
 import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
+import type { RequestOwner } from '../protocol/request-messages.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
 /**
@@ -18,21 +19,19 @@ import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
  */
 export class QueryRunner {
   readonly #services: ReadServices
-  readonly #onRun: (requestId: number) => void
   readonly #running = new Map<number, RunningQuery>()
   /** Queries that have credit and wait for a time slice. */
   #ready: RunningQuery[] = []
   #isScheduled = false
 
-  /** `onRun` receives the request whose statement runs next, so that it can be interrupted. */
-  constructor(services: ReadServices, onRun: (requestId: number) => void = () => undefined) {
+  constructor(services: ReadServices) {
     this.#services = services
-    this.#onRun = onRun
   }
 
   /** `credit`: chunks of rows that may be sent before `grantCredit`. */
   start(
     requestId: number,
+    owner: RequestOwner,
     pool: ConnectionPool,
     text: StatementText,
     credit: number = Infinity,
@@ -40,18 +39,19 @@ export class QueryRunner {
     let connection: Connection | undefined
     try {
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
-      this.#onRun(requestId)
+      this.#services.running.begin(requestId, owner.database, owner.principal)
       if (text.describe) {
         this.#describe(requestId, connection, text.sql)
         return pool.release(connection)
       }
       const statement = prepareQuery(connection, text)
       const hasTypes = text.columnTypes === true
-      const { done, chunks } = this.#stepSlice(requestId, statement, hasTypes)
+      const { done, chunks } = this.#stepSlice(requestId, owner, statement, hasTypes)
       if (done) return pool.release(connection)
       const creditLeft = credit - chunks
       this.#keepRunning({
         requestId,
+        owner,
         pool,
         connection,
         statement,
@@ -60,6 +60,7 @@ export class QueryRunner {
         sql: text.sql,
       })
     } catch (error) {
+      this.#services.running.end()
       if (connection) pool.release(connection)
       this.#refuse(requestId, error, text.sql)
     }
@@ -146,13 +147,19 @@ export class QueryRunner {
 
   #advance(query: RunningQuery): void {
     try {
-      const { done, chunks } = this.#stepSlice(query.requestId, query.statement, query.hasTypes)
+      const { done, chunks } = this.#stepSlice(
+        query.requestId,
+        query.owner,
+        query.statement,
+        query.hasTypes,
+      )
       query.credit -= chunks
       if (!done) {
         if (query.credit > 0) this.#makeReady(query)
         return
       }
     } catch (error) {
+      this.#services.running.end()
       this.#refuse(query.requestId, error, query.sql)
     }
     this.#end(query)
@@ -162,18 +169,21 @@ export class QueryRunner {
   /** Reports the next rows, and returns how many chunks they take on the wire. */
   #stepSlice(
     requestId: number,
+    owner: RequestOwner,
     statement: Statement,
     hasTypes: boolean,
   ): { done: boolean; chunks: number } {
-    this.#onRun(requestId)
-    const { sliceRowsMax } = this.#services.limits
-    const batch = statement.stepCells(sliceRowsMax, ROWS_CHUNK_BYTES)
+    const { running, limits } = this.#services
+    running.begin(requestId, owner.database, owner.principal)
+    const batch = statement.stepCells(limits.sliceRowsMax, ROWS_CHUNK_BYTES)
+    running.end()
     this.#reportRows(requestId, statement, batch, hasTypes)
     return { done: batch.done, chunks: rowChunkCount(batch.cells.length) }
   }
 
   #describe(requestId: number, connection: Connection, sql: string): void {
     const cells = describeStatement(connection, sql)
+    this.#services.running.end()
     const columns = ['description']
     this.#services.report({ kind: 'rows', requestId, columns, rowCount: 1, cells, last: true })
   }
@@ -214,6 +224,7 @@ const INTEGRITY_CHECK = /\b(integrity|quick)_check\b/i
 
 interface RunningQuery extends OpenSnapshot {
   readonly requestId: number
+  readonly owner: RequestOwner
   readonly pool: ConnectionPool
   readonly connection: Connection
   readonly statement: Statement

@@ -5,6 +5,7 @@ import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { encodeStepped, ResultBudget, transferable } from '../execution/result-encoding.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
+import type { RequestOwner } from '../protocol/request-messages.ts'
 import type { ConnectionPool } from './connection-pool.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
 
@@ -12,12 +13,13 @@ import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-regis
 export function beginReadTransaction(
   services: ReadServices,
   requestId: number,
+  owner: RequestOwner,
   transaction: number,
   pool: ConnectionPool,
 ): void {
   const { transactions, snapshots, report } = services
   try {
-    const begun = new ReadTransaction(services, transaction, pool)
+    const begun = new ReadTransaction(services, owner, transaction, pool)
     transactions.add(begun)
     snapshots.add(begun)
     report({ kind: 'begun', requestId, transaction })
@@ -32,15 +34,22 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly openedAtMs: number
   readonly ageLimit = 'snapshotAgeMaxMs'
   readonly #services: ReadServices
+  readonly #owner: RequestOwner
   readonly #pool: ConnectionPool
   readonly #connection: Connection
   readonly #runner: StatementRunner
 
   /** Pins the committed version. Throws errors that `toStatementFailure` converts. */
-  constructor(services: ReadServices, transaction: number, pool: ConnectionPool) {
+  constructor(
+    services: ReadServices,
+    owner: RequestOwner,
+    transaction: number,
+    pool: ConnectionPool,
+  ) {
     this.transaction = transaction
     this.openedAtMs = services.scheduler.clock.nowMs()
     this.#services = services
+    this.#owner = owner
     this.#pool = pool
     this.#connection = pool.acquire()
     this.#runner = new StatementRunner(this.#connection, 'interactive')
@@ -59,15 +68,23 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   }
 
   step(requestId: number, statement: Statement): void {
-    const { report, transactions, scheduler, limits } = this.#services
+    const { report, transactions, scheduler, running, limits } = this.#services
     const { stepResultBytesMax } = limits
+    running.begin(requestId, this.#owner.database, this.#owner.principal)
     try {
       const budget = new ResultBudget(stepResultBytesMax)
-      const timer = new RequestTimer(scheduler.clock, 'readerTimeLimitMs', limits.readerTimeLimitMs)
+      const timer = new RequestTimer(
+        scheduler.clock,
+        running,
+        'readerTimeLimitMs',
+        limits.readerTimeLimitMs,
+      )
       const rows = this.#runner.step(statement, budget, timer)
       const result = encodeStepped(rows, stepResultBytesMax)
+      running.end()
       report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {
+      running.end()
       const refusal = toStatementFailure(error, { sql: statement.sql, readOnly: true })
       report({ kind: 'refused', requestId, failure: refusal })
       if (!this.#connection.closed && !this.#connection.autocommit) return

@@ -9,49 +9,58 @@ import type { Clock, Port } from '@quorumlite/runtime'
 import { QuorumliteError, errorToFailure, type NodeLimits } from '@quorumlite/wire'
 import { toStatementFailure } from '../execution/errors.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
+import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
+import { threadOfReader, ThreadSignals } from '../execution/thread-signals.ts'
 import { checkContent } from '../import/content-check.ts'
-import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
+import type { ReaderCheck, ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { beginReadTransaction } from './read-transaction.ts'
 import { SnapshotRegistry, type ReadServices } from './snapshot-registry.ts'
-import { NO_REQUEST } from './thread-signals.ts'
 
 export interface ReaderServiceOptions {
   readonly port: Port<ReaderReport, ReaderCommand>
   readonly engine: ReaderEngine
   readonly clock: Clock
   readonly limits: NodeLimits
-  /** Receives the request whose statement runs next, so that it can be interrupted, and `NO_REQUEST` afterwards. */
-  readonly onRun: (requestId: number) => void
+  /** The number that `attachReader` returned. */
+  readonly reader: number
+  /** The buffer of the `ThreadSignals` of the node. */
+  readonly signals: SharedArrayBuffer
 }
 
 /** Runs queries and read-only transactions in a reader thread, on the pages of the SQL worker. */
 export class ReaderService {
   readonly #engine: ReaderEngine
   readonly #services: ReadServices
-  readonly #onRun: (requestId: number) => void
   readonly #queries: QueryRunner
   readonly #stores = new Map<number, { store: ReaderStore; pool: ConnectionPool }>()
 
-  constructor({ port, engine, clock, limits, onRun }: ReaderServiceOptions) {
+  constructor({ port, engine, clock, limits, reader, signals }: ReaderServiceOptions) {
+    const report: ReadServices['report'] = (message, transfer) => port.post(message, transfer)
+    const running = new RunningRequest({
+      signals: new ThreadSignals(signals),
+      thread: threadOfReader(reader),
+      clock,
+      report,
+    })
     const scheduler = new Scheduler(clock, limits.sliceMs, rethrow, () => {
-      onRun(NO_REQUEST)
+      running.end()
+      running.reportTimes()
       // Ends the thread after its reports were sent: the read that caused the trap must get its
       // final error.
       if (!engine.closed) return
       scheduler.stop()
       clock.setImmediate(() => rethrow(new Error('its engine has failed')))
     })
-    const report: ReadServices['report'] = (message, transfer) => port.post(message, transfer)
     const snapshots = new SnapshotRegistry(scheduler, limits)
     const transactions = new OpenTransactions(report)
     this.#engine = engine
-    this.#services = { scheduler, limits, snapshots, transactions, report }
-    this.#onRun = onRun
-    this.#queries = new QueryRunner(this.#services, onRun)
+    this.#services = { scheduler, running, limits, snapshots, transactions, report }
+    this.#queries = new QueryRunner(this.#services)
+    engine.setOnPoll(() => running.isCancelled)
     engine.setTimeLimit(limits.readerTimeLimitMs, 'readerTimeLimitMs')
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
     reportSlowStatements(engine, limits.slowStatementMs, report)
@@ -62,24 +71,25 @@ export class ReaderService {
     const { transactions } = this.#services
     switch (command.kind) {
       case 'query': {
-        const { requestId, statement, credit } = command
+        const { requestId, owner, statement, credit } = command
         return this.#withPool(command, (pool) =>
-          this.#queries.start(requestId, pool, statement, credit),
+          this.#queries.start(requestId, owner, pool, statement, credit),
         )
       }
       case 'grantCredit':
         return this.#queries.grantCredit(command.requestId, command.count)
       case 'cancel':
         return this.#queries.cancel(command.requestId)
-      case 'begin':
+      case 'begin': {
+        const { requestId, owner, transaction } = command
         return this.#withPool(command, (pool) => {
-          this.#onRun(command.requestId)
-          beginReadTransaction(this.#services, command.requestId, command.transaction, pool)
+          this.#services.running.begin(requestId, owner.database, owner.principal)
+          beginReadTransaction(this.#services, requestId, owner, transaction, pool)
         })
+      }
       case 'check':
-        return this.#withPool(command, (pool) => this.#check(command.requestId, pool))
+        return this.#withPool(command, (pool) => this.#check(command, pool))
       case 'step':
-        this.#onRun(command.requestId)
         return transactions.step(command)
       case 'commit':
         return transactions.commit(command.requestId, command.transaction)
@@ -90,9 +100,9 @@ export class ReaderService {
     }
   }
 
-  #check(requestId: number, pool: ConnectionPool): void {
-    const { scheduler, limits, report } = this.#services
-    this.#onRun(requestId)
+  #check({ requestId, owner }: ReaderCheck, pool: ConnectionPool): void {
+    const { scheduler, running, limits, report } = this.#services
+    running.begin(requestId, owner.database, owner.principal)
     try {
       // The pool is closed with its store after the check.
       checkContent(this.#engine, pool.acquire(), scheduler.clock, limits)

@@ -8,19 +8,16 @@ import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'
 import type { ReaderSetup } from './reader-threads.ts'
 import { ReaderMemory } from './reader-memory.ts'
-import { ThreadSignals } from './thread-signals.ts'
 
 const setup = workerData as ReaderSetup
-const { reader, limits } = setup
+const { reader, limits, signals } = setup
 assert(parentPort, 'this runs in a thread')
 startBufferCollector(systemClock)
 
-const signals = new ThreadSignals(setup.signals)
 const memory = new ReaderMemory(limits.readerMemoryBytesMax, setup.memory)
 
 // An uncaught error ends this thread. The SQL worker then fails its reads.
 const engine = await openReader(setup, {
-  onPoll: () => signals.isCancelled(signals.running),
   mayGrow: (bytes) => memory.tryGrow(reader, bytes),
 })
 new ReaderService({
@@ -28,5 +25,6 @@ new ReaderService({
   engine,
   clock: systemClock,
   limits,
-  onRun: (requestId) => signals.setRunning(requestId, systemClock.wallMs()),
+  reader,
+  signals,
 })

@@ -4,6 +4,9 @@ import type { Failure, Statement, NodeLimits } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { failure } from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
+import type { RunningRequest } from '../execution/running-request.ts'
+import { NO_REQUEST, threadOfReader } from '../execution/thread-signals.ts'
+import type { RequestOwner } from '../protocol/request-messages.ts'
 import type {
   SendReport,
   SqlCommand,
@@ -14,7 +17,6 @@ import type {
 import { ReaderMemory } from './reader-memory.ts'
 import type { ReadServices } from './snapshot-registry.ts'
 import { placeRead, type ReadOwner, type ThreadLoad } from './thread-placement.ts'
-import { ThreadSignals } from './thread-signals.ts'
 
 /** The data that a reader thread is started with. */
 export interface ReaderSetup {
@@ -22,7 +24,7 @@ export interface ReaderSetup {
   /** The number that `attachReader` returned. */
   readonly reader: number
   readonly limits: NodeLimits
-  /** The buffer of its `ThreadSignals`. */
+  /** The buffer of the `ThreadSignals` of the node. */
   readonly signals: SharedArrayBuffer
   /** The buffer of the `ReaderMemory` of all threads. */
   readonly memory: SharedArrayBuffer
@@ -96,14 +98,27 @@ export class ReaderThreads {
       if (tookMs < this.#services.limits.shortReadMs) this.#longQueries.delete(sql)
     }
     thread.run(requestId, { owner, store, onEnd })
-    thread.post({ kind: 'query', requestId, store: store.address, statement, credit })
+    thread.post({
+      kind: 'query',
+      requestId,
+      owner: copyOf(owner),
+      store: store.address,
+      statement,
+      credit,
+    })
   }
 
   begin(requestId: number, owner: ReadOwner, transaction: number, store: PageStore): void {
     const thread = this.#place(owner)
     thread.run(requestId, { owner, store, begins: transaction })
     thread.hold(transaction, { owner, store })
-    thread.post({ kind: 'begin', requestId, transaction, store: store.address })
+    thread.post({
+      kind: 'begin',
+      requestId,
+      owner: copyOf(owner),
+      transaction,
+      store: store.address,
+    })
   }
 
   /** Checks the content of a store. The outcome goes to `onChecked`, and is not reported. */
@@ -115,7 +130,7 @@ export class ReaderThreads {
   ): void {
     const thread = this.#place(owner)
     thread.run(requestId, { owner, store, onChecked })
-    thread.post({ kind: 'check', requestId, store: store.address })
+    thread.post({ kind: 'check', requestId, owner: copyOf(owner), store: store.address })
   }
 
   /** Passes a command on to the thread whose read it concerns. Returns false if there is none. */
@@ -166,7 +181,7 @@ export class ReaderThreads {
     const { sharing } = engine
     if (!sharing) throw new Error('reader threads need shared memory')
     const reader = engine.attachReader()
-    const signals = new ThreadSignals()
+    const { signals } = this.#services.running
     const started = this.#options.start({
       sharing,
       reader,
@@ -174,11 +189,12 @@ export class ReaderThreads {
       signals: signals.buffer,
       memory: this.#memory.buffer,
     })
-    const thread = new ReaderThread(this.#services, reader, started, signals)
+    const thread = new ReaderThread(this.#services, reader, started)
     this.#threads.add(thread)
     void started.ended.then((cause) => {
       this.#ending.delete(thread)
       this.#memory.release(reader)
+      signals.setRunning(threadOfReader(reader), NO_REQUEST, 0)
       if (!engine.closed) engine.detachReader(reader)
       if (this.#threads.delete(thread)) thread.fail(cause)
     })
@@ -192,21 +208,21 @@ class ReaderThread implements ThreadLoad {
   readonly reader: number
   readonly #report: SendReaderReport
   readonly #started: StartedReader
-  readonly #signals: ThreadSignals
+  /** Of the SQL worker. */
+  readonly #running: RunningRequest
   readonly #clock: Clock
   readonly #reads = new Map<number, Read>()
   readonly #transactions = new Map<number, Read>()
 
   constructor(
-    { report, scheduler }: ReadServices,
+    { report, scheduler, running }: ReadServices,
     reader: number,
     started: StartedReader,
-    signals: ThreadSignals,
   ) {
     this.reader = reader
     this.#report = report
     this.#started = started
-    this.#signals = signals
+    this.#running = running
     this.#clock = scheduler.clock
     started.port.onBatch((batch) => {
       for (const report of batch) this.#onReport(report)
@@ -218,9 +234,10 @@ class ReaderThread implements ThreadLoad {
   }
 
   get blockedBy(): ReadOwner | undefined {
-    const { running, runningSinceMs } = this.#signals
-    const isLong = this.#clock.wallMs() - runningSinceMs >= BLOCKED_MS
-    return isLong ? this.#reads.get(running)?.owner : undefined
+    const { signals } = this.#running
+    const thread = threadOfReader(this.reader)
+    const isLong = this.#clock.wallMs() - signals.runningSinceMs(thread) >= BLOCKED_MS
+    return isLong ? this.#reads.get(signals.running(thread))?.owner : undefined
   }
 
   hasOwner(matches: (owner: ReadOwner) => boolean): boolean {
@@ -263,7 +280,7 @@ class ReaderThread implements ThreadLoad {
 
   closeStore(store: PageStore, why: Failure): void {
     for (const [requestId, read] of this.#reads)
-      if (read.store === store) this.#refuse(requestId, why)
+      if (read.store === store) this.#interrupt(requestId, why)
     for (const [transaction, held] of this.#transactions) {
       if (held.store === store) this.#endTransaction(transaction, why)
     }
@@ -295,12 +312,16 @@ class ReaderThread implements ThreadLoad {
       this.#transactions.delete(read.begins)
       this.post({ kind: 'rollback', requestId, transaction: read.begins })
     }
-    this.#refuse(requestId, failure('ABORTED', 'the request was cancelled'))
+    this.#interrupt(requestId, failure('ABORTED', 'the request was cancelled'))
     return true
   }
 
+  #interrupt(requestId: number, why: Failure): void {
+    this.#running.signals.cancel(requestId)
+    this.#refuse(requestId, why)
+  }
+
   #refuse(requestId: number, why: Failure): void {
-    this.#signals.cancel(requestId)
     const onChecked = this.#reads.get(requestId)?.onChecked
     this.#reads.delete(requestId)
     if (onChecked) return onChecked(why)
@@ -314,6 +335,11 @@ class ReaderThread implements ThreadLoad {
 
   #onReport(report: ReaderReport): void {
     if (report.kind === 'slowStatement') return this.#report(report)
+    if (report.kind === 'sqlTime') {
+      for (const { database, principal, ms } of report.times)
+        this.#running.addTime(database, principal, ms)
+      return
+    }
     if (report.kind === 'transactionEnded') {
       if (this.#transactions.delete(report.transaction)) this.#report(report)
       return
@@ -341,6 +367,11 @@ interface Read {
   readonly begins?: number
   readonly onEnd?: () => void
   readonly onChecked?: (failure?: Failure) => void
+}
+
+/** An owner is usually a whole command, whose statement or file must not be cloned. */
+function copyOf({ database, principal }: RequestOwner): RequestOwner {
+  return { database, principal }
 }
 
 function transferOf(report: ReaderReport): ArrayBuffer[] {

@@ -2,12 +2,14 @@ import type { Connection, ConnectOptions, PageStore, StoreInfo } from '@quorumli
 import type { Timer } from '@quorumlite/runtime'
 import { PAGE_BYTES, QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SendReaderReport } from '../protocol/messages.ts'
 
 /** Objects that the reads of one thread share. */
 export interface ReadServices {
   readonly scheduler: Scheduler
+  readonly running: RunningRequest
   readonly limits: NodeLimits
   readonly snapshots: SnapshotRegistry
   readonly transactions: OpenTransactions

@@ -2,12 +2,10 @@
 // long reads: they need different threads. Each scope may use more threads than those within it. So
 // no stream, database or principal can occupy all threads that the others may use.
 
-import type { FromStream } from '../protocol/request-messages.ts'
+import type { FromStream, RequestOwner } from '../protocol/request-messages.ts'
 
 /** On whose behalf a read runs. */
-export interface ReadOwner extends FromStream {
-  readonly database: number
-}
+export type ReadOwner = RequestOwner & FromStream
 
 export interface ThreadLoad {
   /** Its reads and open transactions. */

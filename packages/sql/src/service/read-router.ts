@@ -57,7 +57,7 @@ export class ReadRouter {
       const why = toStatementFailure(error, {})
       return this.#services.report({ kind: 'refused', requestId, failure: why })
     }
-    if (!threads) return this.#queries.start(requestId, readers, statement, credit)
+    if (!threads) return this.#queries.start(requestId, command, readers, statement, credit)
     if (threads.mayBeShort(statement.sql) && this.#tryShort(command, readers, statement)) return
     threads.query(requestId, command, store, statement, credit)
   }
@@ -66,15 +66,15 @@ export class ReadRouter {
   begin(command: BeginCommand, { readers, store }: Database): void {
     const { requestId, transaction } = command
     if (this.#threads) this.#threads.begin(requestId, command, transaction, store)
-    else beginReadTransaction(this.#services, requestId, transaction, readers)
+    else beginReadTransaction(this.#services, requestId, command, transaction, readers)
   }
 
   #tryShort(
-    { requestId, principal }: QueryCommand,
+    { requestId, database, principal }: QueryCommand,
     readers: Database['readers'],
     statement: Statement,
   ): boolean {
-    const { limits, scheduler } = this.#services
+    const { limits, scheduler, running } = this.#services
     const engine = this.#engine
     const { traps } = engine
     const startedMs = scheduler.clock.nowMs()
@@ -86,6 +86,7 @@ export class ReadRouter {
     engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
     if (engine.traps > traps) this.#pausedUntilMs = startedMs + PAUSE_AFTER_TRAP_MS
     const tookMs = scheduler.clock.nowMs() - startedMs
+    running.addTime(database, principal ?? 0, tookMs)
     if (!isAnswered && tookMs > limits.sliceMs)
       this.#pausedUntilMs = charge(this.#pausedUntilMs, startedMs, tookMs)
     if (principal && tookMs > HANDOFF_MS) {

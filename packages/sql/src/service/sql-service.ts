@@ -1,7 +1,7 @@
 import assert from 'node:assert'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { Port } from '@quorumlite/runtime'
-import { failureToError, type Failure, type NodeLimits } from '@quorumlite/wire'
+import { errorToFailure, failureToError, type Failure, type NodeLimits } from '@quorumlite/wire'
 import { CheckpointReads } from '../databases/checkpoint-reads.ts'
 import { DatabaseFactory } from '../databases/database-factory.ts'
 import type { Database } from '../databases/database.ts'
@@ -11,6 +11,7 @@ import { Evictor } from '../databases/evictor.ts'
 import { PageAddresses } from '../databases/page-addresses.ts'
 import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
 import {
+  cancelled,
   failure,
   isCorruption,
   isTrap,
@@ -19,9 +20,11 @@ import {
 } from '../execution/errors.ts'
 import { measureMemory } from '../execution/heap-usage.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
+import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { SizeLimits } from '../execution/size-limits.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
+import { SQL_WORKER_THREAD, ThreadSignals } from '../execution/thread-signals.ts'
 import type { SendReport, SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReplicationCommand, SetLeadershipCommand } from '../protocol/replication-messages.ts'
 import type { RequestCommand } from '../protocol/request-messages.ts'
@@ -47,6 +50,7 @@ export class SqlService {
   readonly #leadership = { term: 0 }
   readonly #sizeLimits = new SizeLimits()
   readonly #scheduler: Scheduler
+  readonly #running: RunningRequest
   readonly #transactions: OpenTransactions
   readonly #addresses: PageAddresses
   readonly #databases: Databases
@@ -89,6 +93,10 @@ export class SqlService {
     this.#engine = engine
     this.#report = report
     this.#scheduler = scheduler
+    const signals = new ThreadSignals()
+    const running = new RunningRequest({ signals, thread: SQL_WORKER_THREAD, clock, report })
+    this.#running = running
+    engine.setOnPoll(() => running.isCancelled)
 
     this.#addresses = new PageAddresses(engine, report, storeListener)
     const databases = new Databases({
@@ -107,7 +115,7 @@ export class SqlService {
     this.#snapshots = snapshots
     const transactions = new OpenTransactions(report)
     this.#transactions = transactions
-    const readServices = { scheduler, limits, snapshots, transactions, report }
+    const readServices = { scheduler, running, limits, snapshots, transactions, report }
     const threads =
       readerThreads && engine.sharing
         ? new ReaderThreads(engine, readServices, readerThreads)
@@ -129,6 +137,7 @@ export class SqlService {
     const writerServices = {
       engine,
       scheduler,
+      running,
       memory,
       transactions,
       limits,
@@ -192,6 +201,7 @@ export class SqlService {
     const { sqliteVersion } = this.#engine
     this.#report({
       kind: 'started',
+      signals: this.#running.signals.buffer,
       sqliteVersion,
       blankPage1,
       blankChecksum: store.checksum,
@@ -206,6 +216,7 @@ export class SqlService {
 
   /** Corruption costs the databases, a trap the engine, any other error the node: its consequences are unknown. */
   #onError(error: unknown): void {
+    this.#running.end()
     try {
       if (isCorruption(error)) return this.#discardDatabases(toCorruptionFailure(error))
     } catch (cause) {
@@ -357,6 +368,7 @@ export class SqlService {
       case 'measureMemory': {
         const { requestId } = command
         const figures = measureMemory(this.#engine, databases.stores())
+        this.#running.reportTimes()
         return this.#report({ kind: 'memory', requestId, ...figures })
       }
       case 'pinDatabases':
@@ -422,7 +434,9 @@ export class SqlService {
   /** The transaction may still wait in a queue. */
   #rollback(requestId: number, transaction: number): void {
     const why = failure('ABORTED', 'the transaction was rolled back before it began')
-    this.#withdraw((task) => task.kind === 'begin' && task.transaction === transaction, why)
+    for (const { writer } of this.#databases.all()) {
+      if (writer.withdraw((it) => it.kind === 'begin' && it.transaction === transaction, why)) break
+    }
     this.#evicted.withdraw((it) => it.kind === 'begin' && it.transaction === transaction, why)
     this.#transactions.rollback(requestId, transaction)
   }
@@ -430,13 +444,16 @@ export class SqlService {
   #cancel(requestId: number): void {
     this.#queries.cancel(requestId)
     this.#exports.cancel(requestId)
-    const why = failure('ABORTED', 'the request was cancelled')
-    this.#withdraw((task) => task.requestId === requestId, why)
-    this.#evicted.withdraw((it) => 'requestId' in it && it.requestId === requestId, why)
-  }
-
-  #withdraw(matches: Parameters<Database['writer']['withdraw']>[0], why: Failure): void {
-    for (const { writer } of this.#databases.all()) if (writer.withdraw(matches, why)) return
+    const why = this.#running.signals.isCancelled(requestId)
+      ? errorToFailure(cancelled())
+      : failure('ABORTED', 'the request was cancelled')
+    for (const { writer } of this.#databases.all()) if (writer.cancel(requestId, why)) return
+    // The writer splits coalesced writes, and refuses the cancelled one, when the database is loaded.
+    const isAlone = (it: SqlCommand): boolean => it.kind !== 'execute' || it.count === 1
+    this.#evicted.withdraw(
+      (it) => 'requestId' in it && it.requestId === requestId && isAlone(it),
+      why,
+    )
   }
 
   #withdrawStream(stream: number): void {

@@ -11,6 +11,7 @@ import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encodi
 import { toStatementFailure, wasStopped, type FailureSource } from '../execution/errors.ts'
 import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
+import type { RunningRequest } from '../execution/running-request.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { GrowthLimits } from './growth-limits.ts'
 import { checkMigration } from './migration-check.ts'
@@ -24,15 +25,19 @@ export interface WriteOutcome {
   readonly lackedMemory?: boolean
   /** It has used up its time, or has crashed SQLite. */
   readonly wasStopped?: boolean
+  /** It was cancelled. It is refused instead of answered: the replica knows whether it may be sent again. */
+  readonly wasCancelled?: boolean
 }
 
 export function failedOutcome(failure: Failure): WriteOutcome {
   const lackedMemory = failure.code === 'MEMORY_LOW'
+  const wasCancelled = failure.code === 'CANCELLED'
   return {
     result: encodeFailed(failure),
     failed: true,
     lackedMemory,
-    wasStopped: wasStopped(failure),
+    wasStopped: !wasCancelled && wasStopped(failure),
+    wasCancelled,
   }
 }
 
@@ -45,6 +50,7 @@ export interface WriteRules {
   /** Opens a connection that sees the state before the running request. */
   readonly connectReader: () => Connection
   readonly nowMs: () => number
+  readonly running: RunningRequest
   readonly growth: GrowthLimits
 }
 
@@ -66,6 +72,7 @@ export function executeBatch(
       : runAll(writer, runner, batch.statements, rules, progress)
     return { result, failed: false }
   } catch (error) {
+    rules.running.protect()
     const { statementIndex } = progress
     const sql = batch.statements[statementIndex ?? -1]?.sql
     const source: FailureSource = { sql, capacity: rules.growth }
@@ -128,7 +135,12 @@ function runMigration(
   progress.statementIndex = undefined
   // SQLite forgets the violations that it has counted.
   writer.set('defer_foreign_keys', false)
-  const timer = new RequestTimer(rules, 'maintenanceTimeLimitMs', rules.maintenanceTimeLimitMs)
+  const timer = new RequestTimer(
+    rules,
+    rules.running,
+    'maintenanceTimeLimitMs',
+    rules.maintenanceTimeLimitMs,
+  )
   checkMigration(writer, rules.connectReader, timer)
   const encoded = encodeOk(results, rules.recordedResultBytesMax)
   writer.commit()
@@ -150,7 +162,7 @@ function runEach(
 ): StatementResult[] {
   const budget = new ResultBudget(rules.recordedResultBytesMax)
   const results: StatementResult[] = []
-  const timer = new RequestTimer(rules, limit, rules[limit])
+  const timer = new RequestTimer(rules, rules.running, limit, rules[limit])
   for (let index = 0; index < statements.length; index++) {
     progress.statementIndex = index
     results.push(runner.run(statements[index]!, budget, timer))

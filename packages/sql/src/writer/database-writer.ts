@@ -2,11 +2,18 @@ import assert from 'node:assert'
 import type { PageStore, Connection } from '@quorumlite/sqlite'
 import {
   decodeWrites,
+  errorToFailure,
   KEPT_RESULT_BYTES_MAX,
   type Failure,
   type StatementBatch,
 } from '@quorumlite/wire'
-import { connectOrRefuse, failure, isTrap, toStatementFailure } from '../execution/errors.ts'
+import {
+  cancelled,
+  connectOrRefuse,
+  failure,
+  isTrap,
+  toStatementFailure,
+} from '../execution/errors.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
@@ -15,6 +22,7 @@ import { importDatabase } from './database-import.ts'
 import { GrowthLimits } from './growth-limits.ts'
 import {
   answersOf,
+  beginInTurn,
   executeShared,
   SHARED_REQUESTS_MAX,
   soleStatement,
@@ -128,6 +136,12 @@ export class DatabaseWriter implements TransactionHost {
     const task = this.#queue.remove(matches)
     if (task) this.#refuse(task, why)
     return task !== undefined
+  }
+
+  /** As `withdraw`, for one request, which may be one of coalesced writes. */
+  cancel(requestId: number, why: Failure): boolean {
+    this.#splitCoalesced(this.#queue.find(requestId))
+    return this.withdraw((task) => task.requestId === requestId, why)
   }
 
   /** Runs queued tasks until the time slice is over, or until a task has to wait. */
@@ -248,6 +262,7 @@ export class DatabaseWriter implements TransactionHost {
       return
     }
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
+    if (outcome.wasCancelled) return this.#refuse({ requestId }, errorToFailure(cancelled()))
     const { result } = outcome
     const pages = written?.commit.bytes ?? NO_PAGES
     const speculation = written?.speculation ?? 0
@@ -303,14 +318,17 @@ export class DatabaseWriter implements TransactionHost {
   #runTogether(): boolean {
     if (!this.services.pipeline) return false
     const queue = this.#queue
-    const requests = queue
-      .shareable(SHARED_REQUESTS_MAX)
-      .flatMap(({ writes }) => writes.map(soleStatement))
+    const { scheduler, running } = this.services
+    const tasks = queue.shareable(SHARED_REQUESTS_MAX)
+    const requests = tasks.flatMap(({ writes }) => writes.map(soleStatement))
     if (requests.length < 2) return false
-    const startedMs = this.services.scheduler.clock.nowMs()
+    const startedMs = scheduler.clock.nowMs()
     const { results, failedAt, stopped } = executeShared(this.#writer.connection, requests, {
-      isOver: () => this.services.scheduler.isSliceOver,
+      isOver: () => scheduler.isSliceOver,
+      beginNext: beginInTurn(tasks, this.database, running),
+      protect: () => running.protect(),
     })
+    running.end()
     // A slow write ends the time slice, so it is the last one that ran.
     const last = queue.taskOf(failedAt ?? results.length - 1)
     this.services.pausedPrincipals.charge(last?.task.principal, startedMs)
@@ -352,8 +370,15 @@ export class DatabaseWriter implements TransactionHost {
     const task = this.#queue.first
     assert(task, 'a task waits')
     this.#queue.shift()
-    const startedMs = this.services.scheduler.clock.nowMs()
+    const { scheduler, running } = this.services
+    // The command that cancels it may still be on its way.
+    if (running.signals.isCancelled(task.requestId))
+      return this.#refuse(task, errorToFailure(cancelled()))
+    const startedMs = scheduler.clock.nowMs()
+    running.begin(task.requestId, this.database, task.principal)
+    if (task.kind !== 'execute') running.protect()
     this.#runTask(task)
+    running.end()
     this.services.pausedPrincipals.charge(task.principal, startedMs)
   }
 
@@ -368,7 +393,7 @@ export class DatabaseWriter implements TransactionHost {
     switch (task.kind) {
       case 'execute': {
         const { connection } = this.#writer
-        const { limits, scheduler } = this.services
+        const { limits, scheduler, running } = this.services
         const outcome = executeBatch(connection, task.writes[0]!, {
           recordedResultBytesMax: limits.recordedResultBytesMax,
           batchTimeLimitMs: limits.batchTimeLimitMs,
@@ -376,8 +401,10 @@ export class DatabaseWriter implements TransactionHost {
           maintain: this.#maintain,
           connectReader: this.#connectReader,
           nowMs: () => scheduler.clock.nowMs(),
+          running,
           growth: this.growth,
         })
+        running.protect()
         this.#conclude(task, outcome)
         return this.#writer.endRequest()
       }

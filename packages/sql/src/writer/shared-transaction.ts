@@ -7,6 +7,7 @@ import {
 } from '@quorumlite/wire'
 import { encodeOk, ResultBudget } from '../execution/result-encoding.ts'
 import { isOrdinarySqlError, toStatementFailure, wasStopped } from '../execution/errors.ts'
+import type { RunningRequest } from '../execution/running-request.ts'
 import { changesRows, prepareOrNot, runPrepared } from '../execution/statement-execution.ts'
 import type { ExecutedAnswer } from '../protocol/request-messages.ts'
 import type { ExecuteTask } from './writer-queue.ts'
@@ -27,6 +28,15 @@ export interface SharedOutcome {
   readonly stopped?: { readonly count: number; readonly failure: Failure }
 }
 
+export interface SharedRules {
+  /** The time slice is over. */
+  readonly isOver: () => boolean
+  /** Called before each request, in order. Returns false if that one must not run. */
+  readonly beginNext: () => boolean
+  /** Called before the commit or the rollback, which no single request may interrupt. */
+  readonly protect: () => void
+}
+
 /**
  * Runs the first of these requests in one transaction: as many as consist of one statement that
  * changes rows. Undefined stands for any other request. Each request sees the changes of those
@@ -39,14 +49,16 @@ export interface SharedOutcome {
 export function executeShared(
   writer: Connection,
   requests: readonly (StatementText | undefined)[],
-  { isOver }: { readonly isOver: () => boolean },
+  { isOver, beginNext, protect }: SharedRules,
 ): SharedOutcome {
   const results: Uint8Array[] = []
   let resultBytes = SHARED_RESULT_BYTES_MAX
   let parameterBytes = 0
   let isComplete = false
+  const prepareNext = (): SharedStatement | undefined =>
+    beginNext() ? sharedStatement(writer, requests[results.length]) : undefined
   try {
-    let next = schemaMayShare(writer) ? sharedStatement(writer, requests[0]) : undefined
+    let next = schemaMayShare(writer) ? prepareNext() : undefined
     if (!next) return { results }
     writer.begin()
     while (next) {
@@ -59,12 +71,14 @@ export function executeShared(
       // Stops before a request exceeds the limit: its error would roll back the others.
       const isFull =
         parameterBytes > SHARED_PARAMETER_BYTES_MAX || resultBytes < SHARED_RESULT_BYTES_MAX / 2
-      next = isFull || isOver() ? undefined : sharedStatement(writer, requests[results.length])
+      next = isFull || isOver() ? undefined : prepareNext()
     }
     isComplete = true
+    protect()
     writer.commit()
     return { results }
   } catch (error) {
+    protect()
     // Throws errors that no statement can cause.
     const failure = toStatementFailure(error, { statementIndex: 0 })
     writer.rollback()
@@ -74,6 +88,26 @@ export function executeShared(
       return { results: [], failedAt, stopped: { count, failure } }
     }
     return { results: [], failedAt: isComplete ? results.length >> 1 : results.length }
+  }
+}
+
+/** The rule `beginNext` for the writes of these tasks. A cancelled write ends the transaction before it. */
+export function beginInTurn(
+  tasks: readonly ExecuteTask[],
+  database: number,
+  running: RunningRequest,
+): () => boolean {
+  let at = 0
+  let position = 0
+  return () => {
+    const task = tasks[at]
+    if (!task) return false
+    running.begin(task.requestId + position, database, task.principal)
+    if (++position === task.writes.length) {
+      at++
+      position = 0
+    }
+    return !running.isCancelled
   }
 }
 

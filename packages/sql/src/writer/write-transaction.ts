@@ -21,6 +21,7 @@ import type { WriterServices } from './writer-services.ts'
 /** The database writer that a transaction holds. */
 export interface TransactionHost {
   readonly services: WriterServices
+  readonly database: number
   readonly growth: GrowthLimits
   /** A request of another client stream waits for the writer. */
   readonly isContended: boolean
@@ -59,16 +60,19 @@ export class WriteTransaction implements OpenTransaction {
   step(requestId: number, statement: Statement): void {
     const { services, growth } = this.#host
     const { stepResultBytesMax, batchTimeLimitMs } = services.limits
-    const startedMs = services.scheduler.clock.nowMs()
+    const { scheduler, running } = services
+    const startedMs = scheduler.clock.nowMs()
     growth.refresh()
+    running.begin(requestId, this.#host.database, this.#principal)
     try {
       const budget = new ResultBudget(stepResultBytesMax)
-      const timer = new RequestTimer(services.scheduler.clock, 'batchTimeLimitMs', batchTimeLimitMs)
+      const timer = new RequestTimer(scheduler.clock, running, 'batchTimeLimitMs', batchTimeLimitMs)
       const rows = this.#runner.step(statement, budget, timer)
       const result = encodeStepped(rows, stepResultBytesMax)
       if (this.#writer.autocommit) throw endedByStatement()
       services.report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {
+      running.protect()
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
       const isIncomplete = failure.code === 'RESULT_TOO_LARGE' && !this.#readsOnly(statement.sql)
       if (isIncomplete || wasStopped(failure) || this.#writer.closed || this.#writer.autocommit)
@@ -76,6 +80,7 @@ export class WriteTransaction implements OpenTransaction {
       // After the end, so that the node knows its reason when the next request arrives.
       services.report({ kind: 'refused', requestId, failure })
     }
+    running.end()
     services.pausedPrincipals.charge(this.#principal, startedMs)
     this.touch()
   }
@@ -87,6 +92,8 @@ export class WriteTransaction implements OpenTransaction {
   commit(requestId: number): void {
     const { services, growth } = this.#host
     let outcome: WriteOutcome
+    services.running.begin(requestId, this.#host.database, this.#principal)
+    services.running.protect()
     try {
       const result = encodeOk([], services.limits.recordedResultBytesMax)
       this.#writer.commit()
@@ -99,6 +106,7 @@ export class WriteTransaction implements OpenTransaction {
     }
     this.#unregister()
     this.#host.reportExecuted(requestId, outcome)
+    services.running.end()
     this.#host.onTransactionEnd()
   }
 

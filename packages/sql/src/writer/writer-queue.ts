@@ -96,7 +96,7 @@ export class WriterQueue {
     let position = write
     for (let at = this.#head; at < this.#tasks.length; at++) {
       const task = this.#tasks[at]!
-      const writes = task.kind === 'execute' ? task.writes.length : 1
+      const writes = countOf(task)
       if (position < writes) return { task, position }
       position -= writes
     }
@@ -113,7 +113,18 @@ export class WriterQueue {
       stream: task.stream,
       principal: task.principal,
     }))
-    this.#tasks.splice(this.#tasks.indexOf(task, this.#head), 1, ...tasks)
+    const at = this.#tasks.indexOf(task, this.#head)
+    if (at >= 0) return void this.#tasks.splice(at, 1, ...tasks)
+    const suspended = [...this.#suspended.values()].find((group) => group.includes(task))!
+    suspended.splice(suspended.indexOf(task), 1, ...tasks)
+  }
+
+  /** The task that has this request id, or a coalesced write with it. */
+  find(requestId: number): WriterTask | undefined {
+    if (this.isEmpty) return undefined
+    return [this.#tasks.slice(this.#head), ...this.#suspended.values()]
+      .flat()
+      .find((task) => requestId >= task.requestId && requestId < task.requestId + countOf(task))
   }
 
   push(task: WriterTask): void {
@@ -234,6 +245,10 @@ export class WriterQueue {
     this.#tasks = tasks
     this.#head = 0
   }
+}
+
+function countOf(task: WriterTask): number {
+  return task.kind === 'execute' ? task.writes.length : 1
 }
 
 /** Whether the task is expected to block the writer. */

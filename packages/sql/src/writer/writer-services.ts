@@ -2,6 +2,7 @@ import type { Engine } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
@@ -12,6 +13,7 @@ import type { PausedSessions } from './paused-sessions.ts'
 export interface WriterServices {
   readonly engine: Engine
   readonly scheduler: Scheduler
+  readonly running: RunningRequest
   readonly memory: MemoryReclaimer
   readonly transactions: OpenTransactions
   readonly paused: PausedSessions

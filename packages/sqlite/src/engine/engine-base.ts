@@ -44,6 +44,8 @@ export interface EngineBase extends Disposable {
    * compilations and of single steps.
    */
   setStepLimit(stepsMax: number | undefined): void
+  /** Replaces the option `onPoll`: statements are interrupted while it returns true. */
+  setOnPoll(onPoll: () => boolean): void
   /**
    * Calls `listener` after `run`, `runMany` or the last step of a statement, also after an error.
    * It uses the clock of the time limit, so it needs one, and most statements of less than a
@@ -105,6 +107,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.assertOpen()
     const pollsMax = stepsMax === undefined ? Infinity : Math.ceil(stepsMax / POLL_EVERY_STEPS)
     this.#runtime.interrupts.pollLimit = pollsMax
+  }
+
+  setOnPoll(onPoll: () => boolean): void {
+    this.#runtime.interrupts.onPoll = onPoll
   }
 
   timeStatements(listener: (statement: TimedStatement) => void): void {

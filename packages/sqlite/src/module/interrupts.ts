@@ -28,6 +28,7 @@ export interface TimedStatement {
 
 export class Interrupts {
   onTimed: ((statement: TimedStatement) => void) | undefined = undefined
+  onPoll: (() => boolean) | undefined
   timeLimitMs: number | undefined = undefined
   timeLimitName: string | undefined = undefined
   /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
@@ -42,6 +43,7 @@ export class Interrupts {
 
   constructor(sources: InterruptSources) {
     this.#sources = sources
+    this.onPoll = sources.onPoll
   }
 
   /** Called when a run of SQLite begins. The clock is read at the first poll, so that short statements do not pay for it. */
@@ -91,8 +93,9 @@ export class Interrupts {
   }
 
   #whyOverdue(calls: number): InterruptReason | undefined {
-    const { flag, onPoll, monotonicMs } = this.#sources
-    if ((flag !== undefined && Atomics.load(flag, 0) !== 0) || onPoll?.() === true) return 'flag'
+    const { flag, monotonicMs } = this.#sources
+    if ((flag !== undefined && Atomics.load(flag, 0) !== 0) || this.onPoll?.() === true)
+      return 'flag'
     if (calls >= this.pollLimit) return 'step-limit'
     if (this.timeLimitMs === undefined) return undefined
     const nowMs = monotonicMs()

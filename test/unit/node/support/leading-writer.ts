@@ -118,6 +118,7 @@ export function beginLeading(): void {
     wake: () => undefined,
     blank: {
       kind: 'started',
+      signals: new SharedArrayBuffer(0),
       sqliteVersion: '',
       blankPage1: new Uint8Array(4096),
       blankChecksum: '0'.repeat(16),

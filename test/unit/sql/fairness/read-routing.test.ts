@@ -32,7 +32,11 @@ test('after half a second, a flood of short queries of a principal goes to reade
   const moved: unknown[] = []
   const router = new ReadRouter(
     { traps: 0, setTimeLimit: () => undefined } as never,
-    { limits: DEFAULT_NODE_LIMITS, scheduler: { clock: { nowMs: () => nowMs } } } as never,
+    {
+      limits: DEFAULT_NODE_LIMITS,
+      scheduler: { clock: { nowMs: () => nowMs } },
+      running: { addTime: () => undefined },
+    } as never,
     { tryShort: () => ++nowMs > 0 } as never,
     {
       mayBeShort: () => true,

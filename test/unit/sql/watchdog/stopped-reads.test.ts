@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { QueryRunner } from '../../../../packages/sql/src/reader/query-runner.ts'
-import { ThreadSignals } from '../../../../packages/sql/src/reader/thread-signals.ts'
+import { ThreadSignals } from '../../../../packages/sql/src/execution/thread-signals.ts'
 import { openLeaderWithReaders } from '../support/reader-services.ts'
 
 test.each(['instr', 'common table expressions'])(

@@ -1,0 +1,87 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { SqlTime, SqlTimeReport } from '../protocol/request-messages.ts'
+import { NO_REQUEST, SQL_WORKER_THREAD, type ThreadSignals } from './thread-signals.ts'
+
+export interface RunningRequestOptions {
+  readonly signals: ThreadSignals
+  /** The number of this thread in `signals`. */
+  readonly thread: number
+  readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>
+  readonly report: (report: SqlTimeReport) => void
+}
+
+/** With this many owners, the times are reported without `reportTimes`. */
+const OWNERS_MAX = 1_024
+
+/** The request that one thread runs. Shows it to the other threads, lets them cancel it, and adds up the time of each owner. */
+export class RunningRequest {
+  readonly signals: ThreadSignals
+  readonly #options: RunningRequestOptions
+  readonly #times = new Map<string, SqlTime>()
+  /** The one of `#times` that was added to last. */
+  #last: SqlTime | undefined
+  #cancellable = NO_REQUEST
+  /** 0 between requests. */
+  #database = 0
+  #principal = 0
+  #startedMs = 0
+  #startedWallMs = 0
+
+  constructor(options: RunningRequestOptions) {
+    this.signals = options.signals
+    this.#options = options
+  }
+
+  /** The engine polls this, and interrupts its statement if it is true. */
+  get isCancelled(): boolean {
+    return this.#cancellable !== NO_REQUEST && this.signals.isCancelled(this.#cancellable)
+  }
+
+  /** The statements that follow belong to this request. Consecutive requests of one owner do not read the clock. */
+  begin(requestId: number, database: number, principal: number = 0): void {
+    const { clock, thread } = this.#options
+    if (database !== this.#database || principal !== this.#principal) {
+      this.end()
+      this.#database = database
+      this.#principal = principal
+      this.#startedMs = clock.nowMs()
+      // Only the placement of reads needs it.
+      if (thread !== SQL_WORKER_THREAD) this.#startedWallMs = clock.wallMs()
+    }
+    this.#cancellable = requestId
+    this.signals.setRunning(thread, requestId, this.#startedWallMs)
+  }
+
+  /** What follows must not be interrupted: a rollback, or a commit that other requests share. */
+  protect(): void {
+    this.#cancellable = NO_REQUEST
+  }
+
+  end(): void {
+    if (this.#database === 0) return
+    const { clock, thread } = this.#options
+    this.protect()
+    this.signals.setRunning(thread, NO_REQUEST, 0)
+    this.addTime(this.#database, this.#principal, clock.nowMs() - this.#startedMs)
+    this.#database = 0
+  }
+
+  addTime(database: number, principal: number, ms: number): void {
+    if (ms <= 0) return
+    if (this.#last?.database !== database || this.#last.principal !== principal) {
+      if (this.#times.size >= OWNERS_MAX) this.reportTimes()
+      const key = `${database}/${principal}`
+      this.#last = this.#times.get(key) ?? { database, principal, ms: 0 }
+      this.#times.set(key, this.#last)
+    }
+    this.#last.ms += ms
+  }
+
+  /** Reports the times since the last report. */
+  reportTimes(): void {
+    if (this.#times.size === 0) return
+    this.#options.report({ kind: 'sqlTime', times: [...this.#times.values()] })
+    this.#times.clear()
+    this.#last = undefined
+  }
+}

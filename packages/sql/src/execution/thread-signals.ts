@@ -1,0 +1,72 @@
+/** Requests are also cancelled while they wait behind a long one, so each needs its own slot. */
+const CANCELLED_SLOTS = 16_384
+/** The SQL worker, and the 32 readers that its engine can have. */
+const THREADS_MAX = 33
+/** 64-bit numbers of one thread. They fill a cache line, so that threads do not slow each other down. */
+const THREAD_FIELDS = 8
+const RUNNING = 0
+const SINCE = 1
+const HEADER_BYTES = 8 * THREAD_FIELDS * THREADS_MAX
+
+export const NO_REQUEST = 0
+export const SQL_WORKER_THREAD = 0
+
+/** The thread of the reader with this number. */
+export function threadOfReader(reader: number): number {
+  return reader + 1
+}
+
+/**
+ * Memory that the replica shares with all threads that run SQL, because a thread handles no
+ * messages while a statement runs. It tells which request each thread runs, and which are cancelled.
+ */
+export class ThreadSignals {
+  readonly buffer: SharedArrayBuffer
+  /** Not atomic: a wrong value only makes a read go to another thread, or be listed as waiting. */
+  readonly #threads: Float64Array
+  /** The remainder of an id is its slot, which stores the quotient. So ids above 2^32 stay distinct. */
+  readonly #cancelled: Int32Array
+
+  constructor(
+    buffer: SharedArrayBuffer = new SharedArrayBuffer(HEADER_BYTES + 4 * CANCELLED_SLOTS),
+  ) {
+    this.buffer = buffer
+    this.#threads = new Float64Array(buffer, 0, THREAD_FIELDS * THREADS_MAX)
+    this.#cancelled = new Int32Array(buffer, HEADER_BYTES)
+  }
+
+  /** The id of the request whose statement runs in a thread, or `NO_REQUEST`. */
+  running(thread: number): number {
+    return this.#threads[thread * THREAD_FIELDS + RUNNING]!
+  }
+
+  /** The ids of the requests that run in any thread. */
+  allRunning(): number[] {
+    const ids = Array.from({ length: THREADS_MAX }, (_, thread) => this.running(thread))
+    return ids.filter((id) => id !== NO_REQUEST)
+  }
+
+  /** Of a reader thread. By the wall clock, which is the same in all threads. */
+  runningSinceMs(thread: number): number {
+    return this.#threads[thread * THREAD_FIELDS + SINCE]!
+  }
+
+  setRunning(thread: number, requestId: number, sinceMs: number): void {
+    this.#threads[thread * THREAD_FIELDS + SINCE] = sinceMs
+    this.#threads[thread * THREAD_FIELDS + RUNNING] = requestId
+  }
+
+  /** Whether this request must not start, and its statement has to be interrupted. */
+  isCancelled(requestId: number): boolean {
+    return Atomics.load(this.#cancelled, requestId % CANCELLED_SLOTS) === markOf(requestId)
+  }
+
+  cancel(requestId: number): void {
+    Atomics.store(this.#cancelled, requestId % CANCELLED_SLOTS, markOf(requestId))
+  }
+}
+
+/** Never 0, which an unused slot has. */
+function markOf(requestId: number): number {
+  return Math.floor(requestId / CANCELLED_SLOTS) + 1
+}
