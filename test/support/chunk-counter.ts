@@ -49,6 +49,7 @@ export class ChunkCounter implements Transport {
   #watched(channel: Channel): Channel {
     return {
       remotePeer: channel.remotePeer,
+      remoteAddress: channel.remoteAddress,
       protocol: channel.protocol,
       closed: channel.closed,
       send: (frame) => {

@@ -95,6 +95,26 @@ test.runIf(release)(
   },
 )
 
+test.runIf(release)(
+  'activity names a node of the previous release, and cancels for its driver',
+  async () => {
+    await found(OLD, NEW, NEW)
+    await lead(1)
+    await using old = await previous.connect({
+      addresses: cluster.addresses,
+      secret: { file: cluster.secretFile },
+      timeoutMs: ROUND_TIMEOUT_MS,
+    })
+    const tx = await old.begin({ readOnly: true, readFrom: idOf(1) })
+    const { activities, unanswered } = await clusterOf(client).activity({
+      timeoutMs: ROUND_TIMEOUT_MS,
+    })
+    expect(unanswered).toMatchObject([{ nodeId: idOf(0), error: { code: 'UPGRADE_REQUIRED' } }])
+    expect(await clusterOf(client).cancel(activities[0]!.id)).toBe('cancelled')
+    await expect(tx.query('select 1')).rejects.toThrow('CANCELLED')
+  },
+)
+
 test.runIf(release)('each release joins by a snapshot of the other', async () => {
   await found(OLD, NEW, OLD)
   const load = await InsertLoad.start(client, 2)

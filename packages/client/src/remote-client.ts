@@ -4,6 +4,7 @@ import {
   type AccessList,
   checkDatabaseName,
   type ClientRequestBody,
+  type ClientResponseBodies,
   DATABASE_PAGES_MAX,
   type Member,
   type NodeMetrics,
@@ -178,6 +179,15 @@ export class RemoteClient extends RemoteDatabase implements Client {
     })
   }
 
+  requestNode<Kind extends keyof ClientResponseBodies>(
+    nodeId: number,
+    body: ClientRequestBody,
+    answer: Kind,
+    options: OperationOptions = {},
+  ): Promise<ClientResponseBodies[Kind]> {
+    return this.#askNode(nodeId, options, (node, deadline) => node.request(body, answer, deadline))
+  }
+
   async waitForLeader(options: OperationOptions = {}): Promise<number> {
     const { router } = this.#options
     using deadline = this.createDeadline(options, false)
@@ -306,6 +316,12 @@ export async function administer(
 ): Promise<void> {
   assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
   await client.administer(request, options)
+}
+
+/** Requests to one given node. For @quorumlite/cluster. */
+export function nodeRequestsOf(client: Client): Pick<RemoteClient, 'requestNode'> {
+  assert(client instanceof RemoteClient, 'the client is one that connect() has returned')
+  return client
 }
 
 /** The requests about principals and tokens. For @quorumlite/cluster, which has a method for each change. */

@@ -1,4 +1,9 @@
-import { accessRequestsOf, type Client, type OperationOptions } from '@quorumlite/client'
+import {
+  accessRequestsOf,
+  nodeRequestsOf,
+  type Client,
+  type OperationOptions,
+} from '@quorumlite/client'
 import {
   generateToken,
   loadToken,
@@ -17,7 +22,9 @@ import {
   type Grant,
   JOIN_PRINCIPAL,
   looksLikeKey,
+  type TokenUse,
 } from '@quorumlite/wire'
+import { askMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
 
 export interface PrincipalInfo {
   readonly name: string
@@ -31,11 +38,18 @@ export interface TokenInfo {
   readonly createdAt: Date
   /** null: never. */
   readonly expiresAt: Date | null
+  /**
+   * When a connection was last open with it, by the clock of that node, and from which address.
+   * null: no member that has answered knows of a use.
+   */
+  readonly lastUse: { readonly at: Date; readonly address: string } | null
+  /** The ids of the members that have not told their uses. Absent if all have. */
+  readonly useUnknownOn?: readonly number[]
   /** Of a join token: the peer id of the node that has redeemed it, and is no member yet. */
   readonly claimedBy?: string
 }
 
-export interface CreatedToken extends Omit<TokenInfo, 'createdAt'> {
+export interface CreatedToken extends Omit<TokenInfo, 'createdAt' | 'lastUse' | 'useUnknownOn'> {
   /** For `connect`. The cluster cannot show it again. Not enumerable, so that logging this object does not reveal it. */
   readonly token: string
 }
@@ -93,13 +107,13 @@ export interface ClusterAccess {
    */
   createJoinToken(options?: CreateTokenOptions): Promise<CreatedToken>
   /**
-   * Ends a token, and the connections and transactions that use it. Resolves with its id.
+   * Ends a token, and the connections, transactions and statements that use it. Resolves with its id.
    *
    * @param id its id, or the token itself, which is not sent
    * @throws QuorumliteError TOKEN_NOT_FOUND, INVALID_ARGUMENT
    */
   revokeToken(id: string, options?: OperationOptions): Promise<string>
-  /** In the order of their creation. Expired ones are listed for at least a day. */
+  /** In the order of their creation. Expired ones are listed for at least a day. Waits up to 2 s for the last uses that each member knows. */
   tokens(options?: OperationOptions): Promise<readonly TokenInfo[]>
 }
 
@@ -156,15 +170,39 @@ export function accessOf(client: Client): ClusterAccess {
     },
     async tokens(options) {
       const { tokens } = await accessRequestsOf(client).listAccess(options)
+      const { uses, unanswered } = await collectUses(client, options)
       return tokens.map(({ id, principal, createdAtMs, expiresAtMs, claimedBy }) => ({
         id,
         principal,
         createdAt: new Date(createdAtMs),
         expiresAt: expiresAtMs > 0 ? new Date(expiresAtMs) : null,
+        lastUse: toLastUse(uses.get(id)),
+        ...(unanswered.length > 0 && { useUnknownOn: unanswered }),
         ...(claimedBy && { claimedBy }),
       }))
     },
   }
+}
+
+/** The latest use of each token. */
+async function collectUses(
+  client: Client,
+  options: OperationOptions = {},
+): Promise<{ uses: Map<string, TokenUse>; unanswered: number[] }> {
+  const timeoutMs = Math.min(options.timeoutMs ?? Infinity, MEMBER_TIMEOUT_MS)
+  const body = { kind: 'tokenUses', value: {} } as const
+  const answers = await askMembers(client, (nodeId) =>
+    nodeRequestsOf(client).requestNode(nodeId, body, 'tokenUses', { ...options, timeoutMs }),
+  )
+  const all = answers.flatMap((answer) => ('value' in answer ? answer.value.uses : []))
+  return {
+    uses: new Map(all.sort((a, b) => a.atMs - b.atMs).map((use) => [use.id, use])),
+    unanswered: answers.flatMap((answer) => ('error' in answer ? [answer.nodeId] : [])),
+  }
+}
+
+function toLastUse(use: TokenUse | undefined): TokenInfo['lastUse'] {
+  return use ? { at: new Date(use.atMs), address: use.address } : null
 }
 
 function keysOf(token: string): Promise<ScramKeys> {

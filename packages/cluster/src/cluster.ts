@@ -6,13 +6,14 @@ import {
   type OperationOptions,
   type SizeLimitOptions,
 } from '@quorumlite/client'
-import { type Member, QuorumliteError, type Role } from '@quorumlite/wire'
+import { type CancelOutcome, type Member, QuorumliteError, type Role } from '@quorumlite/wire'
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
+import { cancelActivity, type ClusterActivity, collectActivity } from './activity.ts'
+import { MEMBER_TIMEOUT_MS } from './ask-members.ts'
 import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
-const STATUS_TIMEOUT_MS = 2000
 const ROLES = ['voter', 'standby', 'spare', 'auto']
 
 export interface StatusOptions {
@@ -62,6 +63,30 @@ export interface Cluster {
    * for (const { name, slowStatements } of await cluster.metrics()) console.log(name, slowStatements)
    */
   metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]>
+
+  /**
+   * The statements, transactions and clients of every member, and what each waits for. Needs no
+   * leader, and is answered while a long statement runs. A token sees those of its principal, and
+   * of databases for which it has `admin`; with `read` for all databases, everything.
+   *
+   * @throws the error of a member if none answers
+   * @example
+   * for (const { id, kind, ageMs, sql } of (await cluster.activity()).activities) console.log(id, kind, ageMs, sql)
+   */
+  activity(options?: StatusOptions): Promise<ClusterActivity>
+
+  /**
+   * Ends a statement, a transaction or a client, by its id from {@link activity}. Its caller gets
+   * the error CANCELLED. A statement in a transaction ends that, too. A client loses its statements,
+   * transactions and connection, and may connect again. A token can cancel what belongs to its
+   * principal, and to databases for which it has `admin`.
+   *
+   * @throws QuorumliteError ACTIVITY_NOT_FOUND, INVALID_ARGUMENT, PERMISSION_DENIED, UPGRADE_REQUIRED
+   * @example
+   * const { activities } = await cluster.activity()
+   * for (const { id, kind, ageMs } of activities) if (kind === 'query' && ageMs > 30_000) await cluster.cancel(id)
+   */
+  cancel(id: string, options?: OperationOptions): Promise<CancelOutcome>
 
   /** The members with their roles. */
   nodes(options?: StatusOptions): Promise<readonly NodeInfo[]>
@@ -168,7 +193,15 @@ class ClientCluster implements Cluster {
   }
 
   metrics(options?: StatusOptions): Promise<readonly MemberMetrics[]> {
-    return collectMetrics(this.#client, { timeoutMs: STATUS_TIMEOUT_MS, ...options })
+    return collectMetrics(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
+  }
+
+  activity(options?: StatusOptions): Promise<ClusterActivity> {
+    return collectActivity(this.#client, { timeoutMs: MEMBER_TIMEOUT_MS, ...options })
+  }
+
+  cancel(id: string, options?: OperationOptions): Promise<CancelOutcome> {
+    return cancelActivity(this.#client, id, options)
   }
 
   async nodes(options: StatusOptions = {}): Promise<readonly NodeInfo[]> {
@@ -243,7 +276,7 @@ class ClientCluster implements Cluster {
   }
 
   async #ask(member: Member, options: StatusOptions): Promise<Answer> {
-    const { timeoutMs = STATUS_TIMEOUT_MS } = options
+    const { timeoutMs = MEMBER_TIMEOUT_MS } = options
     try {
       return { member, status: await this.#client.status(member.nodeId, { ...options, timeoutMs }) }
     } catch (error) {

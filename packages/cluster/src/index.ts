@@ -5,6 +5,7 @@ export type {
   PrincipalInfo,
   TokenInfo,
 } from './access.ts'
+export { type Activity, type ClusterActivity, nodeOfActivity } from './activity.ts'
 export {
   type Cluster,
   type ClusterOptions,

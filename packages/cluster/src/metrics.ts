@@ -1,5 +1,6 @@
 import type { Client, OperationOptions } from '@quorumlite/client'
-import { type NodeMetrics, QuorumliteError } from '@quorumlite/wire'
+import type { NodeMetrics, QuorumliteError } from '@quorumlite/wire'
+import { askMembers } from './ask-members.ts'
 
 export interface MemberMetrics extends NodeMetrics {
   readonly nodeId: number
@@ -8,27 +9,14 @@ export interface MemberMetrics extends NodeMetrics {
   readonly error?: QuorumliteError
 }
 
-/** Asks all members at the same time. */
-export function collectMetrics(
+export async function collectMetrics(
   client: Client,
   options: OperationOptions,
 ): Promise<MemberMetrics[]> {
-  return Promise.all(
-    client.members.map(async ({ nodeId, name }) => {
-      try {
-        return { nodeId, name, ...(await client.metrics(nodeId, options)) }
-      } catch (error) {
-        if (!(error instanceof QuorumliteError) || CALLER_ERRORS.has(error.code)) throw error
-        return { nodeId, name, metrics: {}, slowStatements: [], error }
-      }
-    }),
+  const answers = await askMembers(client, (nodeId) => client.metrics(nodeId, options))
+  return answers.map((answer) =>
+    'error' in answer
+      ? { ...answer, metrics: {}, slowStatements: [] }
+      : { nodeId: answer.nodeId, name: answer.name, ...answer.value },
   )
 }
-
-/** These say nothing about a member. */
-const CALLER_ERRORS: ReadonlySet<string> = new Set([
-  'ABORTED',
-  'CLOSED',
-  'INVALID_ARGUMENT',
-  'PERMISSION_DENIED',
-])

@@ -12,6 +12,7 @@ import type { NodeServerEvents } from './lifecycle/node-server.ts'
 import type { DirectoryVerification, VerifyOptions } from './lifecycle/verify-directory.ts'
 import { HealthMonitor } from './monitoring/health-monitor.ts'
 import { NodeLog } from './monitoring/node-log.ts'
+import { withoutUsage } from './monitoring/usage.ts'
 
 const BLOCKED = {
   ready: false,
@@ -62,7 +63,10 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
   log.onStarted(node.info)
   void node.failed.then(onFailure)
   const metrics = createMetricsReader(node, monitor)
-  server?.serveMetrics(() => metrics('prometheus'))
+  server?.serveMetrics(async () => {
+    const all = (await metrics()).metrics
+    return toPrometheusText(options.exposeUsage ? all : withoutUsage(all))
+  })
   const stopNode = node.stop.bind(node)
   let stopping: Promise<void> | undefined
   const stop = async (stopOptions: StopOptions): Promise<void> => {

@@ -57,8 +57,10 @@ export {
   type WriteOutcome,
 } from '@quorumlite/client'
 export {
+  type Activity,
   type Cluster,
   type ClusterAccess,
+  type ClusterActivity,
   type CreatedToken,
   type CreateTokenOptions,
   type PrincipalInfo,

@@ -21,6 +21,8 @@ import type { Channel } from './transport.ts'
 
 export interface FramedChannelOptions {
   readonly remotePeer: string
+  /** Default: the peer id. */
+  readonly remoteAddress?: string
   readonly protocol: string
   readonly clock: Clock
   readonly onAuthenticated?: () => void
@@ -38,6 +40,7 @@ interface DrainWaiter {
 
 class FramedChannel implements Channel {
   readonly remotePeer: string
+  readonly remoteAddress: string
   readonly protocol: string
   readonly closed: Promise<Error | undefined>
 
@@ -69,6 +72,7 @@ class FramedChannel implements Channel {
     this.#clock = options.clock
     this.#onAuthenticated = options.onAuthenticated
     this.remotePeer = options.remotePeer
+    this.remoteAddress = options.remoteAddress ?? options.remotePeer
     this.protocol = options.protocol
     let resolveClosed!: (error: Error | undefined) => void
     this.closed = new Promise((resolve) => {

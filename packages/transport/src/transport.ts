@@ -19,6 +19,8 @@ export const TIMELINE_PROTOCOL = '/quorumlite/timeline/1'
 export interface Channel {
   /** The libp2p peer id at the other end, proven by the Noise handshake of the connection. */
   readonly remotePeer: string
+  /** Where the other end is, for people: `host:port` over TCP. */
+  readonly remoteAddress: string
   readonly protocol: string
 
   /**

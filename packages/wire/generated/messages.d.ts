@@ -113,6 +113,26 @@ export interface ClaimToken {
 
 export declare const ClaimToken: MessageCodec<ClaimToken>
 
+export interface TokenUsesRequest {}
+
+export declare const TokenUsesRequest: MessageCodec<TokenUsesRequest>
+
+/** When one node has last seen each token. Not replicated. */
+export interface TokenUses {
+  readonly uses: readonly TokenUse[]
+}
+
+export declare const TokenUses: MessageCodec<TokenUses>
+
+export interface TokenUse {
+  readonly id: string
+  /** Milliseconds since 1970, by the clock of the node. */
+  readonly atMs: number
+  readonly address: string
+}
+
+export declare const TokenUse: MessageCodec<TokenUse>
+
 export interface ListAccessRequest {}
 
 export declare const ListAccessRequest: MessageCodec<ListAccessRequest>
@@ -123,6 +143,57 @@ export interface AccessList {
 }
 
 export declare const AccessList: MessageCodec<AccessList>
+
+export interface ActivityRequest {}
+
+export declare const ActivityRequest: MessageCodec<ActivityRequest>
+
+export interface ActivityList {
+  /** The oldest first. */
+  readonly records: readonly ActivityRecord[]
+  /** How many younger ones were left out. */
+  readonly omitted: number
+}
+
+export declare const ActivityList: MessageCodec<ActivityList>
+
+/** A client, or one of its transactions or requests. An empty text does not apply. */
+export interface ActivityRecord {
+  /** The id of the node and a dot, then a part that only that node reads. */
+  readonly id: string
+  /** "client", "transaction", "write", "query", "import", "export" or "backup". */
+  readonly kind: string
+  /** "running", "waiting" or "idle". */
+  readonly state: string
+  /** "writer", "thread", "leader", "majority" or "client". */
+  readonly waitsFor: string
+  /** The ids of other records. */
+  readonly blockedBy: string
+  readonly client: string
+  readonly transaction: string
+  readonly database: string
+  readonly principal: string
+  readonly tokenId: string
+  readonly address: string
+  readonly ageMs: number
+  /** As in a SlowStatement. */
+  readonly sql: string
+}
+
+export declare const ActivityRecord: MessageCodec<ActivityRecord>
+
+export interface CancelActivityRequest {
+  readonly id: string
+}
+
+export declare const CancelActivityRequest: MessageCodec<CancelActivityRequest>
+
+export interface CancelOutcome {
+  /** "cancelled", "finished" or "pending". */
+  readonly outcome: string
+}
+
+export declare const CancelOutcome: MessageCodec<CancelOutcome>
 
 /** A position in the log of one group and one timeline. */
 export interface LogPosition {
@@ -220,6 +291,9 @@ export interface ClientRequestAlternatives {
   readonly backup: BackupRequest
   readonly grantCredit: GrantCreditRequest
   readonly setPolicy: SetPolicyRequest
+  readonly activity: ActivityRequest
+  readonly cancelActivity: CancelActivityRequest
+  readonly tokenUses: TokenUsesRequest
 }
 
 export declare const ClientRequest: MessageCodec<ClientRequest>
@@ -527,6 +601,9 @@ export interface ClientResponseAlternatives {
   readonly metrics: NodeMetrics
   readonly joined: Joined
   readonly exportChunk: ExportChunk
+  readonly activity: ActivityList
+  readonly cancelOutcome: CancelOutcome
+  readonly tokenUses: TokenUses
 }
 
 export declare const ClientResponse: MessageCodec<ClientResponse>
@@ -965,6 +1042,8 @@ export interface RelayRequest {
   readonly nodeId: number
   /** Set by the relay: the peer id of its client. */
   readonly clientPeer: string
+  /** Set by the relay: where its client has connected from. */
+  readonly clientAddress?: string | undefined
 }
 
 export declare const RelayRequest: MessageCodec<RelayRequest>

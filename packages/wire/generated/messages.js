@@ -776,6 +776,176 @@ export const ClaimToken = {
   },
 }
 
+export const TokenUsesRequest = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TokenUsesRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TokenUses = {
+  create: () => ({ uses: [] }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.uses != null && m.uses.length) {
+      for (var i = 0; i < m.uses.length; ++i)
+        TokenUse.encode(m.uses[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TokenUses.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.uses && m.uses.length)) m.uses = []
+          m.uses.push(TokenUse.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const TokenUse = {
+  create: () => ({ id: '', atMs: 0, address: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
+    if (m.atMs != null && (typeof m.atMs === 'object' ? m.atMs.low || m.atMs.high : m.atMs !== 0))
+      w.uint32(16).uint64(m.atMs)
+    if (m.address != null && m.address !== '') w.uint32(26).string(m.address)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || TokenUse.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.atMs = v
+          else m.atMs = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.address = v
+          else m.address = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
 export const ListAccessRequest = {
   create: () => ({}),
   encode: function (m, w, q) {
@@ -869,6 +1039,382 @@ export const AccessList = {
           if (u !== 2) break
           if (!(m.tokens && m.tokens.length)) m.tokens = []
           m.tokens.push(TokenDescription.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ActivityRequest = {
+  create: () => ({}),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ActivityRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      r.skipType(t & 7, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ActivityList = {
+  create: () => ({ records: [], omitted: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.records != null && m.records.length) {
+      for (var i = 0; i < m.records.length; ++i)
+        ActivityRecord.encode(m.records[i], w.uint32(10).fork(), q + 1).ldelim()
+    }
+    if (
+      m.omitted != null &&
+      (typeof m.omitted === 'object' ? m.omitted.low || m.omitted.high : m.omitted !== 0)
+    )
+      w.uint32(16).uint64(m.omitted)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ActivityList.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if (!(m.records && m.records.length)) m.records = []
+          m.records.push(ActivityRecord.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.omitted = v
+          else m.omitted = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ActivityRecord = {
+  create: () => ({
+    id: '',
+    kind: '',
+    state: '',
+    waitsFor: '',
+    blockedBy: '',
+    client: '',
+    transaction: '',
+    database: '',
+    principal: '',
+    tokenId: '',
+    address: '',
+    ageMs: 0,
+    sql: '',
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
+    if (m.kind != null && m.kind !== '') w.uint32(18).string(m.kind)
+    if (m.state != null && m.state !== '') w.uint32(26).string(m.state)
+    if (m.waitsFor != null && m.waitsFor !== '') w.uint32(34).string(m.waitsFor)
+    if (m.blockedBy != null && m.blockedBy !== '') w.uint32(42).string(m.blockedBy)
+    if (m.client != null && m.client !== '') w.uint32(50).string(m.client)
+    if (m.transaction != null && m.transaction !== '') w.uint32(58).string(m.transaction)
+    if (m.database != null && m.database !== '') w.uint32(66).string(m.database)
+    if (m.principal != null && m.principal !== '') w.uint32(74).string(m.principal)
+    if (m.tokenId != null && m.tokenId !== '') w.uint32(82).string(m.tokenId)
+    if (m.address != null && m.address !== '') w.uint32(90).string(m.address)
+    if (
+      m.ageMs != null &&
+      (typeof m.ageMs === 'object' ? m.ageMs.low || m.ageMs.high : m.ageMs !== 0)
+    )
+      w.uint32(96).uint64(m.ageMs)
+    if (m.sql != null && m.sql !== '') w.uint32(106).string(m.sql)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ActivityRecord.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.kind = v
+          else m.kind = ''
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.state = v
+          else m.state = ''
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.waitsFor = v
+          else m.waitsFor = ''
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.blockedBy = v
+          else m.blockedBy = ''
+          continue
+        }
+        case 6: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.client = v
+          else m.client = ''
+          continue
+        }
+        case 7: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.transaction = v
+          else m.transaction = ''
+          continue
+        }
+        case 8: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.database = v
+          else m.database = ''
+          continue
+        }
+        case 9: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.principal = v
+          else m.principal = ''
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.tokenId = v
+          else m.tokenId = ''
+          continue
+        }
+        case 11: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.address = v
+          else m.address = ''
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.ageMs = v
+          else m.ageMs = 0
+          continue
+        }
+        case 13: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.sql = v
+          else m.sql = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CancelActivityRequest = {
+  create: () => ({ id: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.id != null && m.id !== '') w.uint32(10).string(m.id)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CancelActivityRequest.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.id = v
+          else m.id = ''
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const CancelOutcome = {
+  create: () => ({ outcome: '' }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.outcome != null && m.outcome !== '') w.uint32(10).string(m.outcome)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || CancelOutcome.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.outcome = v
+          else m.outcome = ''
           continue
         }
       }
@@ -1331,6 +1877,12 @@ export const ClientRequest = {
       BackupRequest.encode(m.body.value, w.uint32(642).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
       MetricsRequest.encode(m.body.value, w.uint32(722).fork(), q + 1).ldelim()
+    if (m.body.kind === 'activity')
+      ActivityRequest.encode(m.body.value, w.uint32(1042).fork(), q + 1).ldelim()
+    if (m.body.kind === 'cancelActivity')
+      CancelActivityRequest.encode(m.body.value, w.uint32(1050).fork(), q + 1).ldelim()
+    if (m.body.kind === 'tokenUses')
+      TokenUsesRequest.encode(m.body.value, w.uint32(1058).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -1672,6 +2224,42 @@ export const ClientRequest = {
             m.body?.kind === 'setPolicy' ? m.body.value : undefined,
           )
           m.body = { kind: 'setPolicy', value }
+          continue
+        }
+        case 130: {
+          if (u !== 2) break
+          const value = ActivityRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'activity' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'activity', value }
+          continue
+        }
+        case 131: {
+          if (u !== 2) break
+          const value = CancelActivityRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'cancelActivity' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'cancelActivity', value }
+          continue
+        }
+        case 132: {
+          if (u !== 2) break
+          const value = TokenUsesRequest.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'tokenUses' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'tokenUses', value }
           continue
         }
       }
@@ -3763,6 +4351,12 @@ export const ClientResponse = {
       AccessList.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'metrics')
       NodeMetrics.encode(m.body.value, w.uint32(722).fork(), q + 1).ldelim()
+    if (m.body.kind === 'activity')
+      ActivityList.encode(m.body.value, w.uint32(1042).fork(), q + 1).ldelim()
+    if (m.body.kind === 'cancelOutcome')
+      CancelOutcome.encode(m.body.value, w.uint32(1050).fork(), q + 1).ldelim()
+    if (m.body.kind === 'tokenUses')
+      TokenUses.encode(m.body.value, w.uint32(1058).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3942,6 +4536,42 @@ export const ClientResponse = {
             m.body?.kind === 'exportChunk' ? m.body.value : undefined,
           )
           m.body = { kind: 'exportChunk', value }
+          continue
+        }
+        case 130: {
+          if (u !== 2) break
+          const value = ActivityList.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'activity' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'activity', value }
+          continue
+        }
+        case 131: {
+          if (u !== 2) break
+          const value = CancelOutcome.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'cancelOutcome' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'cancelOutcome', value }
+          continue
+        }
+        case 132: {
+          if (u !== 2) break
+          const value = TokenUses.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'tokenUses' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'tokenUses', value }
           continue
         }
       }
@@ -6912,6 +7542,7 @@ export const RelayRequest = {
     )
       w.uint32(8).uint64(m.nodeId)
     if (m.clientPeer != null && m.clientPeer !== '') w.uint32(18).string(m.clientPeer)
+    if (m.clientAddress != null && m.clientAddress !== '') w.uint32(1042).string(m.clientAddress)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6947,6 +7578,12 @@ export const RelayRequest = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.clientPeer = v
           else m.clientPeer = ''
+          continue
+        }
+        case 130: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.clientAddress = v
+          else delete m.clientAddress
           continue
         }
       }

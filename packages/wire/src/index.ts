@@ -3,6 +3,7 @@
 
 export type { OneOf } from '../generated/messages.js'
 export * from './messages/access.ts'
+export type * from './messages/activity.ts'
 export type * from './messages/client-request.ts'
 export type * from './messages/client-response.ts'
 export type * from './messages/handshake-frame.ts'
@@ -65,6 +66,8 @@ export {
   encodeBatch,
   encodeStatement,
   encodeWrite,
+  peekBatchSql,
+  peekSql,
   splitWrites,
 } from './codecs/statement-codec.ts'
 

@@ -168,4 +168,7 @@ const FIRST_PROTOCOL_OF: Readonly<Record<RequestKind, number>> = {
   metrics: 3,
   backup: 3,
   setPolicy: 3,
+  activity: 4,
+  cancelActivity: 4,
+  tokenUses: 4,
 }

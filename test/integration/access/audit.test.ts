@@ -17,12 +17,12 @@ test('each administrative act is one event with its author and outcome', async (
   await run(clusterOf(db).transferLeadership(2))
   await run(db.dropDatabase('bank'))
   expect(audits().map(({ message }) => message)).toEqual([
-    'grant principal="ops" database="*" role="admin" by (secret): succeeded',
-    `createToken id="${token.id}" principal="ops" expiresAtMs=0 by (secret): succeeded`,
-    'export database="shop" by ops: succeeded',
-    'createDatabase name="bank" ifNotExists=false by ops: failed (DATABASE_EXISTS)',
-    'transferLeadership nodeId=2 by ops: succeeded',
-    'dropDatabase name="bank" ifExists=false by ops: succeeded',
+    'grant principal="ops" database="*" role="admin" by (secret): succeeded, from client-0',
+    `createToken id="${token.id}" principal="ops" expiresAtMs=0 by (secret): succeeded, from client-0`,
+    'export database="shop" by ops: succeeded, from client-1',
+    'createDatabase name="bank" ifNotExists=false by ops: failed (DATABASE_EXISTS), from client-1',
+    'transferLeadership nodeId=2 by ops: succeeded, from client-1',
+    'dropDatabase name="bank" ifExists=false by ops: succeeded, from client-1',
   ])
   expect(audits().at(-1)).toMatchObject({
     tokenId: token.id,

@@ -177,6 +177,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
 /** The node has ended this transaction. */
 const END_CODES: ReadonlySet<ErrorCode> = new Set([
+  'CANCELLED',
   'TRANSACTION_LOST',
   'TRANSACTION_ROLLED_BACK',
   'TRANSACTION_TIMEOUT',

@@ -135,6 +135,8 @@ export interface AuditEvent {
   readonly tokenId?: string
   /** The peer id of the client; empty for `(local)`. */
   readonly peer: string
+  /** Where the client has connected from: `host:port`, with ` via node N` if a node relays it, or `(in process)`. Empty for `(local)`. */
+  readonly address: string
   /** Such as `createToken`, `dropDatabase`, `removeNode` or `authenticate`. */
   readonly action: string
   /** The arguments of the action. Never SQL, rows or keys. */

@@ -96,6 +96,8 @@ export interface NodeOptions extends AddressOptions {
   readonly logger?: Logger
   /** False: requests and statements are not measured, and `metrics()` is empty. Default: true. */
   readonly metrics?: boolean
+  /** True: `/metrics` of `health` also has the usage, which names databases and principals, and needs no login. Default: false. */
+  readonly exposeUsage?: boolean
 }
 
 /** The options with all defaults, as the workers get them. */
@@ -158,6 +160,7 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   onEvent: rule.callback,
   logger: rule.withMethods(...LOG_LEVELS),
   metrics: rule.boolean,
+  exposeUsage: rule.boolean,
 }
 
 /** Checks the options, and adds the defaults for this machine. @throws OptionError */
@@ -171,6 +174,8 @@ export function resolveNodeOptions(
     throw new OptionError('joinToken', 'needs the address of a member in peers')
   }
   const { metrics = true, limits } = options
+  if (options.exposeUsage && (options.health === undefined || !metrics))
+    throw new OptionError('exposeUsage', 'needs the option health, and metrics')
   if (options.readerThreads === 0) {
     const unset = rule.where('left out if readerThreads is 0', () => false)
     checkOption('limits.readerTimeLimitMs', limits?.readerTimeLimitMs, unset)

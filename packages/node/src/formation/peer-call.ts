@@ -1,5 +1,6 @@
 import type { Clock, Random } from '@quorumlite/runtime'
 import {
+  type Channel,
   DialError,
   formatAddress,
   initiateHandshake,
@@ -18,7 +19,7 @@ export interface Caller {
   /** The cluster secret. */
   readonly key: SecretRing
   /** Called with the peer id of a stranger that fails to prove it. */
-  readonly onWrongProof?: (peer: string) => void
+  readonly onWrongProof?: (channel: Channel) => void
 }
 
 /** A node that has a join token, and no secret yet. */

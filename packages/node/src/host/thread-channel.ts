@@ -54,6 +54,7 @@ export function createThreadChannel(
 
 class ThreadChannel implements Channel {
   readonly remotePeer: string
+  readonly remoteAddress = '(in process)'
   readonly protocol: string
   readonly closed: Promise<Error | undefined>
   readonly #port: Port<ThreadFrame, ThreadFrame>

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { readdir, rename } from 'node:fs/promises'
+import { readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import {
@@ -9,9 +9,10 @@ import {
   loadOrCreateIdentity,
   storeSecrets,
 } from '@quorumlite/transport'
-import { QuorumliteError } from '@quorumlite/wire'
+import { QuorumliteError, type TokenUse } from '@quorumlite/wire'
 import { SECRET_FILE, type ResolvedNodeOptions } from '../api/options.ts'
 import type { NodeKeyFiles } from '../keys/key-rotation.ts'
+import type { TokenUseFile } from '../server/access/token-uses.ts'
 
 // Files in the data directory of a node.
 export const STORAGE_DIRECTORY = 'storage'
@@ -21,6 +22,7 @@ export const SEED_DIRECTORY = 'restoring'
 export const SET_ASIDE_PREFIX = 'set-aside-'
 export const KEY_FILE = 'node.key'
 const NEXT_KEY_FILE = 'node.key.next'
+const TOKEN_USES_FILE = 'token-uses.json'
 
 /** Creates the directory if necessary. Opens and locks the storage in it. */
 export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
@@ -60,6 +62,25 @@ export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {
           },
         )
       }),
+  }
+}
+
+export function tokenUseFile({ dataDir }: ResolvedNodeOptions): TokenUseFile {
+  const path = joinPath(dataDir, TOKEN_USES_FILE)
+  const read = async (): Promise<TokenUse[]> =>
+    (JSON.parse(await readFile(path, 'utf8')) as TokenUse[]).filter(
+      ({ id, atMs, address }) =>
+        typeof id === 'string' &&
+        typeof address === 'string' &&
+        Number.isSafeInteger(atMs) &&
+        atMs > 0,
+    )
+  return {
+    read: () => read().catch(() => []),
+    write: async (uses) => {
+      await writeFile(`${path}.next`, JSON.stringify(uses), { mode: 0o600, flush: true })
+      await rename(`${path}.next`, path)
+    },
   }
 }
 

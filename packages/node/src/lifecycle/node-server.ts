@@ -24,6 +24,7 @@ import { openReplica } from '../replica/wiring/open-replica.ts'
 import type { ReplicaOptions } from '../replica/wiring/replica-options.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
 import { Logins } from '../server/access/logins.ts'
+import { TokenUses } from '../server/access/token-uses.ts'
 import { StreamListener } from '../server/stream-listener.ts'
 import { stopGracefully } from './graceful-stop.ts'
 import {
@@ -93,7 +94,9 @@ export class NodeServer implements AsyncDisposable {
       })
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)
-      const resources = { options, metrics, platform, clock, storage, transport, key }
+      const usesFile = platform.tokenUseFile?.(options)
+      const tokenUses = new TokenUses(clock, usesFile, usesFile ? await usesFile.read() : [])
+      const resources = { options, metrics, platform, clock, storage, transport, key, tokenUses }
       return await NodeServer.#startReplica(resources, sqlPort, events)
     } catch (cause) {
       await transport?.close()
@@ -113,8 +116,8 @@ export class NodeServer implements AsyncDisposable {
     const { signal } = events
     const { onEvent, onHealth } = measureReports(metrics, events)
     const audit = new AuditLog(clock, metrics, onEvent)
-    const onWrongProof = (peer: string): void =>
-      audit.recordLoginFailure(peer, { reason: 'wrong_secret' })
+    const onWrongProof = (channel: Channel): void =>
+      audit.recordLoginFailure(channel, { reason: 'wrong_secret' })
     const caller = { transport, clock, random, key, onWrongProof }
     const discovery = new Discovery(caller, storage, options, platform.resolveAddress)
     await discovery.listen()
@@ -138,7 +141,7 @@ export class NodeServer implements AsyncDisposable {
     for (const member of identity.members) network.locate(member)
     const { nodeId, keySuccessions: successions = [] } = identity
     await announceKeys(caller, network, { nodeId, successions })
-    const logins = new Logins(clock)
+    const logins = new Logins(clock, resources.tokenUses)
     const storeClusterVersion = followClusterVersion(storage)
     let replica: Replica | undefined
     let timelines: TimelineGuard | undefined
@@ -205,6 +208,7 @@ export class NodeServer implements AsyncDisposable {
       new AddressTracker({ caller, self, discovery, network, replica, timelines, onEvent }).start()
       void reloadSecrets(key, storage.disk, clock, onEvent)
       await replica.start()
+      resources.tokenUses.start(replica.state)
       const info: NodeInfo = {
         nodeId: identity.nodeId,
         peerId: transport.peerId,
@@ -249,12 +253,13 @@ export class NodeServer implements AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    const { clock, storage, platform } = this.#resources
+    const { clock, storage, platform, tokenUses } = this.#resources
     const { stalls } = this.replica
     await stalls.unlessStalled(this.replica.stop(), ['disk', 'SQL worker'], platform.clock)
     await this.#network.close()
     clock.close()
-    const closed = storage.close().then(() => void (this.#isClosed = true))
+    const saved = tokenUses.save(this.replica.state.access)
+    const closed = saved.then(() => storage.close()).then(() => void (this.#isClosed = true))
     await stalls.unlessStalled(closed, ['disk'], platform.clock)
   }
 }

@@ -24,12 +24,14 @@ import type { NodeKeyFiles } from '../keys/key-rotation.ts'
 import type { ProcessMemory } from '../monitoring/memory-monitor.ts'
 import type { MetricRegistry } from '../monitoring/metrics.ts'
 import { threadPoolCompression, type Compression } from '../replica/snapshot/compression.ts'
+import type { TokenUseFile, TokenUses } from '../server/access/token-uses.ts'
 import {
   assertNoDataSetAside,
   KEY_FILE,
   loadClusterSecret,
   openNodeStorage,
   nodeKeyFiles,
+  tokenUseFile,
   type RedeemJoinToken,
 } from './data-directory.ts'
 
@@ -47,6 +49,8 @@ export interface Platform {
   readonly openTransport: (options: ResolvedNodeOptions) => Promise<Transport>
   /** Absent if the transport has no key. */
   readonly keyFiles?: (options: ResolvedNodeOptions) => NodeKeyFiles
+  /** Absent: the last uses of tokens end with the process. */
+  readonly tokenUseFile?: (options: ResolvedNodeOptions) => TokenUseFile
   readonly resolveAddress: ResolveAddress
   /** Loads the cluster secrets. If there are none, stores those of `redeem`. */
   readonly loadKey: (options: ResolvedNodeOptions, redeem?: RedeemJoinToken) => Promise<SecretRing>
@@ -64,6 +68,7 @@ export interface PlatformResources {
   readonly storage: NodeStorage
   readonly transport: Transport
   readonly metrics: MetricRegistry
+  readonly tokenUses: TokenUses
   /** The cluster secret. */
   readonly key: SecretRing
 }
@@ -85,6 +90,7 @@ export const systemPlatform: Platform = {
     }),
   resolveAddress,
   keyFiles: nodeKeyFiles,
+  tokenUseFile,
   loadKey: loadClusterSecret,
   readFreeBytes: async ({ dataDir }) => {
     const { bavail, bsize } = await statfs(dataDir)

@@ -16,7 +16,7 @@ const BOUNDS_MS = [
  * row for each. Names follow the conventions of Prometheus, and get the prefix `quorumlite_`.
  *
  * `/metrics` needs no login. So labels have values from fixed sets, and never names of databases or
- * principals, or SQL.
+ * principals, or SQL. The exception is `Usage`, which that page leaves out by default.
  */
 export class MetricRegistry {
   /** False: `collect` returns nothing, and requests need not be measured. */

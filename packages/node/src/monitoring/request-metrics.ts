@@ -27,6 +27,7 @@ const LIMIT_NAME = /\(limit (?:experimental\.)?(\w{1,48})[,)]/
 
 interface PendingResponse {
   readonly count: number
+  readonly startedMs: number
   whenAnswered(then: () => void): void
 }
 
@@ -55,8 +56,8 @@ export class RequestMetrics {
   onRequest(kind: ClientRequestBody['kind'], response: PendingResponse): void {
     const duration = this.#durations.get(kind)
     if (!duration) return
-    const startMs = this.#clock.nowMs()
-    response.whenAnswered(() => duration.record(this.#clock.nowMs() - startMs, response.count))
+    const { startedMs, count } = response
+    response.whenAnswered(() => duration.record(this.#clock.nowMs() - startedMs, count))
   }
 
   onResponse(body: ClientResponseBody): void {

@@ -1,4 +1,9 @@
-import { CHUNK_CREDIT_MAX, QuorumliteError, type BackupRequest } from '@quorumlite/wire'
+import {
+  CHUNK_CREDIT_MAX,
+  QuorumliteError,
+  type ActivityWait,
+  type BackupRequest,
+} from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
 import { encodeBackup } from '../replica/checkpoint/encode-backup.ts'
 import type { Responder } from './responder.ts'
@@ -56,10 +61,16 @@ export class BackupStream {
   }
 
   cancel(): void {
-    this.#abort(new QuorumliteError('ABORTED', 'the backup was cancelled'))
+    this.interrupt(new QuorumliteError('ABORTED', 'the backup was cancelled'))
   }
 
-  #abort(failure: QuorumliteError): void {
+  /** What the backup waits for; undefined while it runs. */
+  get progress(): ActivityWait | undefined {
+    return this.#credit === 0 ? 'client' : undefined
+  }
+
+  /** Fails the backup before its next chunk. */
+  interrupt(failure: QuorumliteError): void {
     this.#failure ??= failure
     this.#wake()
   }
@@ -67,7 +78,7 @@ export class BackupStream {
   async #takeCredit(): Promise<void> {
     if (this.#credit === 0 && !this.#failure) {
       const timer = this.#replica.clock.setTimer(IDLE_MS_MAX, () =>
-        this.#abort(
+        this.interrupt(
           new QuorumliteError('TIMEOUT', `the backup was not read for ${IDLE_MS_MAX} ms`),
         ),
       )

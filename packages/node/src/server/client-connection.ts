@@ -9,12 +9,15 @@ import {
   type ClientRequest,
 } from '@quorumlite/wire'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
+import type { Usage } from '../monitoring/usage.ts'
 import { LINEARIZABLE } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import { isAdministrative, type AuditLog } from './access/audit-log.ts'
 import { authorize } from './access/authorization.ts'
 import { SECRET_HOLDER, type Login } from './access/login.ts'
+import type { ActiveClient, ActivityHandler } from './activity-handler.ts'
 import { handleAdminRequest } from './admin-handler.ts'
+import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientTurns } from './client-turns.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Uploads } from './quotas/uploads.ts'
@@ -42,12 +45,17 @@ export interface ClientConnectionOptions {
   readonly quotas: ClientQuotas
   readonly turns: ClientTurns
   readonly metrics: RequestMetrics | undefined
+  readonly usage: Usage | undefined
+  readonly activity: ActivityHandler
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
 }
 
 /** A client stream after the handshake: decodes requests, authorizes them, and dispatches them to handlers. */
-export class ClientConnection {
+export class ClientConnection implements ActiveClient {
+  readonly startedMs: number
+  /** Resolves when the stream is closed, and its requests have ended. */
+  readonly ended: Promise<void>
   readonly #channel: Channel
   readonly #login: Login
   readonly #audit: AuditLog
@@ -59,6 +67,9 @@ export class ClientConnection {
   readonly #writes: WriteHandler
   readonly #reads: ReadHandler
   readonly #transactions: TransactionHandler
+  readonly #activityHandler: ActivityHandler
+  readonly #activity: ClientActivity
+  #isCancelled = false
   #metricsInFlight = 0
   #isDraining = false
 
@@ -72,8 +83,12 @@ export class ClientConnection {
     quotas,
     turns,
     metrics,
+    usage,
+    activity,
     isInProcess,
   }: ClientConnectionOptions) {
+    this.startedMs = replica.clock.nowMs()
+    this.#activityHandler = activity
     this.#channel = channel
     this.#login = login
     this.#audit = audit
@@ -88,6 +103,8 @@ export class ClientConnection {
       clock: replica.clock,
       turns,
       metrics,
+      usage,
+      hasDatabase: (name) => replica.state.databases.find(name) !== undefined,
       requests: quotas.requests,
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
@@ -107,7 +124,35 @@ export class ClientConnection {
       const frame = ownFrame(received)
       this.#responses.tasks.schedule(() => this.#onFrame(frame), frame.length)
     })
-    void channel.closed.then(() => this.#onClosed())
+    this.#activity = new ClientActivity(replica, this.#responses, this.#reads, this.#transactions)
+    this.ended = channel.closed.then(() => {
+      this.#onClosed()
+      return this.#responses.whenIdle()
+    })
+    login.whenRevoked?.(() => this.#activity.stopAll(), this.ended)
+  }
+
+  get login(): Login {
+    return this.#login
+  }
+
+  get responses(): ResponseStream {
+    return this.#responses
+  }
+
+  tasks(): ClientTask[] {
+    return this.#activity.tasks()
+  }
+
+  /** Without its responses, the driver would send the cancelled requests again. */
+  disconnect(waitMs: number): void {
+    this.#isCancelled = true
+    const close = (): void => void this.#channel.close()
+    const timer = this.#replica.clock.setTimer(waitMs, close)
+    void this.#responses.whenIdle().then(() => {
+      timer.cancel()
+      close()
+    })
   }
 
   get isReading(): boolean {
@@ -142,7 +187,7 @@ export class ClientConnection {
       request = decodeClientRequest(frame)
       // Has no response.
       if (request.body.kind === 'grantCredit') return this.#reads.grantCredit(request.body.value)
-      responder = this.#responses.open(request.id, requestCountOf(request))
+      responder = this.#responses.open(request.id, requestCountOf(request), request.body)
     } catch (cause) {
       // After a malformed frame, the rest of the stream cannot be trusted.
       return this.#channel.abort(cause as Error)
@@ -151,7 +196,7 @@ export class ClientConnection {
     try {
       this.#admitOfPrincipal(request, responder)
       if (frame.length > SMALL_REQUEST_BYTES) this.#admitLarge(request, frame.length, responder)
-      this.#authorize(request, responder, this.#replica.writes.term > 0)
+      this.#authorize(request, frame.length, responder, this.#replica.writes.term > 0)
     } catch (cause) {
       this.#refuse(request, responder, cause)
     }
@@ -175,7 +220,12 @@ export class ClientConnection {
   }
 
   /** Dispatches the request if it is allowed. `isCurrent`: this node has applied all acknowledged changes of rights. */
-  #authorize(request: ClientRequest, responder: Responder, isCurrent: boolean): void {
+  #authorize(
+    request: ClientRequest,
+    bytes: number,
+    responder: Responder,
+    isCurrent: boolean,
+  ): void {
     const { state, raft, reads } = this.#replica
     const { principal, hasEnded } = this.#login
     const { body, timeoutMs } = request
@@ -195,7 +245,7 @@ export class ClientConnection {
       (refusal !== undefined || (raft.role === 'leader' && (isAct || body.kind === 'write')))
     if (mustCatchUp) {
       const again = (): void => {
-        this.#authorize(request, responder, true)
+        this.#authorize(request, bytes, responder, true)
         this.#replica.wake()
       }
       const refuse = (cause: unknown): void => this.#refuse(request, responder, cause)
@@ -203,7 +253,18 @@ export class ClientConnection {
     }
     if (refusal) throw refusal
     if (isAct) this.#auditWhenAnswered(body, responder)
+    this.#attribute(body, bytes, responder)
     this.#dispatch(request, responder)
+  }
+
+  /** The handlers attribute uploads and the statements of transactions. */
+  #attribute({ kind, value }: ClientRequest['body'], bytes: number, responder: Responder): void {
+    if (kind === 'query' || kind === 'export')
+      this.#responses.attribute(responder, value.database, 'reads', bytes)
+    else if (kind === 'begin')
+      this.#responses.attribute(responder, value.database, undefined, bytes)
+    else if (kind === 'write' && value.operation.kind === 'execute')
+      this.#responses.attribute(responder, value.operation.value.database, 'writes', bytes)
   }
 
   #auditWhenAnswered(body: ClientRequest['body'], responder: Responder): void {
@@ -232,6 +293,8 @@ export class ClientConnection {
     if (group !== this.#replica.group) throw unknownGroup(group)
     const { outOfService } = this.#replica
     if (outOfService && !NEEDS_NO_PAGES.has(body.kind)) throw outOfService
+    if (this.#isCancelled && BEGINS_WORK.has(body.kind))
+      throw new QuorumliteError('UNAVAILABLE', 'the stream was cancelled, and is closing')
     if (this.#isDraining && this.#beginsWork(body))
       throw new QuorumliteError('UNAVAILABLE', 'the node is stopping')
     switch (body.kind) {
@@ -261,6 +324,10 @@ export class ClientConnection {
         return responder.send({ kind: 'done', value: { position: undefined } })
       case 'metrics':
         return this.#sendMetrics(responder)
+      case 'activity':
+      case 'cancelActivity':
+      case 'tokenUses':
+        return this.#activityHandler.handle(this.#login.principal, body, responder)
       case 'status':
       case 'join':
       case 'changeRole':
@@ -328,6 +395,9 @@ const NEEDS_NO_PAGES: ReadonlySet<ClientRequest['body']['kind']> = new Set([
   'cancel',
   'status',
   'metrics',
+  'activity',
+  'cancelActivity',
+  'tokenUses',
   'join',
   'changeRole',
   'setPolicy',

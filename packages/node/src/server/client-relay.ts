@@ -7,7 +7,7 @@ import {
   requestRelay,
   type Channel,
 } from '@quorumlite/transport'
-import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
+import { limitExceeded, QuorumliteError, type RelayRequest } from '@quorumlite/wire'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { SECRET_HOLDER, type Login } from './access/login.ts'
@@ -36,21 +36,24 @@ export class ClientRelay {
 
   /** Handles an authenticated relay stream. */
   accept(channel: Channel, login: Login): void {
-    const accepted = acceptRelay(channel, this.#replica.clock, async ({ nodeId, clientPeer }) => {
-      if (nodeId === this.#replica.nodeId) this.#receive(channel, login, clientPeer)
-      else await this.#forward(channel, login.principal.id, nodeId)
+    const accepted = acceptRelay(channel, this.#replica.clock, async (request) => {
+      if (request.nodeId === this.#replica.nodeId) this.#receive(channel, login, request)
+      else await this.#forward(channel, login.principal.id, request.nodeId)
     })
     // `acceptRelay` has sent the reason and closed the stream.
     accepted.catch(() => undefined)
   }
 
-  #receive(relay: Channel, { principal, peer }: Login, clientPeer: string): void {
-    // Otherwise a client could claim any peer id.
-    const isMember = this.#replica.state.members.all().some(({ peerId }) => peerId === peer)
-    if (!isMember || principal !== SECRET_HOLDER) {
+  #receive(relay: Channel, { principal, peer }: Login, request: RelayRequest): void {
+    // Otherwise a client could claim any peer id and address.
+    const member = this.#replica.state.members.all().find(({ peerId }) => peerId === peer)
+    if (!member || principal !== SECRET_HOLDER) {
       throw new QuorumliteError('NOT_A_MEMBER', 'only members may forward clients')
     }
-    this.#acceptClient(createRelayedChannel(relay, clientPeer))
+    // A relay of protocol version 3 does not send the address.
+    const { clientPeer, clientAddress = '(unknown)' } = request
+    const address = `${clientAddress} via node ${member.nodeId}`
+    this.#acceptClient(createRelayedChannel(relay, clientPeer, address))
   }
 
   async #forward(client: Channel, principal: number, nodeId: number): Promise<void> {
@@ -69,7 +72,8 @@ export class ClientRelay {
       this.#quota.release(principal)
     })
     const target = await this.#network.openStream(nodeId, RELAY_PROTOCOL)
-    await requestRelay(target, { nodeId, clientPeer: client.remotePeer }, clock)
+    const { remotePeer: clientPeer, remoteAddress: clientAddress } = client
+    await requestRelay(target, { nodeId, clientPeer, clientAddress }, clock)
     pipeFrames(client, target)
     pipeFrames(target, client)
   }

@@ -66,6 +66,11 @@ export class ReadHandler {
     this.#streams.get(requestId)?.grantCredit(chunks)
   }
 
+  /** Undefined before the request is dispatched, and after its end. */
+  find(requestId: number): ResultStream | BackupStream | undefined {
+    return this.#streams.get(requestId)
+  }
+
   cancel(requestId: number): void {
     this.#streams.get(requestId)?.cancel()
   }

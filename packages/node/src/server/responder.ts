@@ -7,10 +7,12 @@ import {
   malformed,
   QuorumliteError,
   limitExceeded,
+  type ClientRequestBody,
   type ClientResponse,
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
+import type { Usage, UsageAccount } from '../monitoring/usage.ts'
 import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Login } from './access/login.ts'
 import { redact } from './access/redaction.ts'
@@ -24,6 +26,14 @@ export type ChunkBody = Extract<ResponseBody, { kind: 'rows' | 'exportChunk' }>
 /** Gets the last response, unless that was sent before the listener was added. */
 type AnswerListener = (response?: ResponseBody) => void
 
+interface Listener {
+  /** The request whose last response it waits for. */
+  readonly id: number
+  readonly call: AnswerListener
+}
+
+const NO_LISTENERS: readonly Listener[] = []
+
 /** Responds to one request, or to coalesced writes, whose ids are consecutive. */
 export class Responder {
   /** Of requests. */
@@ -31,17 +41,36 @@ export class Responder {
   /** Whether the client is in the process of this node. */
   readonly isInProcess: boolean
   readonly stream: ResponseStream
-  readonly #id: number
+  readonly id: number
+  readonly request: ClientRequestBody
+  readonly startedMs: number
+  /** Set by `attribute`. */
+  database = ''
+  account: UsageAccount | undefined = undefined
+  countsAs: 'reads' | 'writes' | undefined = undefined
+  /** Of a statement that was uploaded: its bytes move to the SQL worker. */
+  uploadedSql: readonly string[] | undefined = undefined
+  /** Of a statement in a transaction: its request id at the SQL worker. */
+  stepId = 0
+  listeners: readonly Listener[] = NO_LISTENERS
 
-  constructor(stream: ResponseStream, id: number, count: number) {
+  constructor(
+    stream: ResponseStream,
+    id: number,
+    count: number,
+    request: ClientRequestBody,
+    startedMs: number,
+  ) {
+    this.request = request
+    this.startedMs = startedMs
     this.count = count
     this.isInProcess = stream.isInProcess
     this.stream = stream
-    this.#id = id
+    this.id = id
   }
 
   send(body: ResponseBody): void {
-    void this.stream.send(this.#id, this.count, body, true)
+    void this.stream.send(this.id, this.count, body, true)
   }
 
   /** Builds the response in a turn of the stream. For a request that has waited: many of them can become due together. */
@@ -58,24 +87,24 @@ export class Responder {
 
   /** Returns a promise to wait for before the next chunk; undefined if the stream accepts more. */
   sendChunk(body: ChunkBody): Promise<void> | undefined {
-    return this.stream.send(this.#id, this.count, body, body.value.last)
+    return this.stream.send(this.id, this.count, body, body.value.last)
   }
 
   fail(error: unknown): void {
     const value = errorToFailure(error)
-    for (let id = this.#id; id < this.#id + this.count; id++) {
+    for (let id = this.id; id < this.id + this.count; id++) {
       void this.stream.send(id, 1, { kind: 'failure', value }, true)
     }
   }
 
   /** Calls `then` after the last response, also if the stream is closed by then. */
   whenAnswered(then: AnswerListener): void {
-    this.stream.whenAnswered(this.#id + this.count - 1, then)
+    this.stream.whenAnswered(this.id + this.count - 1, then)
   }
 
   /** Responds to one of the coalesced writes. */
   at(position: number): Responder {
-    return new Responder(this.stream, this.#id + position, 1)
+    return new Responder(this.stream, this.id + position, 1, this.request, this.startedMs)
   }
 }
 
@@ -89,12 +118,13 @@ export interface ResponseStreamOptions {
   readonly turns: ClientTurns
   /** Undefined if requests are not measured. */
   readonly metrics: RequestMetrics | undefined
+  readonly usage: Usage | undefined
+  /** Only databases that exist get an account. */
+  readonly hasDatabase: (name: string) => boolean
   readonly requests: PrincipalQuota
   readonly unreadBytes: Quota
   readonly unreadTimeoutMs: number
 }
-
-const NO_LISTENERS: readonly AnswerListener[] = []
 
 /** The responses on one client stream. */
 export class ResponseStream implements WriteOrigin {
@@ -103,8 +133,9 @@ export class ResponseStream implements WriteOrigin {
   readonly isInProcess: boolean
   readonly tasks: StreamTasks
   readonly #options: ResponseStreamOptions
-  /** Requests without their last response, and what is called after it. */
-  readonly #inFlight = new SequentialIdMap<readonly AnswerListener[]>()
+  /** Requests without their last response. Coalesced writes share their responder. */
+  readonly #inFlight = new SequentialIdMap<Responder>()
+  readonly #idleListeners: (() => void)[] = []
   #drained: Promise<void> | undefined
   /** Sent since the channel is above its high-water mark. */
   #unreadBytes = 0
@@ -131,21 +162,46 @@ export class ResponseStream implements WriteOrigin {
     return this.#inFlight.size
   }
 
+  /** The requests without their last response, by ascending id. */
+  inFlight(): [id: number, responder: Responder][] {
+    return this.#inFlight.entries()
+  }
+
   /** Throws MALFORMED if a request with one of these ids is in progress: their responses could not be told apart. */
-  open(id: number, count: number): Responder {
+  open(id: number, count: number, request: ClientRequestBody): Responder {
     for (let next = id; next < id + count; next++) {
       if (this.#inFlight.has(next)) throw malformed(`request id ${next} is in use`)
     }
-    for (let next = id; next < id + count; next++) this.#inFlight.set(next, NO_LISTENERS)
+    const responder = new Responder(this, id, count, request, this.#options.clock.nowMs())
+    for (let next = id; next < id + count; next++) this.#inFlight.set(next, responder)
     this.#options.requests.add(this.principal, count)
-    return new Responder(this, id, count)
+    return responder
+  }
+
+  /** An authorized request uses this database. Its responses are added to the usage, and so are `receivedBytes`. */
+  attribute(
+    responder: Responder,
+    database: string,
+    countsAs: Responder['countsAs'],
+    receivedBytes: number,
+  ): void {
+    const { usage, hasDatabase, login } = this.#options
+    responder.database = database
+    responder.countsAs = countsAs
+    if (!usage || !hasDatabase(database)) return
+    responder.account = usage.accountOf(database, login.principal, responder.startedMs)
+    responder.account.receivedBytes += receivedBytes
   }
 
   /** Responds to `count` requests from `id` on. Reading pauses while the client does not read its responses. */
   send(id: number, count: number, body: ResponseBody, isLast: boolean): Promise<void> | undefined {
-    if (!this.#inFlight.has(id)) assert(false, `request ${id} has one last response`)
+    const responder = this.#inFlight.get(id)
+    if (!responder) assert(false, `request ${id} has one last response`)
     this.#options.metrics?.onResponse(body)
     const frame = encodeClientResponse({ id, body: redact(body, this.#options.login.principal) })
+    const { account, countsAs } = responder
+    if (account) account.sentBytes += frame.length
+    if (account && countsAs && isLast && body.kind !== 'failure') account[countsAs] += count
     if (!this.#options.channel.send(frame)) {
       this.#unreadBytes += frame.length
       this.#options.unreadBytes.add(this, frame.length)
@@ -157,9 +213,15 @@ export class ResponseStream implements WriteOrigin {
   }
 
   whenAnswered(id: number, then: AnswerListener): void {
-    const listeners = this.#inFlight.get(id)
-    if (listeners) this.#inFlight.set(id, [...listeners, then])
+    const responder = this.#inFlight.get(id)
+    if (responder) responder.listeners = [...responder.listeners, { id, call: then }]
     else then()
+  }
+
+  /** Resolves as soon as no request is in flight. */
+  whenIdle(): Promise<void> {
+    if (this.#inFlight.size === 0) return Promise.resolve()
+    return new Promise((resolve) => this.#idleListeners.push(resolve))
   }
 
   whenDrained(then: () => void): void {
@@ -168,9 +230,11 @@ export class ResponseStream implements WriteOrigin {
   }
 
   #end(id: number, response: ResponseBody): void {
-    const listeners = this.#inFlight.get(id) ?? NO_LISTENERS
+    const listeners = this.#inFlight.get(id)?.listeners ?? NO_LISTENERS
     this.#inFlight.delete(id)
-    for (const listener of listeners) listener(response)
+    for (const listener of listeners) if (listener.id === id) listener.call(response)
+    if (this.#inFlight.size > 0 || this.#idleListeners.length === 0) return
+    for (const listener of this.#idleListeners.splice(0)) listener()
   }
 
   async #waitUntilDrained(): Promise<void> {

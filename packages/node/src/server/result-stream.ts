@@ -5,6 +5,7 @@ import {
   ROWS_CHUNK_BYTES_MAX,
   failureToError,
   rowChunkCount,
+  type ActivityWait,
   type ClientRequest,
   type LogPosition,
   type Rows,
@@ -39,6 +40,7 @@ export class ResultStream {
   /** Set if the query needs a slot. */
   #startInSlot: (() => void) | undefined
   #isCancelled = false
+  #isRecent = false
   #hasFailed = false
   /** The SQL worker may produce another chunk when the client has granted credit for it and an earlier one was sent. */
   #credit: number
@@ -74,9 +76,27 @@ export class ResultStream {
   /** Throws QuorumliteError ABORTED, DATABASE_NOT_FOUND, TOO_MANY_REQUESTS. */
   run(): void {
     if (this.#isCancelled) throw cancelled()
+    this.#isRecent = true
     const database = requireDatabase(this.#replica.state, this.#read.value.database)
     if (this.#read.kind === 'query') this.#query(database, this.#read.value.statement)
     else this.#export(database)
+  }
+
+  /** What the read waits for, or else its request id at the SQL worker. */
+  get progress(): ActivityWait | number {
+    if (!this.#isRecent) return 'leader'
+    if (this.#requestId === undefined) return 'thread'
+    const isUnread = this.#isSending || (this.#credit === 0 && this.#unacknowledged > 0)
+    if (!isUnread) return this.#requestId
+    return this.#replica.sql.running().all.includes(this.#requestId) ? this.#requestId : 'client'
+  }
+
+  /** Fails the read at once, and stops its statement also while the SQL worker is busy. */
+  interrupt(error: QuorumliteError): void {
+    this.#isCancelled = true
+    if (this.#requestId !== undefined) this.#replica.sql.interrupt(this.#requestId)
+    else if (this.#startInSlot) this.#slots.withdraw(this.#startInSlot)
+    this.fail(error)
   }
 
   fail(error: unknown): void {

@@ -8,6 +8,7 @@ import {
 } from '@quorumlite/transport'
 import { failureToError } from '@quorumlite/wire'
 import { RequestMetrics } from '../monitoring/request-metrics.ts'
+import { Usage } from '../monitoring/usage.ts'
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { AuditLog } from './access/audit-log.ts'
@@ -15,6 +16,7 @@ import { Authenticator } from './access/authenticator.ts'
 import { answerJoinToken } from './access/join-tokens.ts'
 import type { Login } from './access/login.ts'
 import type { Logins } from './access/logins.ts'
+import { ActivityHandler } from './activity-handler.ts'
 import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
 import { ClientTurns } from './client-turns.ts'
@@ -36,9 +38,12 @@ export class StreamListener {
   readonly #options: StreamListenerOptions
   readonly #authenticator: Authenticator
   readonly #turns: ClientTurns
+  /** Includes closed ones whose requests still run. */
   readonly #connections = new Set<ClientConnection>()
   readonly #metrics: RequestMetrics | undefined
-  #nextStreamId = 1
+  readonly #usage: Usage | undefined
+  readonly #activity: ActivityHandler
+  #nextStreamId: number
   #isDraining = false
   #closed: Error | undefined
 
@@ -56,7 +61,20 @@ export class StreamListener {
       this.quotas.connections,
     )
     this.#metrics = metrics.isEnabled ? new RequestMetrics(metrics, clock) : undefined
-    metrics.gauge('client_streams', 'Connected clients.', () => this.#connections.size)
+    const usage = metrics.isEnabled ? new Usage(metrics, clock) : undefined
+    this.#usage = usage
+    this.#activity = new ActivityHandler(replica, logins, this.#connections)
+    // It is part of the ids that `cancel` takes, which must not mean another client after a restart.
+    this.#nextStreamId = 100_000 + (Math.floor(clock.wallMs()) % 800_000)
+    sql.on('sqlTime', ({ times }) => {
+      for (const { database, principal, ms } of times)
+        usage?.addSqlTime(replica.state.databases.get(database)?.name ?? '', principal, ms)
+    })
+    metrics.gauge(
+      'client_streams',
+      'Connected clients.',
+      () => [...this.#connections].filter(({ responses }) => !responses.isClosed).length,
+    )
     metrics.gauge('open_transactions', 'Interactive transactions.', () => this.transactions.count)
     metrics.gauge('limit_usage_ratio', 'The share of a limit that is in use.', () =>
       this.quotas.usage().map(({ name, used, max }) => [{ limit: name }, used && used / max]),
@@ -110,12 +128,14 @@ export class StreamListener {
       quotas,
       turns: this.#turns,
       metrics: this.#metrics,
+      usage: this.#usage,
+      activity: this.#activity,
       isInProcess,
     }
     const connection = new ClientConnection(options)
     if (this.#isDraining) connection.refuseNewWork()
     this.#connections.add(connection)
-    void channel.closed.then(() => this.#connections.delete(connection))
+    void connection.ended.then(() => this.#connections.delete(connection))
   }
 
   /** No transaction or read is open. */

@@ -6,11 +6,13 @@ import {
   type BeginRequest,
   type ClientRequest,
   type CommitRequest,
+  type Failure,
   type StepRequest,
 } from '@quorumlite/wire'
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import { peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { StreamIds } from './quotas/quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
@@ -21,13 +23,18 @@ import { respondWith } from './write-handler.ts'
 
 type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' | 'rollback' }>
 
-interface OpenTransaction {
+export interface OpenTransaction {
   readonly database: number
+  readonly name: string
   readonly readOnly: boolean
   /** Set until BEGIN is answered. */
   refuseBegin?: ((error: QuorumliteError) => void) | undefined
+  readonly startedMs: number
+  /** The request id of its BEGIN at the SQL worker; 0 when that is answered. */
+  beginning: number
   /** Statements that are not answered. */
-  steps: number
+  readonly steps: Set<Responder>
+  lastStep: Responder | undefined
 }
 
 /** Statements of a transaction in flight. The driver sends one at a time. */
@@ -88,10 +95,25 @@ export class TransactionHandler {
     for (const { refuseBegin } of this.#open.values()) refuseBegin?.(error)
   }
 
+  /** By id. Includes those that wait for the writer. */
+  get open(): ReadonlyMap<number, Readonly<OpenTransaction>> {
+    return this.#open
+  }
+
+  /** Interrupts the statements of a transaction, and rolls it back. They and all later ones fail with `error`. */
+  interrupt(transaction: number, error: QuorumliteError): void {
+    const open = this.#open.get(transaction)
+    if (!open) return
+    for (const { stepId } of open.steps) this.#replica.sql.interrupt(stepId)
+    if (open.refuseBegin) return open.refuseBegin(error)
+    this.abandon(transaction)
+    this.#onEnded(transaction, error)
+  }
+
   /** Whether this is a write transaction in which no statement runs. */
   isIdleWriter(transaction: number): boolean {
     const open = this.#open.get(transaction)
-    return open !== undefined && !open.readOnly && open.steps === 0
+    return open !== undefined && !open.readOnly && open.steps.size === 0
   }
 
   /** A chunk was uploaded. It may be part of the next statement of a transaction, which is then not idle. */
@@ -138,7 +160,17 @@ export class TransactionHandler {
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
     else this.#admitWriter(database)
     const transaction = this.#registry.open((error) => this.#onEnded(transaction, error))
-    const open: OpenTransaction = { database, readOnly, steps: 0 }
+    const { startedMs } = responder
+    const steps = new Set<Responder>()
+    const open: OpenTransaction = {
+      database,
+      name,
+      readOnly,
+      startedMs,
+      beginning: 0,
+      steps,
+      lastStep: undefined,
+    }
     this.#open.set(transaction, open)
     if (!readOnly) this.#replica.writes.openTransactions.add(transaction)
     let timedOut = false
@@ -154,6 +186,7 @@ export class TransactionHandler {
         if (!open.refuseBegin) return
         open.refuseBegin = undefined
         timer.cancel()
+        open.beginning = 0
         if (report.kind === 'begun') {
           const position = reads.positionAt(state.appliedIndex)
           return responder.send({ kind: 'begun', value: { transaction, position, nodeId } })
@@ -164,6 +197,7 @@ export class TransactionHandler {
         else if (report.kind === 'refused') responder.fail(failureToError(report.failure))
       },
     )
+    open.beginning = requestId
     // A client that has stopped waiting must not get the writer: it would hold it until the idle
     // limit.
     const timer = clock.setTimer(timeoutMs || limits.requestTimeoutMs, () => {
@@ -184,31 +218,41 @@ export class TransactionHandler {
 
   #step({ transaction, statement }: StepRequest, responder: Responder): void {
     const open = this.#requireOpen(transaction)
-    if (open.steps >= STEPS_PER_TRANSACTION_MAX) {
-      const message = `${open.steps} statements of the transaction are not answered`
+    if (open.steps.size >= STEPS_PER_TRANSACTION_MAX) {
+      const message = `${open.steps.size} statements of the transaction are not answered`
       throw limitExceeded('TOO_MANY_REQUESTS', 'stepsPerTransactionMax', message)
     }
     const encoded =
       'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
     const command = { kind: 'step' as const, transaction, statement: encoded }
     const transfer = 'upload' in statement ? [encoded.buffer as ArrayBuffer] : undefined
-    open.steps++
-    this.#replica.sql.ask(
+    if (transfer) responder.uploadedSql = peekStatement(encoded)
+    responder.stream.attribute(
+      responder,
+      open.name,
+      open.readOnly ? 'reads' : 'writes',
+      encoded.length,
+    )
+    open.lastStep = responder
+    open.steps.add(responder)
+    responder.stepId = this.#replica.sql.ask(
       command,
       (report) => {
-        open.steps--
+        open.steps.delete(responder)
         if (report.kind === 'stepped') {
           return responder.send({ kind: 'stepResult', value: report.result })
         }
-        if (report.kind !== 'refused') return
-        const error = failureToError(report.failure)
-        // If the SQL worker ended the transaction before this step arrived, only its earlier report
-        // has the reason.
-        const ended = error.code === 'TRANSACTION_LOST' ? this.#ended.get(transaction) : undefined
-        responder.fail(ended ?? error)
+        if (report.kind === 'refused') responder.fail(this.#reasonOf(transaction, report.failure))
       },
       transfer,
     )
+  }
+
+  /** If the transaction was ended before or during a request, the SQL worker does not know why. */
+  #reasonOf(transaction: number, failure: Failure): QuorumliteError {
+    const ended = this.#ended.get(transaction)
+    const isReason = failure.code === 'TRANSACTION_LOST' || ended?.code === 'CANCELLED'
+    return ended && isReason ? ended : failureToError(failure)
   }
 
   #commit({ transaction, request }: CommitRequest, responder: Responder): void {
@@ -226,6 +270,7 @@ export class TransactionHandler {
     const operation: WriteOperation = open
       ? { kind: 'commit', transaction, database: open.database }
       : { kind: 'outcome' }
+    if (open) responder.stream.attribute(responder, open.name, undefined, 0)
     this.#forget(transaction)
     const willRun = writes.submit(request, operation, respondWith(this.#replica, responder))
     // Otherwise the transaction would keep the writer.

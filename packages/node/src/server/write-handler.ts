@@ -17,6 +17,7 @@ import type { WriteOperation } from '../replica/writes/write-operation.ts'
 import { checkedAccessChange } from './access/access-changes.ts'
 import { authorizeWrite } from './access/authorization.ts'
 import type { Login } from './access/login.ts'
+import { peekBatch } from './activity-sql.ts'
 import type { SessionQuota } from './quotas/session-quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
@@ -90,6 +91,8 @@ export class WriteHandler {
         const writes = decodeBatch(batch)
         const refusal = authorizeWrite(this.#login.principal, { kind: 'execute', value: writes })
         if (refusal) throw refusal
+        origin.attribute(responder, writes.database, 'writes', batch.length)
+        responder.uploadedSql = peekBatch(writes.statements)
         return { kind: 'execute', writes, origin, upload: batch.buffer }
       }
       case 'createDatabase': {
@@ -120,6 +123,7 @@ export class WriteHandler {
       case 'import': {
         const { database, upload } = operation.value
         const file = this.#uploads.take(upload, responder)
+        origin.attribute(responder, database, 'writes', file.length)
         return { kind: 'import', database, file, origin, upload: file.buffer }
       }
     }

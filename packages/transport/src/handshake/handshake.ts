@@ -118,7 +118,7 @@ export interface AcceptOptions extends HandshakeOptions {
   /** Without it, all tokens are refused. */
   readonly findToken?: FindToken | undefined
   /** Called with the peer id of an initiator whose proof is refused. */
-  readonly onWrongProof?: ((peer: string) => void) | undefined
+  readonly onWrongProof?: ((channel: Channel) => void) | undefined
 }
 
 /**
@@ -253,7 +253,7 @@ async function verifyInitiator(
       bindToSecret(channel, credential, key)
       return { role: credential.role, key }
     }
-    onWrongProof?.(channel.remotePeer)
+    onWrongProof?.(channel)
     throw new QuorumliteError(
       'AUTHENTICATION_FAILED',
       `peer ${transcript.initiatorPeer} does not know the secret`,
@@ -261,7 +261,7 @@ async function verifyInitiator(
   }
   const verifier = await findToken?.(tokenId, (each) => isClientProof(mac, each, message))
   if (verifier) return { role: 'token', key: verifier.serverKey, tokenId }
-  onWrongProof?.(channel.remotePeer)
+  onWrongProof?.(channel)
   throw new QuorumliteError('AUTHENTICATION_FAILED', 'the token was not accepted', {
     hint: 'It is unknown, revoked, expired, or of another cluster. Ask an administrator for a new one.',
   })

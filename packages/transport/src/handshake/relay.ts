@@ -45,9 +45,14 @@ export function pipeFrames(from: Channel, to: Channel): void {
 }
 
 /** A channel to a relay, as a client stream to the peer behind it. */
-export function createRelayedChannel(channel: Channel, remotePeer: string): Channel {
+export function createRelayedChannel(
+  channel: Channel,
+  remotePeer: string,
+  remoteAddress: string = channel.remoteAddress,
+): Channel {
   return {
     remotePeer,
+    remoteAddress,
     protocol: CLIENT_PROTOCOL,
     closed: channel.closed,
     send: (frame) => channel.send(frame),

@@ -5,7 +5,7 @@
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { QuorumliteError } from '@quorumlite/wire'
 import { systemClock, type Timer } from '@quorumlite/runtime'
-import { toHostPort } from '../address.ts'
+import { formatAddress, toHostPort } from '../address.ts'
 import { lookupForSocket, resolveAllAddresses } from '../dns/resolve-address.ts'
 import { createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
@@ -280,6 +280,7 @@ class Libp2pTransport implements Transport {
     batchWindowUpdates(stream)
     const channel: Channel = createFramedChannel(createLibp2pByteStream(stream), {
       remotePeer: connection.remotePeer.toString(),
+      remoteAddress: formatAddress(connection.remoteAddr.toString()),
       protocol,
       clock: systemClock,
       onAuthenticated: () => this.#strangers?.release(connection.remoteAddr, channel.closed),

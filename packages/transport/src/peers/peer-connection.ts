@@ -55,7 +55,7 @@ export interface PeerConnectionsOptions {
   /** The secret that members of the cluster share. */
   readonly key: Credential['key']
   /** Called with the peer id of a stranger that fails to prove it. */
-  readonly onWrongProof?: (peer: string) => void
+  readonly onWrongProof?: (channel: Channel) => void
   /** Whether a node was removed from the cluster. Its connections are refused, and closed by `setPeers`. */
   readonly isRemoved?: (nodeId: number) => boolean
   readonly events: PeerConnectionEvents

@@ -94,6 +94,31 @@ export function decodeBatch(batch: Uint8Array): EncodedWrites {
   return decodeMessage(OPAQUE_BATCH, batch) ?? encodeWrite(decodeMessage(pb.ExecuteBatch, batch))
 }
 
+/** The first `bytesMax` bytes of the text of an encoded Statement, without decoding the rest. Empty if it is malformed. */
+export function peekSql(statement: Uint8Array, bytesMax: number): string {
+  const [sql] = peekFields(statement, SQL_TAG, 1)
+  return sql ? Buffer.from(sql.subarray(0, bytesMax)).toString() : ''
+}
+
+/** `peekSql` for the first `countMax` statements of `EncodedWrites`. */
+export function peekBatchSql(statements: Uint8Array, countMax: number, bytesMax: number): string[] {
+  return peekFields(statements, STATEMENTS_TAG, countMax).map((each) => peekSql(each, bytesMax))
+}
+
+/** Encoders write these fields first, so the search ends at any other field. */
+function peekFields(message: Uint8Array, tag: number, countMax: number): Uint8Array[] {
+  const reader = new protobuf.Reader(message)
+  const fields: Uint8Array[] = []
+  try {
+    while (fields.length < countMax && message[reader.pos] === tag)
+      fields.push(reader.skip(1).bytes())
+  } catch (error) {
+    // The SQL worker refuses such a request.
+    if (!(error instanceof Error)) throw error
+  }
+  return fields
+}
+
 /** An ExecuteBatch whose fields after the database stay encoded. */
 const OPAQUE_BATCH = {
   encode({ database, statements }: EncodedWrites, writer: protobuf.Writer): void {

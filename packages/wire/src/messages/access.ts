@@ -2,7 +2,7 @@
 
 import type * as pb from '../../generated/messages.js'
 
-export type { TokenDescription, TokenState } from '../../generated/messages.js'
+export type { TokenDescription, TokenState, TokenUse } from '../../generated/messages.js'
 
 /** Each role includes the ones before it. */
 export const ACCESS_ROLES = ['read', 'write', 'admin'] as const

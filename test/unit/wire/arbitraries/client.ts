@@ -87,6 +87,9 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
   timeoutMs: natural,
   body: oneOf<ClientRequestBodies>({
     openSession: fc.record({ ttlMs: natural }),
+    activity: fc.constant({}),
+    cancelActivity: fc.record({ id: text }),
+    tokenUses: fc.constant({}),
     keepSessions,
     closeSession,
     write,
@@ -181,6 +184,22 @@ const snapshotProgress = fc.option(
   { nil: undefined },
 )
 
+const activityRecord = fc.record({
+  id: text,
+  kind: text,
+  state: text,
+  waitsFor: text,
+  blockedBy: text,
+  client: text,
+  transaction: text,
+  database: text,
+  principal: text,
+  tokenId: text,
+  address: text,
+  ageMs: natural,
+  sql: text,
+})
+
 export const clientResponse: Arbitrary<ClientResponse> = fc.record({
   id: natural,
   body: oneOf<ClientResponseBodies>({
@@ -191,6 +210,9 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     rows,
     begun: fc.record({ transaction: natural, position: maybePosition, nodeId: natural }),
     access: accessList,
+    activity: fc.record({ records: list(activityRecord), omitted: natural }),
+    cancelOutcome: fc.record({ outcome: text }),
+    tokenUses: fc.record({ uses: list(fc.record({ id: text, atMs: natural, address: text })) }),
     stepResult: bytes,
     databases: fc.record({
       databases: list(databaseState),

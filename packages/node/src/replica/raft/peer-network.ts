@@ -35,7 +35,7 @@ export interface PeerNetworkOptions {
   /** The cluster secret. */
   readonly key: SecretRing
   /** Called with the peer id of a stranger that fails to prove it. */
-  readonly onWrongProof: (peer: string) => void
+  readonly onWrongProof: (channel: Channel) => void
 }
 
 /** Connections of this node to the other members: one for Raft messages with each of them, and streams for snapshots. */

@@ -45,6 +45,10 @@ export class PendingWrite {
   readonly waiters: Waiter[]
   /** Set by `CommitStages`. */
   stageStartMs = 0
+  /** The id of its last request to the SQL worker, for the first write; 0 before that. */
+  sqlRequestId = 0
+  /** The sequence numbers that an operator has cancelled. */
+  cancelled: Set<number> | undefined = undefined
 
   constructor(request: RequestKey, operation: WriteOperation, waiters: Waiter[]) {
     this.request = request
@@ -107,7 +111,7 @@ export class PendingWrites {
 
   /** False once it is completed or failed, even if the same sequence number was sent again. */
   has(write: PendingWrite): boolean {
-    return this.#find(write.request) === write
+    return this.find(write.request) === write
   }
 
   /** Whether no write with one of these consecutive sequence numbers is in progress. */
@@ -121,7 +125,7 @@ export class PendingWrites {
 
   /** Returns false if no write with this sequence number is in progress; else `respond` receives its outcome, too. */
   join(request: RequestKey, respond: Respond): boolean {
-    const write = this.#find(request)
+    const write = this.find(request)
     if (!write) return false
     const position =
       write.count > 1 ? request.sequenceNumber - write.request.sequenceNumber : undefined
@@ -200,12 +204,15 @@ export class PendingWrites {
         waiters.flatMap((waiter) => waiterOfOne(waiter, position)),
       )
       single.stageStartMs = write.stageStartMs
+      single.sqlRequestId = write.sqlRequestId + position
+      single.cancelled = write.cancelled
       this.add(single)
       return single
     })
   }
 
-  #find({ session, sequenceNumber }: RequestKey): PendingWrite | undefined {
+  /** The write in progress that has this sequence number, alone or among coalesced ones. */
+  find({ session, sequenceNumber }: RequestKey): PendingWrite | undefined {
     return this.#bySession.get(session)?.get(sequenceNumber)
   }
 

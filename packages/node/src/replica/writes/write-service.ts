@@ -38,6 +38,9 @@ export interface WriteServiceOptions {
   readonly blank: Started
 }
 
+/** Where a write is: held back by this leader, at the SQL worker with this request id, or in the log. */
+export type WriteProgress = 'held' | number | 'proposed'
+
 /**
  * Accepts writes on the leader and has the SQL worker run each of them once. `CommitProposer`
  * brings the results into the log, `PendingWrites` responds. Writes that arrive before the leader
@@ -118,6 +121,28 @@ export class WriteService {
     return true
   }
 
+  /** Undefined if no write with this sequence number is in progress. */
+  progressOf(request: RequestKey): WriteProgress | undefined {
+    const { pending, sql } = this.#options
+    const write = pending.find(request)
+    if (!write) return undefined
+    if (sql.isPending(write.sqlRequestId))
+      return write.sqlRequestId + request.sequenceNumber - write.request.sequenceNumber
+    return this.#held.includes(write) ? 'held' : 'proposed'
+  }
+
+  /**
+   * Fails a write with CANCELLED, unless its statements have run. Only the SQL worker knows that, so
+   * the write stays pending until that has refused it. Then the log records it as not executed.
+   */
+  cancel(request: RequestKey): void {
+    const write = this.#options.pending.find(request)
+    if (!write) return
+    write.cancelled = (write.cancelled ?? new Set()).add(request.sequenceNumber)
+    const progress = this.progressOf(request)
+    if (typeof progress === 'number') this.#options.sql.interrupt(progress)
+  }
+
   /** Called when this leader has applied an entry of its own term, and so knows all outcomes of its predecessors. */
   beginTerm(term: number): void {
     const { state, epochs, commits, sql } = this.#options
@@ -162,15 +187,21 @@ export class WriteService {
     if (this.term > 0) this.#releaseHeld()
   }
 
-  /** Proposes an entry that answers no request. Resolves with its index when it is applied and published here. */
-  proposeInternal(body: EntryPayload['body']): Promise<number> {
+  /** Proposes an entry that answers no request. Resolves with its index when it is `applied`, or also `published` here. */
+  proposeInternal(
+    body: EntryPayload['body'],
+    until: 'applied' | 'published' = 'published',
+  ): Promise<number> {
     const { commits, published } = this.#options
     if (!this.isOpen) return Promise.reject(this.#notLeader())
     return new Promise((resolve, reject) => {
       const onLost = (): void => reject(this.#notLeader())
       const timeout = { deadlineMs: Infinity, expire: onLost }
       commits.proposeInternal(body, {
-        onApplied: ({ index }) => published.whenPublished(index, () => resolve(index), timeout),
+        onApplied: ({ index }) => {
+          if (until === 'applied') resolve(index)
+          else published.whenPublished(index, () => resolve(index), timeout)
+        },
         onLost,
       })
     })
@@ -259,7 +290,9 @@ export class WriteService {
     const { operation } = write
     const transfer = 'upload' in operation ? [operation.upload] : undefined
     this.#options.stages.begin(write)
-    this.#options.sql.execute(command, write, this.#onReport, transfer)
+    write.sqlRequestId = this.#options.sql.execute(command, write, this.#onReport, transfer)
+    // It was cancelled while it was held back, or before its commit was aborted.
+    if (isCancelled(write)) this.#options.sql.interrupt(write.sqlRequestId)
   }
 
   readonly #onReport = (report: WriteReport, writes: readonly PendingWrite[]): void => {
@@ -268,8 +301,16 @@ export class WriteService {
     // The writes have failed when their term ended.
     if (!pending.has(first)) return
     if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
-    else if (report.kind === 'refused') pending.fail(first, failureToError(report.failure))
+    else if (report.kind === 'refused') this.#onRefused(first, failureToError(report.failure))
     else sql.expectEach(report, pending.split(first), this.#onReport)
+  }
+
+  #onRefused(write: PendingWrite, error: QuorumliteError): void {
+    const { pending, commits } = this.#options
+    if (error.code !== 'CANCELLED') return pending.fail(write, error)
+    if (isCancelled(write)) return commits.reject(write, error)
+    // A revocation has stopped it. The driver may have another token by now.
+    pending.fail(write, streamClosed())
   }
 
   readonly #retry = (write: PendingWrite): void => {
@@ -312,8 +353,15 @@ export class WriteService {
 
 /** The client may have lost its right by now. The driver sends the write again, and it is authorized again. */
 function revocationRefusal(operation: WriteOperation): QuorumliteError | undefined {
-  if (!operation.origin?.hasLoginEnded) return undefined
+  return operation.origin?.hasLoginEnded ? streamClosed() : undefined
+}
+
+function streamClosed(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
+}
+
+function isCancelled({ cancelled, request }: PendingWrite): boolean {
+  return cancelled?.has(request.sequenceNumber) ?? false
 }
 
 function transactionLost(): QuorumliteError {

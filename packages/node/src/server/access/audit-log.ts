@@ -1,5 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
-import { tokenIdOf } from '@quorumlite/transport'
+import { type Channel, tokenIdOf } from '@quorumlite/transport'
 import {
   decodeRecordedResult,
   type ClientRequestBody,
@@ -56,6 +56,8 @@ const ROUTINE = new Set<ClientRequestBody['kind'] | WriteOperation['kind']>([
   'metrics',
   'listDatabases',
   'listAccess',
+  'activity',
+  'tokenUses',
 ])
 
 /** Fields that describe how a request is transferred, not what it does. */
@@ -97,7 +99,7 @@ export class AuditLog {
 
   /** Records a request with its last response. */
   recordRequest(
-    { principal, tokenId, peer }: Login,
+    { principal, tokenId, peer, address }: Login,
     request: ClientRequestBody,
     response: ClientResponseBody,
   ): void {
@@ -107,13 +109,14 @@ export class AuditLog {
       principal: principal.name,
       ...(tokenId && { tokenId }),
       peer,
+      address,
       ...describe(request),
       ...outcome,
     })
   }
 
   recordLoginFailure(
-    peer: string,
+    { remotePeer: peer, remoteAddress: address }: Pick<Channel, 'remotePeer' | 'remoteAddress'>,
     { reason, tokenId, principal = '(unknown)' }: LoginFailure,
   ): void {
     this.#loginFailures.with({ reason }).add()
@@ -122,6 +125,7 @@ export class AuditLog {
       principal,
       ...(tokenId && { tokenId: printable(tokenId) }),
       peer,
+      address,
       action: 'authenticate',
       details: { reason },
       outcome: 'denied',

@@ -44,7 +44,7 @@ export class Authenticator {
 
   /** Resolves with undefined if the stream was refused and closed. */
   async admit(channel: Channel): Promise<Login | undefined> {
-    const peer = channel.remotePeer
+    const { remotePeer: peer, remoteAddress: address } = channel
     let failure: LoginFailure = { reason: 'wrong_secret' }
     const findToken: FindToken = async (id, isProven) => {
       // A spare does not learn of revocations.
@@ -65,13 +65,13 @@ export class Authenticator {
     }
     try {
       const { tokenId } = await this.#network.admit(channel, findToken)
-      if (tokenId === undefined) return { peer, principal: SECRET_HOLDER, hasEnded: false }
+      if (tokenId === undefined) return { peer, address, principal: SECRET_HOLDER, hasEnded: false }
       if (channel.protocol === JOIN_PROTOCOL)
-        return { peer, tokenId, principal: JOINING_NODE, hasEnded: false }
+        return { peer, address, tokenId, principal: JOINING_NODE, hasEnded: false }
       return this.#logins.open(channel, tokenId, this.#replica.state.access)
     } catch (error) {
       const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'
-      this.#audit.recordLoginFailure(peer, isRefused ? failure : { reason: 'incomplete' })
+      this.#audit.recordLoginFailure(channel, isRefused ? failure : { reason: 'incomplete' })
       return undefined
     }
   }

@@ -65,10 +65,15 @@ export function authorize(
     case 'listDatabases':
     case 'waitFor':
       return undefined
+    // `ActivityHandler` applies `maySee` and `mayCancel`.
+    case 'activity':
+    case 'cancelActivity':
+      return undefined
     case 'metrics':
       return needsRole(principal, 'read', ALL_DATABASES)
     case 'backup':
     case 'listAccess':
+    case 'tokenUses':
     case 'changeRole':
     case 'setPolicy':
     case 'removeNode':
@@ -99,6 +104,16 @@ export function authorizeWrite(principal: Principal, { kind, value }: WriteOpera
     case 'changeAccess':
       return needsRole(principal, 'admin', ALL_DATABASES)
   }
+}
+
+/** Whether `principal` may cancel what `owner` does in a database. An empty name stands for none, as of a client. */
+export function mayCancel(principal: Principal, owner: Principal, database: string): boolean {
+  return principal.id === owner.id || hasRole(principal, 'admin', database)
+}
+
+/** As `mayCancel`. The role that allows metrics and slow statements sees everything. */
+export function maySee(principal: Principal, owner: Principal, database: string): boolean {
+  return mayCancel(principal, owner, database) || hasRole(principal, 'read', ALL_DATABASES)
 }
 
 function needsRole(principal: Principal, role: AccessRole, database: string): Refusal {

@@ -13,7 +13,7 @@ const NO_SESSION = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
  */
 export async function answerJoinToken(
   channel: Channel,
-  { peer, tokenId, principal }: Login,
+  { peer, address, tokenId, principal }: Login,
   { writes, state }: Replica,
   secrets: SecretRing,
   audit: AuditLog,
@@ -25,13 +25,18 @@ export async function answerJoinToken(
     const change = { kind: 'claimToken', value: { id: tokenId, peer } } as const
     await writes.proposeInternal({ kind: 'changeAccess', value: { change, request: NO_SESSION } })
     if (state.access.token(tokenId)?.claimedBy !== peer) {
-      audit.recordLoginFailure(peer, { reason: 'used_token', tokenId, principal: principal.name })
+      audit.recordLoginFailure(channel, {
+        reason: 'used_token',
+        tokenId,
+        principal: principal.name,
+      })
       throw new QuorumliteError('AUTHENTICATION_FAILED', 'the token was not accepted')
     }
     audit.record({
       principal: principal.name,
       tokenId,
       peer,
+      address,
       action: 'redeemJoinToken',
       details: {},
       outcome: 'succeeded',

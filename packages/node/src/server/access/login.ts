@@ -5,6 +5,8 @@ import type { Principal } from '../../replica/state-machine/access-table.ts'
 export interface Login {
   /** The peer id that the connection has proven. */
   readonly peer: string
+  /** See `Channel.remoteAddress`. */
+  readonly address: string
   /** Undefined for the cluster secret. */
   readonly tokenId?: string
   readonly principal: Principal
@@ -14,6 +16,11 @@ export interface Login {
    * again.
    */
   readonly hasEnded: boolean
+  /**
+   * Calls `stop` if the token or one of its rights ends before `until` resolves, also after the
+   * stream has closed. Absent for the cluster secret.
+   */
+  whenRevoked?(stop: () => void, until: Promise<void>): void
 }
 
 /** Stands for all holders of the cluster secret. No other principal can have this id or name. */

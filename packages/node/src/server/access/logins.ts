@@ -1,28 +1,32 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 import type { Channel } from '@quorumlite/transport'
-import { QuorumliteError, type TokenState } from '@quorumlite/wire'
+import { QuorumliteError, type TokenState, type TokenUse } from '@quorumlite/wire'
 import {
   isExpired,
   type AccessTable,
   type Principal,
 } from '../../replica/state-machine/access-table.ts'
 import { hasRole, type Login } from './login.ts'
+import type { TokenUses } from './token-uses.ts'
 
 /** The wall clock may jump, so a timer does not wait for an expiry in one step. */
 const EXPIRY_CHECK_MS = 10_000
 
 /**
  * The open streams of token holders. A stream is closed when its token ends or its principal loses
- * a right. That ends its transactions, queries, exports and waiting writes, so a right is checked
+ * a right. That ends its transactions, queries, exports and writes, so a right is checked
  * only when such work begins.
  */
 export class Logins {
   readonly #clock: Clock
+  readonly #uses: TokenUses
+  /** Also those whose stream is closed while its requests still run. */
   readonly #open = new Set<TokenLogin>()
   #revision: object | undefined
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, uses: TokenUses) {
     this.#clock = clock
+    this.#uses = uses
   }
 
   /** Returns undefined, having closed the stream, if the token has ended during the handshake. */
@@ -35,8 +39,15 @@ export class Logins {
     }
     const login = new TokenLogin(channel, token, principal, this.#clock)
     this.#open.add(login)
-    void channel.closed.then(() => this.#open.delete(login))
-    return login.hasEnded ? undefined : login
+    void login.whenUnused().then(() => this.#open.delete(login))
+    if (login.hasEnded) return undefined
+    this.#uses.add(tokenId, channel)
+    return login
+  }
+
+  /** When this node has last seen each token that still exists. */
+  lastUses(access: AccessTable): TokenUse[] {
+    return this.#uses.list(access)
   }
 
   /** Called before applied entries are published, so that a stream cannot read what was written after its revocation. */
@@ -49,22 +60,33 @@ export class Logins {
 
 class TokenLogin implements Login {
   readonly peer: string
+  readonly address: string
   readonly tokenId: string
   principal: Principal
   hasEnded = false
   readonly #channel: Channel
   #expiry: Timer | undefined
+  #work: { readonly stop: () => void; readonly until: Promise<void> } | undefined
 
   constructor(channel: Channel, token: TokenState, principal: Principal, clock: Clock) {
     this.peer = channel.remotePeer
+    this.address = channel.remoteAddress
     this.tokenId = token.id
     this.principal = principal
     this.#channel = channel
     if (token.expiresAtMs > 0) this.#watchExpiry(token, clock)
-    void channel.closed.then(() => {
-      this.hasEnded = true
-      this.#expiry?.cancel()
-    })
+    void channel.closed.then(() => (this.hasEnded = true))
+  }
+
+  whenRevoked(stop: () => void, until: Promise<void>): void {
+    this.#work = { stop, until }
+  }
+
+  /** Resolves when the stream is closed, and its requests have ended. */
+  async whenUnused(): Promise<void> {
+    await this.#channel.closed
+    await this.#work?.until
+    this.#expiry?.cancel()
   }
 
   refresh(access: AccessTable): void {
@@ -87,6 +109,7 @@ class TokenLogin implements Login {
   #revoke(): void {
     this.hasEnded = true
     this.#channel.abort(revoked())
+    this.#work?.stop()
   }
 }
 

@@ -41,10 +41,9 @@ export class SessionQuota {
     this.#openingByPeer.add(peer, 1)
     this.#openingByPrincipal.add(owner, 1)
     try {
-      return await writes.proposeInternal({
-        kind: 'openSession',
-        value: { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) },
-      })
+      const value = { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) }
+      // Publishing waits for a long statement, whose token this client may have come to revoke.
+      return await writes.proposeInternal({ kind: 'openSession', value }, 'applied')
     } finally {
       this.#openingByPeer.add(peer, -1)
       this.#openingByPrincipal.release(owner)

@@ -17,6 +17,8 @@ export const COMMANDS: readonly CommandEntry[] = [
   ],
   ['health', 'checks whether one node is live, ready or leads', () => import('./node/health.ts')],
   ['top', 'shows load, latencies and slow statements, live', () => import('../top/top.ts')],
+  ['activity', 'lists statements, transactions and clients', () => import('./cluster/activity.ts')],
+  ['cancel', 'ends a statement, transaction or client', () => import('./cluster/cancel.ts')],
   ['sql', 'runs SQL, or opens a shell', () => import('./data/sql.ts')],
   ['databases', 'lists, creates, copies and drops databases', () => import('./data/databases.ts')],
   ['principals', 'manages principals and their roles', () => import('./access/principals.ts')],

@@ -31,8 +31,13 @@ principals --help'.`)
     .action(async () => {
       await using client = await connectBy(parent.opts())
       const tokens = await clusterOf(client).access.tokens()
-      if (parent.opts().json) io.out(toJson({ tokens }))
-      else io.out(table(['id', 'principal', 'created', 'expires'], tokens.map(toRow)))
+      if (parent.opts().json) return io.out(toJson({ tokens }))
+      io.out(
+        table(['id', 'principal', 'created', 'expires', 'last use', 'from'], tokens.map(toRow)),
+      )
+      const silent = tokens[0]?.useUnknownOn
+      if (silent)
+        io.err(`uses on node ${silent.join(', ')} are missing: no answer, or an older release`)
     })
   parent
     .command('create')
@@ -41,7 +46,9 @@ principals --help'.`)
     .action((principal) => create(principal, parent.opts(), io))
   parent
     .command('revoke <ID>')
-    .description('also ends its connections. In place of ID, it accepts a leaked token')
+    .description(
+      'also ends its connections and statements. In place of ID, it accepts a leaked token',
+    )
     .action(async (idOrToken) => {
       await using client = await connectBy(parent.opts())
       const id = await clusterOf(client).access.revokeToken(idOrToken)
@@ -75,8 +82,9 @@ async function create(
   io.out(options.json ? toJson({ ...created, file }) : summary)
 }
 
-function toRow({ id, principal, createdAt, expiresAt }: TokenInfo): string[] {
-  return [id, principal, createdAt.toISOString(), showExpiry(expiresAt)]
+function toRow({ id, principal, createdAt, expiresAt, lastUse }: TokenInfo): string[] {
+  const use = [lastUse?.at.toISOString() ?? 'none known', lastUse?.address ?? '']
+  return [id, principal, createdAt.toISOString(), showExpiry(expiresAt), ...use]
 }
 
 function showExpiry(expiresAt: Date | null): string {

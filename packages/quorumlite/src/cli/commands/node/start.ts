@@ -51,6 +51,7 @@ export const define: DefineCommand = (command, io) => {
         io.progress(`loading: ${pages} of ${pagesTotal} pages`),
       logger: createLogger(options, io),
       metrics: options.metrics,
+      exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
     }).catch((cause: unknown) => {
       if (cause instanceof QuorumliteError && cause.code === 'ABORTED') return undefined
@@ -137,6 +138,7 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option('--json', 'logs one object in each line, with time, level, msg, event and its facts')
     .option('--no-metrics', 'measures nothing')
+    .option('--expose-usage', '/metrics also has the usage, with names of databases and principals')
     .optionsGroup('Limits:')
     .option(
       '--checkpoint-mib <N>',

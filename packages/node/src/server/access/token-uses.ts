@@ -1,0 +1,75 @@
+import type { Clock } from '@quorumlite/runtime'
+import type { Channel } from '@quorumlite/transport'
+import type { TokenUse } from '@quorumlite/wire'
+import type { AccessTable } from '../../replica/state-machine/access-table.ts'
+
+/** Keeps the uses across restarts. They only inform operators, so neither call fails a node. */
+export interface TokenUseFile {
+  /** Empty if the file is missing or unreadable. */
+  read(): Promise<readonly TokenUse[]>
+  write(uses: readonly TokenUse[]): Promise<void>
+}
+
+/** A crash loses the uses of at most this time. */
+const SAVE_INTERVAL_MS = 60_000
+
+/**
+ * When this node has last seen each token. A token is in use while a stream is open with it, so
+ * requests cost nothing here. Each node keeps its own uses, so they cause no log entries.
+ */
+export class TokenUses {
+  readonly #clock: Clock
+  readonly #file: TokenUseFile | undefined
+  readonly #uses: Map<string, TokenUse>
+  /** With the id of its token. */
+  readonly #open = new Map<Channel, string>()
+  #isChanged = false
+  #saving: Promise<void> | undefined
+
+  /** `saved`: the content of `file`. Without a file, the uses end with the process. */
+  constructor(clock: Clock, file: TokenUseFile | undefined, saved: readonly TokenUse[]) {
+    this.#clock = clock
+    this.#file = file
+    this.#uses = new Map(saved.map((use) => [use.id, use]))
+  }
+
+  /** The token is in use until the channel closes. */
+  add(id: string, channel: Channel): void {
+    this.#open.set(channel, id)
+    void channel.closed.then(() => {
+      this.#open.delete(channel)
+      this.#record(id, channel)
+    })
+  }
+
+  /** Also forgets tokens that no longer exist. */
+  list(access: AccessTable): TokenUse[] {
+    for (const [channel, id] of this.#open) this.#record(id, channel)
+    for (const id of this.#uses.keys()) if (!access.token(id)) this.#uses.delete(id)
+    return [...this.#uses.values()]
+  }
+
+  /** Saves from now on, until the clock is closed. */
+  start(state: { readonly access: AccessTable }): void {
+    if (!this.#file) return
+    this.#clock.setTimer(SAVE_INTERVAL_MS, () => {
+      void this.save(state.access).then(() => this.start(state))
+    })
+  }
+
+  /** Writes the file if a token was used since the last call. Never rejects. */
+  async save(access: AccessTable): Promise<void> {
+    await this.#saving
+    if (!this.#isChanged && this.#open.size === 0) return
+    const uses = this.list(access)
+    this.#isChanged = false
+    // A disk that fails is reported by the storage. The next call tries again.
+    this.#saving = this.#file?.write(uses).catch(() => void (this.#isChanged = true))
+    await this.#saving
+  }
+
+  #record(id: string, { remoteAddress: address }: Channel): void {
+    this.#uses.set(id, { id, atMs: Math.floor(this.#clock.wallMs()), address })
+    this.#isChanged = true
+  }
+}

@@ -1,0 +1,181 @@
+import {
+  QuorumliteError,
+  type ActivityList,
+  type ActivityRecord,
+  type CancelOutcome,
+  type ClientRequestBody,
+} from '@quorumlite/wire'
+import type { Replica } from '../replica/replica.ts'
+import type { Principal } from '../replica/state-machine/access-table.ts'
+import { mayCancel, maySee } from './access/authorization.ts'
+import type { Login } from './access/login.ts'
+import type { Logins } from './access/logins.ts'
+import { createRedactor } from './activity-sql.ts'
+import type { ClientTask } from './client-activity.ts'
+import type { Responder, ResponseStream } from './responder.ts'
+
+type Body = Extract<ClientRequestBody, { kind: 'activity' | 'cancelActivity' | 'tokenUses' }>
+
+/** A client stream that is open, or whose requests still run. */
+export interface ActiveClient {
+  readonly login: Login
+  readonly responses: ResponseStream
+  readonly startedMs: number
+  tasks(): ClientTask[]
+  /** Closes the stream when its requests are answered, or after `waitMs`. */
+  disconnect(waitMs: number): void
+}
+
+interface Entry {
+  readonly id: string
+  readonly client: ActiveClient
+  /** Undefined: the entry is the client itself. */
+  readonly task: ClientTask | undefined
+  readonly isBusy: boolean
+}
+
+/** Of one node. Statements and transactions go first, the oldest of them first. */
+const RECORDS_MAX = 1_000
+const CANCEL_WAIT_MS = 1_000
+
+/** Lists and cancels what the clients of this node do. It asks no other thread, so it answers while they are busy. */
+export class ActivityHandler {
+  readonly #replica: Replica
+  readonly #logins: Logins
+  readonly #clients: ReadonlySet<ActiveClient>
+
+  constructor(replica: Replica, logins: Logins, clients: ReadonlySet<ActiveClient>) {
+    this.#replica = replica
+    this.#logins = logins
+    this.#clients = clients
+  }
+
+  handle(viewer: Principal, { kind, value }: Body, responder: Responder): void {
+    if (kind === 'activity') return responder.send({ kind, value: this.#list(viewer) })
+    if (kind === 'tokenUses') {
+      const uses = this.#logins.lastUses(this.#replica.state.access)
+      return responder.send({ kind, value: { uses } })
+    }
+    const found = this.#findCancellable(viewer, value.id)
+    if (found instanceof QuorumliteError) return responder.fail(found)
+    this.#cancel(found, (outcome) => responder.send({ kind: 'cancelOutcome', value: { outcome } }))
+  }
+
+  #entriesOf(client: ActiveClient): Entry[] {
+    const id = this.#idOf(client)
+    const tasks = client.tasks()
+    const isBusy = tasks.some(({ kind }) => kind !== 'transaction')
+    return [
+      { id, client, task: undefined, isBusy },
+      ...tasks.map((task) => ({ id: `${id}.${task.id}`, client, task, isBusy })),
+    ]
+  }
+
+  #idOf({ responses }: ActiveClient): string {
+    return `${this.#replica.nodeId}.${responses.id}`
+  }
+
+  #list(viewer: Principal): ActivityList {
+    const all = [...this.#clients].flatMap((client) => this.#entriesOf(client))
+    const visible = all
+      .filter(({ client, task }) => maySee(viewer, client.login.principal, task?.database ?? ''))
+      .sort((a, b) => Number(!a.task) - Number(!b.task) || startOf(a) - startOf(b))
+    const stateOf = describeStates(all, this.#replica.sql.running())
+    const redact = createRedactor()
+    const nowMs = this.#replica.clock.nowMs()
+    const records = visible.slice(0, RECORDS_MAX).map((entry): ActivityRecord => {
+      const { id, client, task } = entry
+      const { principal, tokenId = '', address } = client.login
+      const clientId = this.#idOf(client)
+      return {
+        id,
+        kind: task?.kind ?? 'client',
+        ...stateOf(entry),
+        client: clientId,
+        transaction: task?.transaction ? `${clientId}.${task.transaction}` : '',
+        database: task?.database ?? '',
+        principal: principal.name,
+        tokenId,
+        address,
+        ageMs: Math.max(0, Math.floor(nowMs - startOf(entry))),
+        sql: task ? redact(task.readSql()) : '',
+      }
+    })
+    return { records, omitted: visible.length - records.length }
+  }
+
+  /** What the principal may not see does not exist for it. */
+  #findCancellable(principal: Principal, id: string): Entry | QuorumliteError {
+    const client = [...this.#clients].find((each) => `${id}.`.startsWith(`${this.#idOf(each)}.`))
+    const entry = client && this.#entriesOf(client).find((each) => each.id === id)
+    const database = entry?.task?.database ?? ''
+    if (!entry || !maySee(principal, entry.client.login.principal, database)) {
+      const message = `node ${this.#replica.nodeId} has no statement, transaction or client with this id`
+      return new QuorumliteError('ACTIVITY_NOT_FOUND', message)
+    }
+    if (mayCancel(principal, entry.client.login.principal, database)) return entry
+    const scope = database === '' ? 'all databases' : `database '${database}'`
+    const message = `principal '${principal.name}' needs the role 'admin' for ${scope} to cancel the work of others`
+    return new QuorumliteError('PERMISSION_DENIED', message)
+  }
+
+  /** A request may end by itself at the same moment, so the outcome is taken from its response. */
+  #cancel({ client, task }: Entry, respond: (outcome: CancelOutcome) => void): void {
+    const tasks = task ? [task] : client.tasks()
+    const requestIds = tasks.flatMap(({ requestId }) => requestId ?? [])
+    let left = requestIds.length
+    let outcome: CancelOutcome = 'cancelled'
+    const timer = this.#replica.clock.setTimer(CANCEL_WAIT_MS, () => finish('pending'))
+    const finish = (result: CancelOutcome): void => {
+      left = -1
+      timer.cancel()
+      respond(result)
+    }
+    for (const requestId of requestIds) {
+      client.responses.whenAnswered(requestId, (response) => {
+        if (response?.kind !== 'failure' || response.value.code !== 'CANCELLED')
+          outcome = 'finished'
+        if (--left === 0) finish(task ? outcome : 'cancelled')
+      })
+    }
+    for (const each of tasks) each.cancel()
+    if (!task) client.disconnect(CANCEL_WAIT_MS)
+    if (requestIds.length === 0) finish('cancelled')
+  }
+}
+
+function startOf({ client, task }: Entry): number {
+  return (task ?? client).startedMs
+}
+
+type State = Pick<ActivityRecord, 'state' | 'waitsFor' | 'blockedBy'>
+
+const RUNNING: State = { state: 'running', waitsFor: '', blockedBy: '' }
+
+/** Returns a function that tells of one of these entries whether it runs, and what it waits for. */
+function describeStates(
+  all: readonly Entry[],
+  running: ReturnType<Replica['sql']['running']>,
+): (entry: Entry) => State {
+  const holders = new Map<string, string>()
+  for (const { id, task } of all) {
+    if (task?.kind === 'transaction' && task.needsWriter && typeof task.progress !== 'number')
+      holders.set(task.database, id)
+  }
+  const inSqlWorker = all.find(({ task }) => task?.progress === running.inSqlWorker)?.id
+  return ({ task, isBusy }) => {
+    if (!task) return isBusy ? RUNNING : { ...RUNNING, state: 'idle' }
+    const { kind, progress, needsWriter, database } = task
+    if (progress === undefined) return RUNNING
+    if (typeof progress === 'string')
+      return {
+        state: kind === 'transaction' ? 'idle' : 'waiting',
+        waitsFor: progress,
+        blockedBy: '',
+      }
+    if (running.all.includes(progress)) return RUNNING
+    const holder = needsWriter ? holders.get(database) : undefined
+    const waitsFor = holder || (needsWriter && !inSqlWorker) ? 'writer' : 'thread'
+    return { state: 'waiting', waitsFor, blockedBy: holder ?? inSqlWorker ?? '' }
+  }
+}

@@ -1,0 +1,181 @@
+import {
+  QuorumliteError,
+  type ActivityKind,
+  type ActivityWait,
+  type RequestKey,
+  type WriteOperation,
+} from '@quorumlite/wire'
+import type { Replica } from '../replica/replica.ts'
+import { peekBatch, peekCoalesced, peekStatement } from './activity-sql.ts'
+import type { ReadHandler } from './read-handler.ts'
+import type { Responder, ResponseStream } from './responder.ts'
+import type { OpenTransaction, TransactionHandler } from './transaction-handler.ts'
+
+/** A transaction or a request of one client, at this moment. */
+export interface ClientTask {
+  /** Unique on its stream. */
+  readonly id: string
+  readonly kind: Exclude<ActivityKind, 'client'>
+  /** Empty for a backup. */
+  readonly database: string
+  readonly startedMs: number
+  /** What it waits for, or else its request id at the SQL worker. Undefined: it runs elsewhere. */
+  readonly progress: ActivityWait | number | undefined
+  /** It is, or waits to be, the one that writes to its database. */
+  readonly needsWriter: boolean
+  /** The id of the transaction that a statement is part of. */
+  readonly transaction?: string
+  /** Its id on the stream, unless it is a transaction. */
+  readonly requestId?: number
+  /** Not redacted. */
+  readSql(): readonly string[]
+  /** Fails it with CANCELLED, unless it is too late. */
+  cancel(): void
+}
+
+/** Derives what one client is doing from its requests in flight and its transactions. It keeps no state, so requests pay nothing for it. */
+export class ClientActivity {
+  readonly #replica: Replica
+  readonly #responses: ResponseStream
+  readonly #reads: ReadHandler
+  readonly #transactions: TransactionHandler
+
+  constructor(
+    replica: Replica,
+    responses: ResponseStream,
+    reads: ReadHandler,
+    transactions: TransactionHandler,
+  ) {
+    this.#replica = replica
+    this.#responses = responses
+    this.#reads = reads
+    this.#transactions = transactions
+  }
+
+  tasks(): ClientTask[] {
+    const coalesced = new Map<Responder, string[]>()
+    return [
+      ...[...this.#transactions.open].map(([id, open]) => this.#ofTransaction(id, open)),
+      ...this.#responses
+        .inFlight()
+        .flatMap(([id, responder]) => this.#ofRequest(id, responder, coalesced) ?? []),
+    ]
+  }
+
+  /** The rights of the client have changed. Unlike `cancel`, this lets the driver send its writes again. */
+  stopAll(): void {
+    for (const task of this.tasks()) {
+      if (task.transaction || !task.needsWriter || task.kind === 'transaction') task.cancel()
+      else if (typeof task.progress === 'number') this.#replica.sql.interrupt(task.progress)
+    }
+  }
+
+  #ofTransaction(transaction: number, open: Readonly<OpenTransaction>): ClientTask {
+    const { name, readOnly, startedMs, beginning, steps, lastStep } = open
+    return {
+      id: `t${transaction}`,
+      kind: 'transaction',
+      database: name,
+      startedMs,
+      progress: beginning || (steps.size > 0 ? undefined : 'client'),
+      needsWriter: !readOnly,
+      readSql: () => (lastStep ? sqlOfStep(lastStep) : ['BEGIN']),
+      cancel: () => this.#cancelTransaction(transaction),
+    }
+  }
+
+  #ofRequest(
+    requestId: number,
+    responder: Responder,
+    coalesced: Map<Responder, string[]>,
+  ): ClientTask | undefined {
+    const { request, database, startedMs } = responder
+    const { kind, value } = request
+    const common = { id: String(requestId), requestId, database, startedMs }
+    switch (kind) {
+      case 'query':
+      case 'export':
+      case 'backup': {
+        const read = this.#reads.find(requestId)
+        if (!read) return undefined
+        const readSql = (): string[] => (kind === 'query' ? peekStatement(value.statement) : [])
+        const cancel = (): void => read.interrupt(cancelled(kind))
+        return { ...common, kind, progress: read.progress, needsWriter: false, readSql, cancel }
+      }
+      case 'step': {
+        const { stepId, countsAs } = responder
+        if (stepId === 0) return undefined
+        return {
+          ...common,
+          kind: countsAs === 'reads' ? 'query' : 'write',
+          progress: stepId,
+          needsWriter: false,
+          transaction: `t${value.transaction}`,
+          readSql: () => sqlOfStep(responder),
+          cancel: () => {
+            // It still runs if its client has ended the transaction, or is gone.
+            this.#replica.sql.interrupt(stepId)
+            this.#cancelTransaction(value.transaction)
+          },
+        }
+      }
+      case 'commit': {
+        const progress = this.#progressOfWrite(value.request)
+        if (progress === undefined || database === '') return undefined
+        const readSql = (): string[] => ['COMMIT']
+        return { ...common, kind: 'write', progress, needsWriter: false, readSql, cancel: ignore }
+      }
+      case 'write': {
+        const position = requestId - responder.id
+        const key = { ...value.request, sequenceNumber: value.request.sequenceNumber + position }
+        const progress = this.#progressOfWrite(key)
+        if (progress === undefined || database === '') return undefined
+        return {
+          ...common,
+          kind: value.operation.kind === 'import' ? 'import' : 'write',
+          progress,
+          needsWriter: true,
+          readSql: () => sqlOfWrite(responder, value.operation, position, coalesced),
+          cancel: () => this.#replica.writes.cancel(key),
+        }
+      }
+      default:
+        return undefined
+    }
+  }
+
+  #progressOfWrite(key: RequestKey): ClientTask['progress'] {
+    const progress = this.#replica.writes.progressOf(key)
+    if (progress === 'held') return 'leader'
+    return progress === 'proposed' ? 'majority' : progress
+  }
+
+  #cancelTransaction(transaction: number): void {
+    this.#transactions.interrupt(transaction, cancelled('transaction'))
+  }
+}
+
+function sqlOfStep({ request, uploadedSql }: Responder): readonly string[] {
+  if (request.kind !== 'step' || 'upload' in request.value.statement) return uploadedSql ?? []
+  return peekStatement(request.value.statement)
+}
+
+/** `coalesced` keeps the texts of each request, which is read once for all its writes. */
+function sqlOfWrite(
+  responder: Responder,
+  { kind, value }: WriteOperation,
+  position: number,
+  coalesced: Map<Responder, string[]>,
+): readonly string[] {
+  if (kind !== 'execute') return responder.uploadedSql ?? []
+  if (value.count === 1) return peekBatch(value.statements)
+  const texts = coalesced.get(responder) ?? peekCoalesced(value.statements, value.count)
+  coalesced.set(responder, texts)
+  return texts.slice(position, position + 1)
+}
+
+function cancelled(what: string): QuorumliteError {
+  return new QuorumliteError('CANCELLED', `the ${what} was cancelled`)
+}
+
+function ignore(): void {}

@@ -1,0 +1,77 @@
+import { clusterOf, type Activity, type ClusterActivity } from '@quorumlite/cluster'
+import type { DefineCommand } from '../../command.ts'
+import { connectBy, withConnection } from '../../connection.ts'
+import { printable, toJson } from '../../output.ts'
+import { fit } from '../../shell/rendering/display-width.ts'
+import { table } from '../../shell/rendering/table-layout.ts'
+
+export const define: DefineCommand = (command, io) => {
+  withConnection(command)
+    .description(`Lists the statements, transactions and clients of all nodes, the oldest first, and
+what each waits for. Literals in SQL are replaced by ?. 'quorumlite cancel' takes the ids.`)
+    .action(async (options) => {
+      await using client = await connectBy(options)
+      const activity = await clusterOf(client).activity()
+      const { isTTY, columns } = io.streams?.output ?? {}
+      const width = (isTTY && columns) || Infinity
+      io.out(options.json ? toJson(withErrorTexts(activity)) : describeActivity(activity, width))
+    })
+}
+
+function withErrorTexts(activity: ClusterActivity): object {
+  const unanswered = activity.unanswered.map(({ error: { code, message }, ...member }) => ({
+    ...member,
+    error: { code, message },
+  }))
+  return { ...activity, unanswered }
+}
+
+/** SQL is cut to `width`. */
+function describeActivity(
+  { activities, omitted, unanswered }: ClusterActivity,
+  width: number,
+): string {
+  const work = activities.filter(({ kind }) => kind !== 'client')
+  const clients = activities.filter(({ kind }) => kind === 'client')
+  const notes = [
+    ...(omitted > 0 ? [`and ${omitted} more`] : []),
+    ...unanswered.map(
+      ({ nodeId, error }) => `! node ${nodeId} is missing: ${printable(error.message)}`,
+    ),
+  ]
+  return [
+    work.length > 0 ? describeWork(work, width) : 'no statement or transaction',
+    table(
+      ['client', 'state', 'age', 'principal', 'address'],
+      clients.map((it) => [it.id, it.state, describeAge(it.ageMs), it.principal, it.address]),
+    ),
+    ...(notes.length > 0 ? [notes.join('\n')] : []),
+  ].join('\n\n')
+}
+
+/** The SQL is on a line of its own, below its row. */
+function describeWork(work: readonly Activity[], width: number): string {
+  const [head, rule, ...rows] = table(
+    ['id', 'kind', 'state', 'age', 'database', 'principal', 'address', 'waits for'],
+    work.map((it) => [
+      it.id,
+      it.kind,
+      it.state,
+      describeAge(it.ageMs),
+      it.database ?? '',
+      it.principal,
+      it.address,
+      [it.waitsFor ?? [], it.blockedBy ?? []].flat().join(' '),
+    ]),
+  ).split('\n')
+  const lines = work.flatMap(({ sql }, i) =>
+    sql ? [rows[i], fit(`    ${printable(sql)}`, width)] : [rows[i]],
+  )
+  return [head, rule, ...lines].join('\n')
+}
+
+function describeAge(ms: number): string {
+  if (ms < 1_000) return `${ms}ms`
+  if (ms < 100_000) return `${(ms / 1_000).toFixed(1)}s`
+  return ms < 6_000_000 ? `${Math.round(ms / 60_000)}m` : `${Math.round(ms / 3_600_000)}h`
+}

@@ -1,0 +1,32 @@
+// What the clients of a node are doing. A later release may add values to these lists.
+
+export type { ActivityList, ActivityRecord } from '../../generated/messages.js'
+
+/** A statement in a transaction is a `write`, or a `query` if the transaction is read-only. */
+export type ActivityKind =
+  | 'client'
+  | 'transaction'
+  | 'write'
+  | 'query'
+  | 'import'
+  | 'export'
+  | 'backup'
+
+/** A client or transaction is `running` while it has a statement, and otherwise `idle`. */
+export type ActivityState = 'running' | 'waiting' | 'idle'
+
+/**
+ * - `writer`: its turn at the writer of the database, which a transaction may hold.
+ * - `thread`: the SQL worker or a reader thread, which runs another statement.
+ * - `leader`: until this node is as recent as the read requires, or the leader accepts writes.
+ * - `majority`: the write has run, and waits until a majority has stored it.
+ * - `client`: for the next statement of a transaction, or until the client has read rows.
+ */
+export type ActivityWait = 'writer' | 'thread' | 'leader' | 'majority' | 'client'
+
+/**
+ * - `cancelled`: it has ended, and changed nothing.
+ * - `finished`: it has ended by itself before it could be stopped. A write may have been committed.
+ * - `pending`: it has not ended within a second. A write that waits for a `thread` ends when that is free. One that waits for the `majority` cannot be stopped.
+ */
+export type CancelOutcome = 'cancelled' | 'finished' | 'pending'
