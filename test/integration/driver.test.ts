@@ -73,7 +73,7 @@ describe('writes', () => {
   test.each([
     ['begin', 'STATEMENT_REFUSED'],
     ["attach 'x' as y", 'STATEMENT_REFUSED'],
-    ['pragma locking_mode = exclusive', 'STATEMENT_REFUSED'],
+    ['pragma secure_delete = on', 'STATEMENT_REFUSED'],
     ['create temp table t (a)', 'STATEMENT_REFUSED'],
     ['select total_changes()', 'STATEMENT_REFUSED'],
     ['insert into nowhere values (1)', 'SQL_ERROR'],

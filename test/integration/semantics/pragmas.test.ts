@@ -69,6 +69,11 @@ const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
     await run(`${pragma} = '${String(await valueOf(run(pragma)))}'`)
     await expect(run(`${pragma} = 512`)).rejects.toThrow(`${pragma} cannot be set`)
   },
+  async accepted(run, pragma) {
+    const inForce = await run(pragma)
+    await run(`${pragma} = 512`)
+    expect(await run(`${pragma}('off')`, pragma)).toEqual(inForce)
+  },
   refused: (run, pragma) =>
     expect(run(`${pragma} = 1`)).rejects.toThrow(`${pragma} is not allowed`),
 }
@@ -127,6 +132,27 @@ test.each(['pragma foreign_keys = off', 'delete from child; pragma recursive_tri
     await expect(on.run(on.db.batch(sql.split(';')))).rejects.toThrow('would have no effect')
     expect(await on.rows('select count(*) from child')).toEqual([[3]])
   },
+)
+
+test('the pragmas of a start answer as in SQLite, with the value in force', async () => {
+  expect(await on.rows('pragma journal_mode = delete')).toEqual([['wal']])
+  expect((await on.execute('PRAGMA main."busy_timeout"(5000);')).rows).toEqual([{ timeout: 0 }])
+  expect((await on.execute("-- it's fast\npragma synchronous /* = */ = NORMAL")).columns).toEqual(
+    [],
+  )
+  expect((await on.execute('pragma cache_size = -64000; pragma synchronous')).rows).toEqual([
+    { synchronous: 2 },
+  ])
+  await on.execute(`/* é */ pragma temp_store_directory = 'a;b'; delete from child where id = 1`)
+  expect(await on.rows('select count(*) from child')).toEqual([[2]])
+})
+
+test.each([
+  'pragma synchronous = off delete from child',
+  'pragma synchronous off',
+  'pragma synchronous =',
+])('a malformed pragma is not accepted: %s', (sql) =>
+  expect(on.execute(sql)).rejects.toThrow(/syntax error|not allowed|incomplete/),
 )
 
 test('a query cannot change a setting', async () => {

@@ -211,8 +211,8 @@ describe('refused statements', () => {
     "ATTACH 'x' AS x",
     'CREATE TEMP TABLE x (y)',
     'CREATE TEMP VIEW x AS SELECT 1',
-    'PRAGMA journal_mode = DELETE',
-    'PRAGMA locking_mode = EXCLUSIVE',
+    'PRAGMA query_only = ON',
+    'PRAGMA secure_delete = ON',
     'PRAGMA writable_schema = ON',
     'SELECT total_changes()',
   ])('%s is refused with the reason', async (text) => {

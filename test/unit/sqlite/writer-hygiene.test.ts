@@ -30,22 +30,13 @@ describe.each(['writer', 'reader'] as const)('the %s profile refuses', (profile)
   })
 
   test.each([
-    'PRAGMA journal_mode = DELETE',
-    'PRAGMA locking_mode = EXCLUSIVE',
-    'PRAGMA page_size = 8192',
-    'PRAGMA wal_checkpoint(TRUNCATE)',
     'PRAGMA writable_schema = ON',
-    'PRAGMA synchronous = OFF',
-    'PRAGMA temp_store = FILE',
-    'PRAGMA cache_size = 1',
     'PRAGMA query_only = ON',
     'PRAGMA schema_version = 1',
-    'PRAGMA mmap_size = 1',
     'PRAGMA data_store_directory = "x"',
     'PRAGMA ignore_check_constraints = ON',
     'PRAGMA case_sensitive_like = ON',
     'PRAGMA reverse_unordered_selects = ON',
-    'PRAGMA auto_vacuum = FULL',
     'PRAGMA foreign_keys = OFF',
     'PRAGMA no_such_pragma',
     "ATTACH 'other' AS other",

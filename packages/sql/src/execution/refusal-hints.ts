@@ -5,7 +5,7 @@ export const TRANSACTION_HINT =
   'Send the statements together with batch(), or use transaction(): one request makes at most one commit.'
 export const READ_ONLY_HINT = 'Queries only read: use execute() for statements that write.'
 export const SETTING_HINT =
-  'Send the PRAGMA together with the statements that need it: in one execute(), batch() or transaction().'
+  'Send the PRAGMA with execute(), batch() or transaction(). Drivers of release 0.2 have to send it together with the statements that need it.'
 
 /** `reason`: from the authorizer (wasm/src/sql/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
 export function refusalHint(reason: string): string | undefined {
@@ -19,40 +19,7 @@ export function refusalHint(reason: string): string | undefined {
 const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])[] = [
   [SETTINGS, SETTING_HINT],
   [['optimize'], READ_ONLY_HINT],
-  [
-    ['synchronous', 'fullfsync', 'checkpoint_fullfsync'],
-    'Leave it out: a majority of the nodes syncs every commit.',
-  ],
-  [
-    ['journal_mode', 'journal_size_limit', 'wal_autocheckpoint', 'wal_checkpoint'],
-    'Leave it out: the Raft log is the journal, and nodes write checkpoints by themselves.',
-  ],
-  [
-    ['busy_timeout', 'locking_mode', 'read_uncommitted'],
-    'Leave it out: reads use snapshots, and writes wait in a queue for up to `timeoutMs`.',
-  ],
-  [
-    [
-      'cache_size',
-      'cache_spill',
-      'hard_heap_limit',
-      'mmap_size',
-      'shrink_memory',
-      'soft_heap_limit',
-      'temp_store',
-      'temp_store_directory',
-      'threads',
-    ],
-    'Leave it out: databases are in memory, and the node manages memory and threads.',
-  ],
-  [
-    ['encoding', 'page_size'],
-    'Leave it out: all databases have UTF-8 text and pages of 4096 bytes.',
-  ],
-  [
-    ['auto_vacuum'],
-    'Free pages are used again, and VACUUM removes them. A loaded file keeps its mode.',
-  ],
+  [['encoding'], 'Leave it out: all databases have UTF-8 text.'],
   [['max_page_count'], 'Limit the size of a database with `setSizeLimit()`.'],
   [['schema_version'], 'SQLite maintains it. Store a version of your own in `user_version`.'],
   [['query_only'], 'Use `query()`, or a transaction with `readOnly`.'],
@@ -62,7 +29,6 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
     ['secure_delete'],
     'Deleted content stays in the log and in checkpoints for some time. Encrypt the values or the disks.',
   ],
-  [['analysis_limit'], 'Use `PRAGMA optimize`, which limits its analysis.'],
   [
     ['automatic_index', 'reverse_unordered_selects'],
     'Control the plan in the statement, with INDEXED BY, NOT INDEXED or ORDER BY.',
@@ -70,9 +36,5 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
   [
     ['count_changes', 'empty_result_callbacks', 'full_column_names', 'short_column_names'],
     'SQLite has deprecated it. Use AS, and `changes` and `columns` of the result.',
-  ],
-  [
-    ['cell_size_check', 'trusted_schema'],
-    'Leave it out: loaded files are checked, and a schema can call only built-in functions.',
   ],
 ]

@@ -8,12 +8,14 @@ import {
   PROFILE_READER,
   PROFILE_WRITER,
   QL_PREPARE_HOST_CONTROL,
+  SQLITE_AUTH,
   SQLITE_OK,
   SQLITE_PREPARE_PERSISTENT,
 } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { limitConnection } from './connection-limits.ts'
 import { SqlText } from './sql-text.ts'
+import { replaceTuningPragma } from './tuning-pragmas.ts'
 import { notOneStatement, sqliteError } from './sqlite-error.ts'
 import { StatementCache } from './statement-cache.ts'
 import { type Setting, SETTINGS, STATEMENT_KINDS } from './statement-kind.ts'
@@ -377,7 +379,12 @@ export class WasmConnection implements Connection, StatementConnection {
     while (text.bytes > 0) {
       interrupts.begin()
       const code = exports.ql_prepare(connection, text.address, text.bytes, flags, heap.out)
-      if (code !== SQLITE_OK) throw sqliteError(this.runtime, connection, code, text)
+      if (code !== SQLITE_OK)
+        return this.#prepareReplacement(
+          text,
+          flags,
+          sqliteError(this.runtime, connection, code, text),
+        )
       heap.refresh()
       const pointer = heap.u32(heap.out)
       const sql = text.read(heap.u32(heap.out + 4))
@@ -392,6 +399,21 @@ export class WasmConnection implements Connection, StatementConnection {
       return statement
     }
     return undefined
+  }
+
+  /** Throws the error of the statement that did not compile, unless it is a tuning pragma. */
+  #prepareReplacement(text: SqlText, flags: number, error: SqliteError): WasmStatement | undefined {
+    const { heap } = this.runtime
+    if (error.code !== SQLITE_AUTH || error.deniedReason === undefined) throw error
+    heap.refresh()
+    const sql = replaceTuningPragma(text.read(heap.u32(heap.out + 4)), error.deniedReason)
+    if (sql === undefined) throw error
+    const replacement = new SqlText(heap, sql, 0)
+    try {
+      return this.#prepareNext(replacement, flags)
+    } finally {
+      replacement.free()
+    }
   }
 
   #prepareSingle(sql: string): WasmStatement {
