@@ -205,6 +205,35 @@ test.runIf(release)(
 )
 
 test.runIf(release)(
+  'no setting of a handle is ignored by an old leader, or lost by an old driver',
+  async () => {
+    await found(OLD, NEW, NEW)
+    await lead(0)
+    const db = client.database('main')
+    await db.execute(
+      'create table hive (id integer primary key); create table bee (hive references hive)',
+    )
+    await db.execute('pragma foreign_keys = off')
+    await db.execute('insert into bee values (1)')
+    await db.execute('pragma recursive_triggers = on')
+    await expect(db.execute('delete from bee')).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+    await lead(1)
+    // The client learns of the new leader when the old one refuses a write.
+    await client.execute('delete from hive')
+    expect(await db.execute('delete from bee')).toMatchObject({ changes: 1 })
+    await using oldClient = await previous.connect({
+      addresses: cluster.addresses,
+      secret: { file: cluster.secretFile },
+      timeoutMs: ROUND_TIMEOUT_MS,
+      waitForMajority: true,
+    })
+    await expect(oldClient.execute('pragma foreign_keys = off')).rejects.toThrow(
+      'would have no effect',
+    )
+  },
+)
+
+test.runIf(release)(
   'a cluster that new nodes have founded accepts an old one only if it knows the cluster version',
   async () => {
     await found(NEW, NEW, NEW)

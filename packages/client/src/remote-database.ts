@@ -2,15 +2,11 @@ import type { Clock } from '@quorumlite/runtime'
 import {
   BATCH_STATEMENTS_MAX,
   checkDatabaseName,
-  encodeBatch,
-  type EncodedWrites,
-  encodeWrite,
   type IntegerMode,
   type LogPosition,
   QuorumliteError,
   type SqlParameters,
   type Statement,
-  UPLOADED_BATCH_BYTES_MAX,
   limitExceeded,
 } from '@quorumlite/wire'
 import { callError } from './api/call-error.ts'
@@ -43,16 +39,22 @@ import { WriteError } from './api/write-error.ts'
 import { decodeStatementResult, type RowFormat, toDescription } from './encoding/decode-result.ts'
 import { encodeQuery, encodeStatement } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
-import { INLINE_BATCH_BYTES } from './limits.ts'
 import type { OpenCalls } from './open-calls.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
+import {
+  findTrailingPragmas,
+  HANDLE_SETTINGS,
+  HandleSettings,
+  type SettingChange,
+  toPragmas,
+} from './scripts/handle-settings.ts'
 import { Deadline } from './timing/deadline.ts'
 import { CallTracer, traced } from './tracing/call-tracer.ts'
 import type { TransactionDefaults, TransactionRunner } from './transactions/transaction-runner.ts'
 import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
 import { executeMany } from './writes/execute-many.ts'
-import { toRereadable, withUpload } from './writes/upload.ts'
+import { toSendBatch } from './writes/send-batch.ts'
 
 /** What all databases of a client share. */
 export interface ClientContext {
@@ -72,10 +74,16 @@ export class RemoteDatabase implements Database {
   readonly name: string
   protected readonly context: ClientContext
   readonly #tracer: CallTracer
+  readonly #settings = new HandleSettings()
 
   /** How the client of a database returns integers; undefined for an object that only wraps one. */
   static integersOf(database: Database): IntegerMode | undefined {
     return database instanceof RemoteDatabase ? database.context.integers : undefined
+  }
+
+  /** New settings for an adapter, which inherit those of its database. */
+  static deriveSettings(database: Database): HandleSettings {
+    return new HandleSettings(database instanceof RemoteDatabase ? database.#settings : undefined)
   }
 
   /** @throws QuorumliteError INVALID_NAME */
@@ -149,7 +157,9 @@ export class RemoteDatabase implements Database {
     const deadline = this.createDeadline(options)
     // `using` would do the same. The code that it is compiled to takes a microsecond.
     try {
-      const encoded = encodeQuery(statement, params, options.columnTypes)
+      const encoded = this.#settingsOf(options).toQuery(
+        encodeQuery(statement, params, options.columnTypes),
+      )
       const span = this.#tracer.startStatement(statement)
       const rows = this.context.reads.query(this.name, encoded, options, format, deadline)
       return (await traced(span, rows)) as Rows<T>
@@ -166,7 +176,9 @@ export class RemoteDatabase implements Database {
     options: StreamOptions = {},
   ): RowStream<T> {
     const { reads } = this.context
-    const encoded = encodeQuery(statement, params, options?.columnTypes)
+    const encoded = this.#settingsOf(options).toQuery(
+      encodeQuery(statement, params, options?.columnTypes),
+    )
     const chunks = reads.stream(this.name, encoded, options, this.streamTimeouts(options))
     return new RemoteRowStream<T>(
       chunks,
@@ -249,43 +261,53 @@ export class RemoteDatabase implements Database {
   ): Promise<ExecuteResult[]> {
     this.context.transactions.checkOutsideTransaction(this.name)
     const { foreignKeysOff = false, migration = false } = options
-    const write = encodeWrite({ database: this.name, statements, foreignKeysOff, migration })
+    // A migration has its own rules for settings.
+    const settings = migration ? new HandleSettings() : this.#settingsOf(options)
+    const { changes, rest } = findTrailingPragmas(statements)
+    if (rest === 'nothing' && !migration)
+      return this.#changeSettings(settings, changes, statements.length, options)
+    const inForce = rest === 'pragmas' ? settings.changed : settings.takeChanged()
+    const batch = { database: this.name, statements, foreignKeysOff, migration }
+    const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
     const deadline = this.createDeadline(options)
     let executed: ExecutedWrite
     // As in `query`, instead of `using`.
     try {
       const admitted = this.context.transactions.admit(this.name, deadline)
       if (admitted) await admitted
-      executed =
-        write.statements.length > INLINE_BATCH_BYTES
-          ? await this.#executeUploaded(write, deadline)
-          : await this.context.writes.write({ kind: 'execute', value: write }, deadline)
+      executed = await this.context.writes.run(send, deadline)
     } finally {
       deadline[Symbol.dispose]()
     }
+    settings.remember(changes)
     return decodeResults(executed, statements.length, this.#format(options))
   }
 
-  /** Uploads the batch in chunks first, so that other requests on the connection do not wait for all of it. */
-  #executeUploaded(write: EncodedWrites, deadline: Deadline): Promise<ExecutedWrite> {
-    const encoded = encodeBatch(write)
-    if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {
-      throw limitExceeded(
-        'INVALID_ARGUMENT',
-        'batchBytesMax',
-        `the batch takes ${encoded.length} bytes, more than ${UPLOADED_BATCH_BYTES_MAX}`,
-        { hint: 'Split it, or execute its statements one by one in a transaction.' },
-      )
-    }
-    const source = toRereadable(encoded)
-    return this.context.writes.run((connection, request, until, onSent) => {
-      const purpose = 'writes'
-      return withUpload({ connection, purpose, source, deadline: until }, (upload) => {
-        const operation = { kind: 'executeUploaded' as const, value: { upload } }
-        const body = { kind: 'write' as const, value: { request, operation } }
-        return connection.requestOutcome(body, until, onSent)
-      })
-    }, deadline)
+  /** A request that only changes settings needs no node. */
+  #changeSettings(
+    settings: HandleSettings,
+    changes: readonly SettingChange[],
+    count: number,
+    options: ExecuteOptions,
+  ): ExecuteResult[] {
+    using deadline = this.createDeadline(options, false)
+    deadline.throwIfEnded()
+    settings.remember(changes)
+    const position = this.context.reads.observe(undefined)
+    return Array.from({ length: count }, () => ({
+      changes: 0,
+      lastInsertRowid: undefined,
+      rows: [],
+      columns: [],
+      position,
+    }))
+  }
+
+  #settingsOf(options: object | undefined): HandleSettings {
+    return (
+      (options as { [HANDLE_SETTINGS]?: HandleSettings } | undefined)?.[HANDLE_SETTINGS] ??
+      this.#settings
+    )
   }
 
   #format({ values = false, integers = this.context.integers }: RowOptions): RowFormat {
@@ -299,6 +321,7 @@ export class RemoteDatabase implements Database {
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
+      pragmas: toPragmas(this.#settingsOf(options).takeChanged()),
     }
   }
 

@@ -357,6 +357,13 @@ export interface ExecuteBatch {
    * before the commit. Before protocol 4, both need foreign_keys_off.
    */
   readonly migration?: boolean | undefined
+  /** The settings of the caller's handle that are on, such as `recursiveTriggers`. From protocol 4 on. */
+  readonly settingsOn?: readonly string[] | undefined
+  /**
+   * The driver remembers the settings at the end of the batch, so that they have an effect. Without
+   * this, and before protocol 4, they are refused.
+   */
+  readonly remembersSettings?: boolean | undefined
 }
 
 export declare const ExecuteBatch: MessageCodec<ExecuteBatch>

@@ -2589,6 +2589,11 @@ export const ExecuteBatch = {
     }
     if (m.foreignKeysOff != null && m.foreignKeysOff !== false) w.uint32(24).bool(m.foreignKeysOff)
     if (m.migration != null && m.migration !== false) w.uint32(32).bool(m.migration)
+    if (m.settingsOn != null && m.settingsOn.length) {
+      for (var i = 0; i < m.settingsOn.length; ++i) w.uint32(1122).string(m.settingsOn[i])
+    }
+    if (m.remembersSettings != null && m.remembersSettings !== false)
+      w.uint32(1128).bool(m.remembersSettings)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -2636,6 +2641,18 @@ export const ExecuteBatch = {
           if (u !== 0) break
           if ((v = r.bool())) m.migration = v
           else delete m.migration
+          continue
+        }
+        case 140: {
+          if (u !== 2) break
+          if (!(m.settingsOn && m.settingsOn.length)) m.settingsOn = []
+          m.settingsOn.push(r.stringVerify())
+          continue
+        }
+        case 141: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.remembersSettings = v
+          else delete m.remembersSettings
           continue
         }
       }

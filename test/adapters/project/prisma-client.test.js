@@ -234,6 +234,15 @@ await check('the write of another caller succeeds after a transaction that throw
   assert.deepEqual(await portNames(), ['Oslo'])
 })
 
+await check('a pragma that is sent by itself holds for that client', async () => {
+  const seeding = prismaOf(client)
+  const addOrphan = (db, name) => db.ship.create({ data: { name, homeId: -1 } })
+  await seeding.$executeRaw`PRAGMA foreign_keys = OFF`
+  await addOrphan(seeding, 'Fram')
+  await seeding.$transaction([addOrphan(seeding, 'Maud'), seeding.ship.deleteMany()])
+  await assert.rejects(addOrphan(prisma, 'Fram'), { code: 'P2003' })
+})
+
 await check('runs raw SQL', async () => {
   assert.equal(await prisma.$executeRaw`insert into Port (name) values (${'Oslo'}), (${'Riga'})`, 2)
   assert.deepEqual(

@@ -1,5 +1,9 @@
 // Runs the table of docs/pragmas.md.
 import { readFileSync } from 'node:fs'
+import type { Database } from '@quorumlite/client'
+import { drizzle } from '@quorumlite/drizzle'
+import { QuorumliteDialect } from '@quorumlite/kysely'
+import { CompiledQuery, Kysely } from 'kysely'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { useCluster } from './support.ts'
 
@@ -45,7 +49,7 @@ const valueOf = async (rows: Promise<object[]>): Promise<unknown> =>
 const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
   async setting(run, pragma) {
     const [initial, changed] = pragma === 'PRAGMA foreign_keys' ? [1, 0] : [0, 1]
-    expect(await valueOf(run(`${pragma} = ${changed}`, pragma))).toBe(changed)
+    expect(await valueOf(run(`${pragma} = ${changed}`, 'select 1', pragma))).toBe(changed)
     expect(await valueOf(run(pragma))).toBe(initial)
     await run(`${pragma} = ${initial}`)
     await expect(run(`${pragma} = of`, pragma)).rejects.toThrow(`${pragma} is ON or OFF`)
@@ -125,14 +129,95 @@ describe.each(WAYS)('through %s', (_, run) => {
   })
 })
 
-test.each(['pragma foreign_keys = off', 'delete from child; pragma recursive_triggers = on'])(
-  'a setting without a statement after it is refused: %s',
-  async (sql) => {
-    await expect(on.execute(sql)).rejects.toThrow('would have no effect')
-    await expect(on.run(on.db.batch(sql.split(';')))).rejects.toThrow('would have no effect')
-    expect(await on.rows('select count(*) from child')).toEqual([[3]])
-  },
-)
+describe('a setting that no statement follows holds for its handle', () => {
+  const ORPHAN = 'insert into child values (9)'
+  const VIOLATION = { code: 'CONSTRAINT_FOREIGNKEY' }
+  const newHandle = (): Database => on.client.database(on.db.name)
+
+  test.each<[string, (db: Database) => Promise<unknown>]>([
+    ['by itself', (db) => db.execute('PRAGMA foreign_keys = OFF;')],
+    [
+      'among other pragmas',
+      (db) => db.execute('pragma foreign_keys = off; pragma journal_mode = wal'),
+    ],
+    ['at the end of a batch', (db) => db.batch(['delete from child', 'pragma foreign_keys = 0'])],
+  ])('%s, in every kind of call, and for no other handle', (_, turnOff) =>
+    on.run(
+      (async () => {
+        const db = newHandle()
+        await turnOff(db)
+        await db.execute(ORPHAN)
+        await db.batch([ORPHAN, ORPHAN])
+        await db.executeMany('insert into child values (?)', [[9]])
+        await db.transaction((tx) => tx.execute(ORPHAN))
+        await using tx = await db.begin()
+        await tx.execute(ORPHAN)
+        await tx.commit()
+        await db.execute('vacuum')
+        expect(await db.query('pragma foreign_keys')).toEqual([{ foreign_keys: 0 }])
+        expect((await db.execute('pragma foreign_keys')).rows).toEqual([{ foreign_keys: 0 }])
+        await expect(newHandle().execute(ORPHAN)).rejects.toMatchObject(VIOLATION)
+        await db.execute('pragma foreign_keys = on')
+        await expect(db.execute(ORPHAN)).rejects.toMatchObject(VIOLATION)
+      })(),
+    ),
+  )
+
+  test('but not after a request that has failed', async () => {
+    const db = newHandle()
+    await expect(on.run(db.execute(`${ORPHAN}; pragma foreign_keys = off`))).rejects.toMatchObject(
+      VIOLATION,
+    )
+    await expect(on.run(db.execute(ORPHAN))).rejects.toMatchObject(VIOLATION)
+  })
+
+  test('recursive_triggers applies only to its own writes among those that are sent at once', async () => {
+    await on.execute(`create table tick (who, n);
+      create trigger next after insert on tick when new.n < 5 begin insert into tick values (new.who, new.n + 1); end`)
+    const db = newHandle()
+    await on.run(db.execute('pragma recursive_triggers = on'))
+    const writes = [on.db, db, on.db, db].map((each, who) =>
+      each.execute('insert into tick values (?, 1)', [who]),
+    )
+    await on.run(Promise.all(writes))
+    expect(await on.rows('select count(*) from tick group by who')).toEqual([[2], [5], [2], [5]])
+  })
+
+  test('legacy_alter_table applies to a statement that is sent alone', async () => {
+    const db = newHandle()
+    await on.execute('create view all_children as select * from child')
+    await on.run(db.execute('pragma legacy_alter_table = on'))
+    await on.run(db.execute('alter table child rename to kid'))
+    expect(
+      await on.rows("select sql like '%from child' from sqlite_schema where type = 'view'"),
+    ).toEqual([[1]])
+  })
+
+  test('defer_foreign_keys lasts for one transaction', async () => {
+    const db = newHandle()
+    const childFirst = (id: number): Promise<unknown> =>
+      on.run(db.batch([`insert into child values (${id})`, `insert into parent values (${id})`]))
+    await on.run(db.execute('pragma defer_foreign_keys = on'))
+    await childFirst(8)
+    await expect(childFirst(9)).rejects.toMatchObject(VIOLATION)
+  })
+
+  test('an adapter inherits the settings of its database, and keeps its own to itself', async () => {
+    const db = newHandle()
+    const orm = drizzle(db)
+    const kysely = new Kysely({ dialect: new QuorumliteDialect({ database: db }) })
+    const inKysely = (text: string): Promise<unknown> =>
+      on.run(kysely.transaction().execute((tx) => tx.executeQuery(CompiledQuery.raw(text))))
+    await on.run(Promise.resolve(orm.run('pragma foreign_keys = off')))
+    await on.run(Promise.resolve(orm.run(ORPHAN)))
+    await on.run(orm.transaction((tx) => tx.run(ORPHAN)))
+    await expect(on.run(db.execute(ORPHAN))).rejects.toMatchObject(VIOLATION)
+    await expect(inKysely(ORPHAN)).rejects.toMatchObject(VIOLATION)
+    await on.run(db.execute('pragma foreign_keys = off'))
+    await inKysely(ORPHAN)
+    await kysely.destroy()
+  })
+})
 
 test('the pragmas of a start answer as in SQLite, with the value in force', async () => {
   expect(await on.rows('pragma journal_mode = delete')).toEqual([['wal']])

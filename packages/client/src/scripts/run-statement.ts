@@ -7,6 +7,7 @@ import type { QueryOptions } from '../api/options.ts'
 import type { ExecuteResult } from '../api/result.ts'
 import { RemoteDatabase } from '../remote-database.ts'
 import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
+import { HANDLE_SETTINGS } from './handle-settings.ts'
 import { splitStatements } from './statement-splitter.ts'
 
 /**
@@ -73,9 +74,13 @@ export function checkDatabase(database: Database): void {
   })
 }
 
-/** Adds the defaults of `readFrom` and `integers`. */
+/** Adds the defaults of `readFrom` and `integers`, and makes the adapter a handle with its own pragmas. */
 export function toAdapterSettings(database: Database, given: AdapterOptions): AdapterSettings {
-  const options = given.consistency === 'stale' ? { readFrom: 'any' as const, ...given } : given
+  const options = {
+    ...(given.consistency === 'stale' && { readFrom: 'any' as const }),
+    ...given,
+    [HANDLE_SETTINGS]: RemoteDatabase.deriveSettings(database),
+  }
   const roundsIntegers = !given.integers && RemoteDatabase.integersOf(database) === 'number'
   return { options: roundsIntegers ? { ...options, integers: 'mixed' } : options, roundsIntegers }
 }

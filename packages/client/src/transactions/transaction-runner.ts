@@ -36,6 +36,8 @@ export interface TransactionDefaults {
   readonly rowsBytesMax: number
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
+  /** The script that applies the settings of the handle; empty if it has changed none. */
+  readonly pragmas: string
 }
 
 /** Opens interactive transactions, and runs those that are functions. */
@@ -75,9 +77,13 @@ export class TransactionRunner {
     defaults: TransactionDefaults,
     scope: Deadline,
   ): Promise<OpenTransaction> {
+    let tx: ExplicitTransaction | undefined
     try {
-      return new ExplicitTransaction(await this.#begin(database, options, defaults, scope))
+      tx = new ExplicitTransaction(await this.#begin(database, options, defaults, scope))
+      if (defaults.pragmas) await tx.execute(defaults.pragmas)
+      return tx
     } catch (error) {
+      tx?.abandon(toReason(error))
       scope[Symbol.dispose]()
       throw error
     }
@@ -124,6 +130,7 @@ export class TransactionRunner {
   ): Promise<T> {
     const tx = new InteractiveTransaction(await this.#begin(database, options, defaults, scope))
     try {
+      if (defaults.pragmas) await tx.execute(defaults.pragmas)
       const result = await (options.readOnly
         ? scope.race(callWork(work, tx))
         : this.#callAsWriter(database, work, tx, scope))

@@ -1,4 +1,10 @@
-import type { Connection, Setting, SettingChange, Statement } from '@quorumlite/sqlite'
+import {
+  type Connection,
+  type Setting,
+  type SettingChange,
+  SETTINGS,
+  type Statement,
+} from '@quorumlite/sqlite'
 import {
   firstWord,
   QuorumliteError,
@@ -26,13 +32,20 @@ const BLOCK = 'quorumlite_block'
 export class StatementRunner {
   readonly #connection: Connection
   readonly #isInteractive: boolean
+  readonly #isRemembered: boolean
   #isInBlock = false
   #hasRun = false
   #foreignKeys: 'on' | 'off' | 'on again' = 'on'
   /** Settings that left their default after the last other statement. */
   #unusedSettings: readonly Setting[] = NO_SETTINGS
 
-  constructor(connection: Connection, transaction: 'batch' | 'interactive') {
+  /** `isRemembered`: the driver applies the settings at the end of the batch to its later requests. */
+  constructor(
+    connection: Connection,
+    transaction: 'batch' | 'interactive',
+    isRemembered: boolean = false,
+  ) {
+    this.#isRemembered = isRemembered
     this.#connection = connection
     this.#isInteractive = transaction === 'interactive'
   }
@@ -48,7 +61,7 @@ export class StatementRunner {
   endBatch(): void {
     this.#checkBlockClosed()
     const setting = this.#unusedSettings[0]
-    if (setting === undefined) return
+    if (setting === undefined || this.#isRemembered) return
     const message = `PRAGMA ${setting} would have no effect: it ends with its request, and no statement follows it`
     throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: SETTING_HINT })
   }
@@ -71,6 +84,16 @@ export class StatementRunner {
     if (setting !== 'foreign_keys') return
     if (!on) this.#foreignKeys = 'off'
     else if (this.#foreignKeys === 'off') this.#foreignKeys = 'on again'
+  }
+
+  /** Applies the settings that a driver sends along. */
+  turnOn(names: readonly string[]): void {
+    for (const name of new Set(names)) {
+      const setting = SETTINGS.find((known) => known === name)
+      if (!setting)
+        throw new QuorumliteError('INVALID_ARGUMENT', 'the request has an unknown setting')
+      this.set({ setting, on: true })
+    }
   }
 
   #runScript(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {

@@ -65,11 +65,11 @@ export function executeBatch(
 ): WriteOutcome {
   const progress: Progress = { statementIndex: 0 }
   try {
-    const runner = new StatementRunner(writer, 'batch')
+    const runner = new StatementRunner(writer, 'batch', batch.remembersSettings)
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
       ? rules.maintain(() => runMigration(writer, runner, batch, rules, progress))
-      : runAll(writer, runner, batch.statements, rules, progress)
+      : runAll(writer, runner, batch, rules, progress)
     return { result, failed: false }
   } catch (error) {
     rules.running.protect()
@@ -95,7 +95,7 @@ type Statements = StatementBatch['statements']
 function runAll(
   writer: Connection,
   runner: StatementRunner,
-  statements: Statements,
+  { statements, settingsOn }: StatementBatch,
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
@@ -105,6 +105,7 @@ function runAll(
   if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
     // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
     // clause FAIL it would otherwise commit the rows changed before the error.
+    if (settingsOn) runner.turnOn(settingsOn)
     const run = (): StatementResult => runWithoutRows(writer, prepared, only)
     const verb = firstWord(prepared.sql)
     if (verb === 'vacuum') rules.growth.checkVacuum(pagesInUse(writer))
@@ -112,6 +113,8 @@ function runAll(
     return encodeOk([result], recordedResultBytesMax)
   }
   writer.begin()
+  // Not earlier, because SQLite turns `defer_foreign_keys` off at the end of each transaction.
+  if (settingsOn) runner.turnOn(settingsOn)
   const results = runEach(writer, runner, statements, rules, 'batchTimeLimitMs', progress)
   progress.statementIndex = undefined
   const encoded = encodeOk(results, recordedResultBytesMax)

@@ -116,8 +116,10 @@ export function soleStatement({
   statements,
   foreignKeysOff,
   migration,
+  settingsOn,
 }: StatementBatch): StatementText | undefined {
-  return statements.length === 1 && !foreignKeysOff && !migration ? statements[0] : undefined
+  const hasOptions = foreignKeysOff || migration || settingsOn
+  return statements.length === 1 && !hasOptions ? statements[0] : undefined
 }
 
 /** The answers to the first tasks, whose writes have these results. */

@@ -44,9 +44,12 @@ export function decodeWrites({
     const message = `a batch of ${length} statements; at most ${BATCH_STATEMENTS_MAX}`
     throw limitExceeded('INVALID_ARGUMENT', 'batchStatementsMax', message)
   }
-  const { statements, foreignKeysOff, migration } = decodeMessage(pb.ExecuteBatch, bytes)
+  const { statements, foreignKeysOff, migration, settingsOn, remembersSettings } = decodeMessage(
+    pb.ExecuteBatch,
+    bytes,
+  )
   for (const statement of statements) checked(statement)
-  if (count === 1) return [{ statements, foreignKeysOff, migration }]
+  if (count === 1) return [{ statements, foreignKeysOff, migration, settingsOn, remembersSettings }]
   if (statements.length !== count || statements[0]?.sql === '') {
     throw malformed(`the statements of ${count} coalesced writes cannot be read`)
   }

@@ -126,8 +126,7 @@ const COMMANDS: Readonly<Record<string, DotCommand>> = {
           hint: `'.create ${name}' creates it; '.databases' lists all databases.`,
         })
       }
-      session.database = name
-      session.settings.clear()
+      session.use(name)
     },
   },
   '.quit': {

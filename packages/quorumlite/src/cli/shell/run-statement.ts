@@ -1,7 +1,6 @@
-import type { OpenTransaction, SplitStatement } from '@quorumlite/client'
+import { type OpenTransaction, parseSettingChange, type SplitStatement } from '@quorumlite/client'
 import { firstWords, QuorumliteError, type SqlValue } from '@quorumlite/wire'
 import { createRowWriter, type RowWriter } from './rendering/output-modes.ts'
-import { parseSetting, type SettingPragma } from './session-settings.ts'
 import type { Session } from './session.ts'
 import type { ShellOutput } from './shell-output.ts'
 
@@ -33,8 +32,6 @@ export async function runStatement(statement: SplitStatement, options: RunOption
 
 /** The first words of statements that usually only read. */
 export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
-/** No setting affects these. They are sent alone: VACUUM cannot be part of a batch, and the others have more time then. */
-const MAINTENANCE_VERBS: ReadonlySet<string> = new Set(['vacuum', 'analyze', 'reindex', 'create'])
 const ROLLBACK_TO = /^rollback (transaction )?to\b/
 
 function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
@@ -49,33 +46,31 @@ function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
       if (!ROLLBACK_TO.test(firstWords(text, 3))) return rollback(options)
   }
   const { transaction } = options.session
-  const setting = parseSetting(text)
-  if (setting) return runSetting(setting, options)
+  const setting = parseSettingChange(text)
+  if (setting) return runSetting(text, setting, options)
   if (transaction) return runInTransaction(statement, transaction, options)
   if (verb === 'pragma') return runPragma(text, options)
   if (READING_VERBS.has(verb)) return read(text, options)
-  return write(text, options, MAINTENANCE_VERBS.has(verb) ? [] : options.session.settings.pragmas)
+  return write(text, options, verb === 'drop' && options.session.hadForeignKeysOff)
 }
 
-async function runSetting(setting: SettingPragma, options: RunOptions): Promise<Summary> {
+async function runSetting(
+  text: string,
+  { name, on }: { readonly name: string; readonly on: boolean },
+  options: RunOptions,
+): Promise<Summary> {
   const { session, signal } = options
-  const { transaction, settings } = session
-  const { name, text, isChange } = setting
+  const { transaction } = session
+  const db = await session.db(signal)
   if (transaction) {
     const summary = await runInTransaction({ text, verb: 'pragma' }, transaction, options)
-    // In SQLite, foreign keys are the same after a transaction as before.
-    if (isChange && name !== 'foreign_keys') settings.add(setting)
+    // In SQLite, the settings of foreign keys are the same after a transaction as before.
+    if (!name.endsWith('foreign_keys')) await db.execute(text, [], { signal })
     return summary
   }
-  // The node checks a change, or reads the setting. It needs no data for that.
-  const db = await session.db(signal)
-  const rows = await db.transaction(
-    (tx) => tx.query([...settings.pragmas, text].join(';'), [], { values: true }),
-    { readOnly: true, consistency: 'stale', signal },
-  )
-  if (isChange) settings.add(setting)
-  await show(rows.columns, rows, options)
-  return { effect: isChange ? `${name} set` : counted(rows.length, 'row'), source: 'in this shell' }
+  await db.execute(text, [], { signal })
+  if (name === 'foreign_keys' && !on) session.hadForeignKeysOff = true
+  return { effect: `${name} set`, source: 'in this shell' }
 }
 
 async function begin(readOnly: boolean, { session, signal }: RunOptions): Promise<Summary> {
@@ -134,12 +129,11 @@ async function read(text: string, options: RunOptions): Promise<Summary> {
 async function write(
   text: string,
   options: RunOptions,
-  pragmas: readonly string[] = [],
+  foreignKeysOff: boolean = false,
 ): Promise<Summary> {
   const { session, signal } = options
   const db = await session.db(signal)
-  session.settings.endTransaction()
-  const result = (await db.batch([...pragmas, text], { values: true, signal })).at(-1)!
+  const result = await db.execute(text, [], { values: true, signal, foreignKeysOff })
   await show(result.columns, result.rows, options)
   const { leaderId } = session
   const node = leaderId === undefined ? '' : `node ${leaderId} `

@@ -1,7 +1,6 @@
 import type { Client, ConsistencyLevel, Database, OpenTransaction } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import type { OutputMode } from './rendering/output-modes.ts'
-import { SessionSettings } from './session-settings.ts'
 
 export interface SessionOptions {
   readonly connect: (signal: AbortSignal) => Promise<Client>
@@ -28,11 +27,14 @@ export type TransactionState =
 
 /** The settings, the client and the open transaction of a shell. */
 export class Session {
-  database: string
   consistency: ConsistencyLevel
   mode: OutputMode
   timer: boolean
-  readonly settings: SessionSettings = new SessionSettings()
+  /** DROP TABLE then leaves child rows alone, also after an ON: see "Foreign keys" in docs/pragmas.md. */
+  hadForeignKeysOff = false
+  #database: string
+  /** It remembers the pragmas of this shell. */
+  #handle: Database | undefined
   readonly #connect: (signal: AbortSignal) => Promise<Client>
   #connecting: Connecting | undefined
   #client: Client | undefined
@@ -40,7 +42,7 @@ export class Session {
 
   constructor({ connect, database, consistency, mode, timer }: SessionOptions) {
     this.#connect = connect
-    this.database = database
+    this.#database = database
     this.consistency = consistency
     this.mode = mode
     this.timer = timer
@@ -71,7 +73,19 @@ export class Session {
   }
 
   async db(signal: AbortSignal): Promise<Database> {
-    return (await this.client(signal)).database(this.database)
+    this.#handle ??= (await this.client(signal)).database(this.#database)
+    return this.#handle
+  }
+
+  get database(): string {
+    return this.#database
+  }
+
+  /** Continues in another database, with the initial pragmas. */
+  use(database: string): void {
+    this.#database = database
+    this.#handle = undefined
+    this.hadForeignKeysOff = false
   }
 
   get transactionState(): TransactionState['kind'] {
@@ -109,7 +123,10 @@ export class Session {
       const { consistency } = this
       const options = { readOnly, signal: abort.signal, ...(readOnly && { consistency }) }
       const transaction = await (await this.db(signal)).begin(options)
-      for (const pragma of this.settings.pragmas) await transaction.execute(pragma)
+      if (this.hadForeignKeysOff) {
+        const [[isOn] = []] = await transaction.query('PRAGMA foreign_keys', [], { values: true })
+        if (isOn) await transaction.execute('PRAGMA foreign_keys = OFF; PRAGMA foreign_keys = ON')
+      }
       this.#transaction = { kind: 'open', transaction, abort }
     } catch (error) {
       abort.abort(error)
@@ -161,7 +178,6 @@ export class Session {
       throw new QuorumliteError('INVALID_ARGUMENT', `there is no transaction to ${statement}`)
     }
     this.#transaction = { kind: 'none' }
-    this.settings.endTransaction()
     return state
   }
 }

@@ -1,0 +1,121 @@
+// Nodes share their connections among all clients, so a setting ends with its request there. The
+// driver remembers the settings of a handle and sends them along, so that they last as on a
+// connection of SQLite (docs/pragmas.md).
+
+import { parsePragma, type Statement } from '@quorumlite/wire'
+import { splitStatements } from './statement-splitter.ts'
+
+/** The settings that a handle remembers, with their initial values. */
+const DEFAULTS: ReadonlyMap<string, boolean> = new Map([
+  ['foreign_keys', true],
+  ['defer_foreign_keys', false],
+  ['legacy_alter_table', false],
+  ['recursive_triggers', false],
+])
+/** Dumps set it, and it has no effect. */
+const IGNORED = 'writable_schema'
+
+const ON = /^(1|on|true|yes)$/
+const OFF = /^(0|off|false|no)$/
+const PRAGMA = /pragma/i
+
+export interface SettingChange {
+  readonly name: string
+  readonly on: boolean
+}
+
+/** The pragmas of a request that no other statement follows. */
+export interface TrailingPragmas {
+  /** Those that change a setting, in order. */
+  readonly changes: readonly SettingChange[]
+  /** What precedes them or is among them. */
+  readonly rest: 'nothing' | 'pragmas' | 'statements'
+}
+
+const NO_PRAGMAS: TrailingPragmas = { changes: [], rest: 'statements' }
+const NO_CHANGES: readonly SettingChange[] = []
+
+/** The key of a call's option with other settings than those of its database: those of an adapter. */
+export const HANDLE_SETTINGS: unique symbol = Symbol('settings')
+
+export class HandleSettings {
+  readonly #values = new Map<string, boolean>()
+  readonly #inherited: HandleSettings | undefined
+
+  /** `inherited` applies to each setting that this handle has not set itself. */
+  constructor(inherited?: HandleSettings) {
+    this.#inherited = inherited
+  }
+
+  /** The settings that differ from their initial values. */
+  get changed(): readonly SettingChange[] {
+    if (this.#isUnused) return NO_CHANGES
+    return [...DEFAULTS]
+      .filter(([name, on]) => this.#valueOf(name) !== on)
+      .map(([name, on]) => ({ name, on: !on }))
+  }
+
+  remember(changes: readonly SettingChange[]): void {
+    for (const { name, on } of changes) this.#values.set(name, on)
+  }
+
+  /** The changed settings for a transaction. As in SQLite, `defer_foreign_keys` ends with it. */
+  takeChanged(): readonly SettingChange[] {
+    const { changed } = this
+    if (changed.length > 0) this.#endTransaction()
+    return changed
+  }
+
+  /** A query that reads a changed setting is replaced by one with its value: readers have no settings. */
+  toQuery(statement: Statement): Statement {
+    if (this.#isUnused || !PRAGMA.test(statement.sql)) return statement
+    const [only, other] = splitStatements(statement.sql)
+    const { schema, name = '', value } = (only && !other ? parsePragma(only.text) : undefined) ?? {}
+    if (schema !== 'main' || value !== undefined || !DEFAULTS.has(name)) return statement
+    return { ...statement, sql: `SELECT ${Number(this.#valueOf(name))} AS ${name}` }
+  }
+
+  get #isUnused(): boolean {
+    return this.#values.size === 0 && (!this.#inherited || this.#inherited.#isUnused)
+  }
+
+  #valueOf(name: string): boolean {
+    return (
+      this.#values.get(name) ??
+      (this.#inherited ? this.#inherited.#valueOf(name) : DEFAULTS.get(name)!)
+    )
+  }
+
+  #endTransaction(): void {
+    this.#values.delete('defer_foreign_keys')
+    if (this.#inherited) this.#inherited.#endTransaction()
+  }
+}
+
+/** Undefined for any other statement, also for a value that the node has to refuse. */
+export function parseSettingChange(sql: string): SettingChange | undefined {
+  const { schema, name = '', value = '' } = parsePragma(sql) ?? {}
+  const isSetting = schema === 'main' && (DEFAULTS.has(name) || name === IGNORED)
+  return isSetting && (ON.test(value) || OFF.test(value)) ? { name, on: ON.test(value) } : undefined
+}
+
+export function findTrailingPragmas(statements: readonly Statement[]): TrailingPragmas {
+  if (!PRAGMA.test(statements.at(-1)?.sql ?? '')) return NO_PRAGMAS
+  const changes: SettingChange[] = []
+  let rest: TrailingPragmas['rest'] = 'nothing'
+  for (const { sql, parameters } of statements.toReversed()) {
+    if (parameters.cells.length > 0) return { changes, rest: 'statements' }
+    for (const { text, verb } of splitStatements(sql).toReversed()) {
+      if (verb !== 'pragma') return { changes, rest: 'statements' }
+      const change = parseSettingChange(text)
+      if (change) changes.unshift(change)
+      else rest = 'pragmas'
+    }
+  }
+  return changes.length === 0 && rest === 'nothing' ? NO_PRAGMAS : { changes, rest }
+}
+
+/** A script that makes the changes; empty if there are none. */
+export function toPragmas(changes: readonly SettingChange[]): string {
+  return changes.map(({ name, on }) => `PRAGMA ${name} = ${Number(on)}`).join(';')
+}

@@ -1,0 +1,67 @@
+import {
+  encodeBatch,
+  type EncodedWrites,
+  encodeWrite,
+  type ExecuteBatch,
+  limitExceeded,
+  QuorumliteError,
+  UPLOADED_BATCH_BYTES_MAX,
+} from '@quorumlite/wire'
+import { INLINE_BATCH_BYTES } from '../limits.ts'
+import type { SettingChange } from '../scripts/handle-settings.ts'
+import type { SendWrite } from './exactly-once-requests.ts'
+import { toRereadable, withUpload } from './upload.ts'
+
+/** Older nodes would ignore `settingsOn`. */
+const SETTINGS_PROTOCOL = 4
+
+/**
+ * Encodes a batch with the changed settings of its handle. Returns a function that sends it.
+ *
+ * @param remembersSettings whether the handle keeps the settings that the batch ends with
+ * @throws QuorumliteError INVALID_ARGUMENT if the batch is too large
+ */
+export function toSendBatch(
+  batch: ExecuteBatch,
+  settings: readonly SettingChange[],
+  remembersSettings: boolean,
+): SendWrite {
+  if (settings.length === 0 && !remembersSettings) return toSend(encodeWrite(batch))
+  // Only `foreign_keys` is on at first.
+  const foreignKeysOff = batch.foreignKeysOff || settings.some(({ on }) => !on)
+  const settingsOn = settings.filter(({ on }) => on).map(({ name }) => name)
+  const send = toSend(encodeWrite({ ...batch, foreignKeysOff, settingsOn, remembersSettings }))
+  if (settingsOn.length === 0) return send
+  return (connection, request, until, onSent) => {
+    if (connection.protocol >= SETTINGS_PROTOCOL) return send(connection, request, until, onSent)
+    const message = `node ${connection.nodeId} runs an older release, which cannot apply PRAGMA ${settingsOn[0]} of this handle`
+    return Promise.reject(new QuorumliteError('UPGRADE_REQUIRED', message))
+  }
+}
+
+function toSend(write: EncodedWrites): SendWrite {
+  if (write.statements.length > INLINE_BATCH_BYTES) return toSendUploaded(write)
+  const operation = { kind: 'execute', value: write } as const
+  return (connection, request, until, onSent) =>
+    connection.requestOutcome({ kind: 'write', value: { request, operation } }, until, onSent)
+}
+
+/** Uploads the batch in chunks first, so that other requests on the connection do not wait for all of it. */
+function toSendUploaded(write: EncodedWrites): SendWrite {
+  const encoded = encodeBatch(write)
+  if (encoded.length > UPLOADED_BATCH_BYTES_MAX) {
+    throw limitExceeded(
+      'INVALID_ARGUMENT',
+      'batchBytesMax',
+      `the batch takes ${encoded.length} bytes, more than ${UPLOADED_BATCH_BYTES_MAX}`,
+      { hint: 'Split it, or execute its statements one by one in a transaction.' },
+    )
+  }
+  const source = toRereadable(encoded)
+  return (connection, request, until, onSent) =>
+    withUpload({ connection, purpose: 'writes', source, deadline: until }, (upload) => {
+      const operation = { kind: 'executeUploaded' as const, value: { upload } }
+      const body = { kind: 'write' as const, value: { request, operation } }
+      return connection.requestOutcome(body, until, onSent)
+    })
+}
