@@ -139,7 +139,7 @@ await check('reads models without declared types, as from a node of release 0.2'
   const older = {
     execute: withoutTypes('execute'),
     query: withoutTypes('query'),
-    batch: client.batch,
+    batch: client.batch.bind(client),
   }
   for (const [id, timestampFormat] of ['iso8601', 'unixepoch-ms'].entries()) {
     const data = {
@@ -222,15 +222,15 @@ await check(
 )
 
 await check('the write of another caller succeeds after a transaction that throws', async () => {
-  let other
+  const others = []
   const failing = prisma.$transaction(async (tx) => {
-    other = addPort(prisma, 'Oslo').then(() => undefined)
+    others.push(addPort(prisma, 'Oslo').then(() => undefined))
     await addPort(tx, 'Hull')
     await portNames()
     throw new Error('undo')
   })
   await assert.rejects(failing, /undo/)
-  await other
+  await Promise.all(others)
   assert.deepEqual(await portNames(), ['Oslo'])
 })
 

@@ -15,7 +15,6 @@ import {
   SQLITE_TOOBIG,
 } from '../module/abi.ts'
 import { copyOut } from '../module/heap.ts'
-import type { Interrupts, TimedStatement } from '../module/interrupts.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { decodeRows } from './decode-rows.ts'
 import {
@@ -27,6 +26,7 @@ import {
   splitCells,
 } from './encode-parameters.ts'
 import type { StatementKind } from './statement-kind.ts'
+import { StatementTimer } from './statement-timer.ts'
 import type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './values.ts'
 
 export interface CellBatch {
@@ -473,29 +473,4 @@ export class WasmStatement implements Statement {
 
 function isPositional(parameters: SqlParameters): parameters is readonly SqlParameter[] {
   return Array.isArray(parameters)
-}
-
-/** Adds up the time that one run of a statement spends in SQLite, over all calls that step it. */
-class StatementTimer {
-  readonly #interrupts: Interrupts
-  readonly #statement: Omit<TimedStatement, 'durationMs'>
-  #durationMs = 0
-
-  constructor(interrupts: Interrupts, statement: Omit<TimedStatement, 'durationMs'>) {
-    this.#interrupts = interrupts
-    this.#statement = statement
-  }
-
-  /** A call of SQLite has returned or thrown. */
-  afterCall(isRunning: boolean): void {
-    if (!this.#interrupts.onTimed) return
-    this.#durationMs += this.#interrupts.elapsedMs
-    if (!isRunning) this.endRun()
-  }
-
-  endRun(): void {
-    const durationMs = this.#durationMs
-    this.#durationMs = 0
-    if (durationMs > 0) this.#interrupts.onTimed?.({ ...this.#statement, durationMs })
-  }
 }

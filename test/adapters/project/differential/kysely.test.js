@@ -22,7 +22,7 @@ function expression(left = sql.ref(column())) {
 }
 
 /** docs/kysely.md: a statement that inserts no row has no `insertId`. */
-const withoutInsertId = ({ insertId: _, ...result }) => result
+const withoutInsertId = (result) => ({ ...result, insertId: undefined })
 
 const operations = {
   insert() {
