@@ -75,7 +75,10 @@ export const ERROR_CODES = {
     retryable: false,
     hint: 'Use the secret of this cluster. The two sides have different ones.',
   },
-  WRONG_CLUSTER: { retryable: false, hint: 'The address belongs to a node of another cluster.' },
+  WRONG_CLUSTER: {
+    retryable: false,
+    hint: 'The address belongs to a node of another cluster. If the cluster was restored, connect again.',
+  },
   WRONG_TIMELINE: {
     retryable: true,
     hint: "Stop that node, and run 'quorumlite recover --rejoin' on it. If its data is the one to keep, connect again instead.",

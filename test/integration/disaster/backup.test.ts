@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,9 +19,9 @@ import {
   type OpenOptions,
   type Quorumlite,
 } from 'quorumlite'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { writeManifest } from '../../../packages/quorumlite/src/backup/manifest.ts'
-import { quorumlite, valuesOf } from './support.ts'
+import { BIN, quorumlite, valuesOf } from './support.ts'
 
 const root = fs.mkdtempSync(join(tmpdir(), 'quorumlite-backup-'))
 const at = (...names: string[]): string => join(root, ...names)
@@ -140,7 +142,7 @@ test('tokens keep their roles in a restored cluster if they are kept, and otherw
   ).rejects.toMatchObject({ code: 'AUTHENTICATION_FAILED' })
 })
 
-test('a restored cluster has the policy for roles, and ends the schedule of the original one', async () => {
+test('a restored cluster has the policy for roles, and ends a schedule and top of the original one', async () => {
   const peers = await freeAddresses(2)
   const originals = await Promise.all(
     peers.map((own, i) => start(`original-${i}`, { peers, listen: [own] })),
@@ -149,6 +151,22 @@ test('a restored cluster has the policy for roles, and ends the schedule of the 
   await originals[0]!.cluster.setPolicy(policy)
   await using client = await connect({ addresses: peers, secret, timeoutMs: 120_000 })
   await backup(client, at('with-policy'))
+  fs.writeFileSync(at('secret'), secret, { mode: 0o600 })
+  const top = spawn(process.execPath, [
+    BIN,
+    'top',
+    '-c',
+    peers[0]!,
+    '-s',
+    at('secret'),
+    '-n',
+    '0',
+    '-i',
+    '200',
+  ])
+  onTestFinished(() => void top.kill())
+  const topError = top.stderr.toArray()
+  await once(top.stdout.resume(), 'data')
   await Promise.all(originals.map((node) => node.close()))
   await restoreCluster(at('with-policy'), { dataDir: at('successor'), withoutPrincipals: true })
   await using restored = await start('successor', { peers, listen: [peers[0]!] })
@@ -158,6 +176,7 @@ test('a restored cluster has the policy for roles, and ends the schedule of the 
   await expect(runBackupSchedule(client, at('ended'), schedule)).rejects.toMatchObject({
     code: 'WRONG_CLUSTER',
   })
+  expect((await topError).join('')).toContain('WRONG_CLUSTER')
 })
 
 test('a backup is private, replaces no directory, and leaves nothing if it fails', async () => {

@@ -211,6 +211,25 @@ test('status fails if the old timeline has accepted writes too', async () => {
   expect((await steps.statusAt(survivor)).healthy).toBe(true)
 })
 
+test('an empty node does not join a recovered leader under the timeline of an old member that names it', async () => {
+  const { cluster, inline, leader, survivor, third } = await setUpMistakes()
+  cluster.wipe(survivor)
+  const [from, to] = [leader, third].map(({ machine }) => inline.machines[machine]!.peerId)
+  inline.network.partition(from!, to!)
+  inline.network.partition(to!, from!)
+  cluster.kill(leader, 'all')
+  await recoverMachine(inline, leader.machine)
+  // The dial of the old member would hang for longer than that remembers its leader.
+  await withStorage(inline, leader.machine, (storage) =>
+    storage.updateIdentity({ nextRecovery: undefined }),
+  )
+  await cluster.start(leader, { peers: [`/memory/${leader.host}`] })
+  await inline.until(() => cluster.healthOf(leader)?.ready === true, 'recovered node')
+  await cluster.start(survivor, { peers: [`/memory/${third.host}`] })
+  await inline.until(() => !!cluster.healthOf(survivor)?.reason, 'first attempt')
+  expect(cluster.healthOf(survivor)!.reason).toContain('is on another timeline')
+})
+
 test('a token whose revocation the survivor lacks is not valid again', async () => {
   const { cluster, inline, client, leader, survivor, third, ...steps } = await setUpMistakes()
   const { access } = clusterOf(client)

@@ -10,7 +10,7 @@ import {
 import type { InlineCluster } from '../../support/inline-cluster.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
 
-const BIN = fileURLToPath(
+export const BIN = fileURLToPath(
   new URL('../../../packages/quorumlite/bin/quorumlite.js', import.meta.url),
 )
 const engine = await createEngine()

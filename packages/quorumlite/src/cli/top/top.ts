@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { clusterOf } from '@quorumlite/cluster'
+import { clusterOf, type MemberMetrics } from '@quorumlite/cluster'
 import type { DefineCommand } from '../command.ts'
 import { connectBy, withConnection } from '../connection.ts'
 import { integer } from '../parsers.ts'
@@ -39,6 +39,7 @@ shown with the reason.`)
         for (let view = 0; view < views; view++) {
           await setTimeout(intervalMs, undefined, { signal })
           const now = await cluster.metrics(request)
+          throwIfRefused(now)
           const [nodes, time] = [toFigures(before, now), new Date()]
           const lines = renderView(nodes, time)
           if (screen) screen.show(lines)
@@ -50,4 +51,13 @@ shown with the reason.`)
         if (!signal.aborted) throw error
       }
     })
+}
+
+/** As after a restore: the nodes do not accept this client, and no later view would show more. */
+function throwIfRefused(members: readonly MemberMetrics[]): void {
+  const errors = members.flatMap((member) => member.error ?? [])
+  const refusal = errors.find(
+    ({ code }) => code === 'WRONG_CLUSTER' || code === 'AUTHENTICATION_FAILED',
+  )
+  if (refusal && errors.length === members.length) throw refusal
 }
