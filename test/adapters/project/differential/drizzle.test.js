@@ -108,7 +108,7 @@ const inNativeTransaction = (db, queries) =>
 const operations = {
   ...builders,
   insert() {
-    const values = { ...row(), id: id() }
+    const values = { ...row(), id: draw.oneOf(id(), undefined, undefined) }
     return async (db) => {
       const { changes, lastInsertRowid } = await db.insert(item).values(values)
       return { changes, lastInsertRowid }
@@ -120,7 +120,7 @@ const operations = {
   },
   delete() {
     const key = id()
-    return (db) => changesOf(db.delete(item).where(eq(item.id, key)))
+    return (db) => changesOf(db.delete(item).where(gte(item.id, key + 6)))
   },
   'relational query'() {
     const [where, value] = [comparison(), expression().as('value')]

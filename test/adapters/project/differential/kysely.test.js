@@ -30,10 +30,7 @@ const operations = {
     return (db) => db.replaceInto('item').values(values).execute()
   },
   'insert several, returning'() {
-    const rows = [
-      { ...row(), id: id() },
-      { ...row(), id: BigInt(id()) },
-    ]
+    const rows = [row(), row()]
     return (db) => db.insertInto('item').values(rows).returningAll().execute()
   },
   upsert() {
@@ -69,8 +66,8 @@ const operations = {
         .execute()
   },
   delete() {
-    const key = id()
-    return (db) => db.deleteFrom('item').where('id', '=', key).execute()
+    const key = id() + 6
+    return (db) => db.deleteFrom('item').where('id', '>', key).execute()
   },
   select() {
     const [where, order, limit, offset] = [comparison(), column(), draw.below(9), draw.below(3)]

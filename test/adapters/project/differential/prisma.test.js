@@ -56,16 +56,11 @@ function expression(left = Prisma.raw(keyOf(COMPARABLE))) {
 
 const operations = {
   create() {
-    const args = { data: { ...data(), id: id() } }
+    const args = { data: { ...data(), id: draw.oneOf(id(), undefined, undefined) } }
     return (db) => db.cargo.create(args)
   },
   createMany() {
-    const args = {
-      data: [
-        { ...data(), id: id() },
-        { ...data(), id: id() },
-      ],
-    }
+    const args = { data: [data(), data()] }
     const method = draw.oneOf('createMany', 'createManyAndReturn')
     return (db) => db.cargo[method](args)
   },
@@ -90,6 +85,10 @@ const operations = {
   delete() {
     const args = { where: { id: id() } }
     return (db) => db.cargo.delete(args)
+  },
+  deleteMany() {
+    const args = { where: { id: { gt: id() + 9 } } }
+    return (db) => db.cargo.deleteMany(args)
   },
   findUnique() {
     const args = { where: { id: id() } }
