@@ -148,7 +148,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A node has logged an error, such as corruption
+          summary: A node has logged an error, such as corruption or a stall
           description: 'Read its log.'
       - alert: QuorumliteSlowStatements
         expr: rate(quorumlite_events_total{kind="slowStatement"}[5m]) > 1

@@ -76,6 +76,10 @@ const CASES: Record<string, Case> = {
     series: { ...onAll('up', ENDS), ...onAll('has_leader', ENDS) },
     firing: ['AllDown critical'],
   },
+  'a node is stalled': {
+    series: { '2 events_total{kind="stalled",level="error"}': '0x9 1x11', '2 ready': FAILS },
+    firing: ['ErrorEvent critical', 'NotReady warning'],
+  },
   'a removed node is not scraped any more': { series: { '3 up': ENDS }, firing: [] },
   'only a follower misses a peer': { series: { '2 peer_connected{peer="3"}': FAILS }, firing: [] },
   ...Object.fromEntries([

@@ -53,6 +53,7 @@ const FLOODS: Record<string, ClientRequestBody> = {
   listAccess: { kind: 'listAccess', value: {} },
   status: { kind: 'status', value: {} },
   'brief status': { kind: 'status', value: { withoutDatabases: true } },
+  activity: { kind: 'activity', value: {} },
   metrics: { kind: 'metrics', value: {} },
   'query of a missing database': query('select 1', { database: 'none' }),
   'begin in a missing database': {

@@ -204,7 +204,7 @@ export class FormationRun {
     }
     assert(this.#wiped.size * 2 >= servers.length, `not all nodes vote: ${this.#describe()}`)
     const isReported = servers.every((server) =>
-      cluster.healthOf(server)?.reason?.includes('If their disks are lost'),
+      cluster.healthOf(server)?.reason?.includes('Start a majority of the voters'),
     )
     assert(isReported, `the loss of the majority is not reported: ${this.#describe()}`)
     this.#note('majority lost')
