@@ -124,11 +124,12 @@ export class Machines {
       return undefined
     }
     if (status.isDiskHung) return this.#delayDisk(() => status.isDiskHung, Infinity)
-    if (status.slowMs === 0) return undefined
-    return this.#delayDisk(() => status.slowMs > 0, this.#random.next() * status.slowMs)
+    const { slowMs } = status
+    if (slowMs === 0) return undefined
+    return this.#delayDisk(() => status.slowMs >= slowMs, this.#random.next() * slowMs)
   }
 
-  /** Ends early if the disk becomes fast again. */
+  /** Ends early if the disk becomes faster. */
   async #delayDisk(isSlow: () => boolean, delayMs: number): Promise<void> {
     for (let leftMs = delayMs; leftMs > 0 && isSlow(); leftMs -= POLL_MS) {
       const pauseMs = Math.min(leftMs, POLL_MS)

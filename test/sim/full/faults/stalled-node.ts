@@ -17,7 +17,10 @@ export async function checkStalledNode(
   coverage: Coverage,
 ): Promise<void> {
   const { cluster } = machines
-  const isReady = (i: number): boolean => cluster.machines[i]!.health?.ready === true
+  const commit = Math.max(...machines.replicaStates().map(({ index }) => index))
+  // A node that was cut off is ready while it still waits for a snapshot.
+  const isReady = (i: number): boolean =>
+    cluster.machines[i]!.health?.ready === true && machines.replicaState(i).index >= commit
   await cluster.until(() => machines.present.every(isReady), 'ready cluster', READY_WITHIN_MS)
   const leadership = findLeadership(machines)
   if (!leadership || leadership.voterCount < 3) return
