@@ -3,7 +3,6 @@ import { encodeRaftFrames } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
-import { StallDetector } from '../../monitoring/stall-detector.ts'
 import { Applier } from '../apply/applier.ts'
 import { ApplyQueue } from '../apply/apply-queue.ts'
 import { MemoryAdmission } from '../apply/memory-admission.ts'
@@ -30,6 +29,7 @@ import { SnapshotReceiver } from '../snapshot/snapshot-receiver.ts'
 import { Teardown } from '../teardown.ts'
 import { WriterEpochs } from '../writes/writer-epochs.ts'
 import { createWrites } from '../writes/writes.ts'
+import { createStallDetector } from './create-stall-detector.ts'
 import { type ReplicaCore, restoreCore } from './replica-core.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
@@ -110,30 +110,6 @@ function buildRequests(
   const messages = new RaftMessageReceiver({ group, raft, loop, network, clock, onFailure })
   const stalls = createStallDetector(context, core, disk, databases)
   return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages, stalls }
-}
-
-function createStallDetector(
-  { nodeId, timing, onEvent }: ReplicaContext,
-  { raft, state, sql, published, checkpointer, loader, blank }: ReplicaCore,
-  disk: ReplicaOptions['disk'],
-  databases: DatabaseAvailability,
-): StallDetector {
-  return new StallDetector({
-    nodeId,
-    disk,
-    sql,
-    steps: blank.steps,
-    readApplyProgress: () => ({
-      commitIndex: raft.commit,
-      appliedIndex: state.appliedIndex,
-      publishedIndex: published.index,
-      pageTransfers: loader.batches + (checkpointer.metrics.checkpointRunning ? disk.writes : 0),
-      isLoadingDatabase: loader.isLoading,
-      isReplacingDatabases: databases.state !== 'serving' || databases.corruption !== undefined,
-    }),
-    timing,
-    onEvent,
-  })
 }
 
 /** Leadership and members, and the reports of their changes. */

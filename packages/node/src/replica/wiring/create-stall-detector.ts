@@ -1,0 +1,30 @@
+import type { DiskQueue } from '@quorumlite/storage'
+import { StallDetector } from '../../monitoring/stall-detector.ts'
+import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { ReplicaContext } from '../raft/replica-context.ts'
+import type { ReplicaCore } from './replica-core.ts'
+
+/** Connects the detector to the components whose progress it watches. */
+export function createStallDetector(
+  { nodeId, timing, onEvent }: ReplicaContext,
+  { raft, state, sql, published, checkpointer, loader, blank }: ReplicaCore,
+  disk: DiskQueue,
+  databases: DatabaseAvailability,
+): StallDetector {
+  return new StallDetector({
+    nodeId,
+    disk,
+    sql,
+    steps: blank.steps,
+    readApplyProgress: () => ({
+      commitIndex: raft.commit,
+      appliedIndex: state.appliedIndex,
+      publishedIndex: published.index,
+      pageTransfers: loader.batches + (checkpointer.metrics.checkpointRunning ? disk.writes : 0),
+      isLoadingDatabase: loader.isLoading,
+      isReplacingDatabases: databases.state !== 'serving' || databases.corruption !== undefined,
+    }),
+    timing,
+    onEvent,
+  })
+}
