@@ -94,7 +94,7 @@ export class NodeServer implements AsyncDisposable {
       })
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)
-      const usesFile = platform.tokenUseFile?.(options)
+      const usesFile = platform.tokenUseFile?.(options, storage.disk)
       const tokenUses = new TokenUses(clock, usesFile, usesFile ? await usesFile.read() : [])
       const resources = { options, metrics, platform, clock, storage, transport, key, tokenUses }
       return await NodeServer.#startReplica(resources, sqlPort, events)
