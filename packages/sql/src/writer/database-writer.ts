@@ -1,5 +1,5 @@
 import assert from 'node:assert'
-import type { PageStore, Connection } from '@quorumlite/sqlite'
+import type { Connection, PageStore } from '@quorumlite/sqlite'
 import {
   decodeWrites,
   errorToFailure,
@@ -29,6 +29,7 @@ import {
 } from './shared-transaction.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { WriteTransaction, type TransactionHost } from './write-transaction.ts'
+import { WriterConnection } from './writer-connection.ts'
 import { WriterQueue, type WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
@@ -464,45 +465,3 @@ export class DatabaseWriter implements TransactionHost {
 
 const NO_PAGES = new Uint8Array(0)
 const ALONE: readonly ExecutedAnswer[] = []
-
-/** Compiled statements that are kept. An application has some hundred, of a few kilobytes each. */
-const CACHED_STATEMENTS = 256
-
-/**
- * The connection that runs all writes of a database. It is opened when it is needed, and again
- * after speculative commits were aborted. Its settings are reset after each request.
- */
-class WriterConnection {
-  readonly #store: PageStore
-  #connection: Connection | undefined
-
-  constructor(store: PageStore) {
-    this.#store = store
-  }
-
-  /** Without settings or temporary state of earlier requests. */
-  get connection(): Connection {
-    if (this.#connection && !this.#connection.closed) return this.#connection
-    this.#connection = this.#store.connect({
-      view: 'speculative',
-      writable: true,
-      profile: 'writer',
-      cachedStatements: CACHED_STATEMENTS,
-    })
-    return this.#connection
-  }
-
-  /** Resets the settings and the temporary state of the connection. */
-  endRequest(): void {
-    const connection = this.#connection
-    if (!connection || connection.closed) return
-    connection.resetRequestState()
-    if (connection.closed || !connection.isResettable) return this.close()
-    assert(connection.autocommit, 'no transaction outlives its request')
-  }
-
-  close(): void {
-    this.#connection?.[Symbol.dispose]()
-    this.#connection = undefined
-  }
-}

@@ -1,0 +1,44 @@
+import assert from 'node:assert'
+import type { Connection, PageStore } from '@quorumlite/sqlite'
+
+/** Compiled statements that are kept. An application has some hundred, of a few kilobytes each. */
+const CACHED_STATEMENTS = 256
+
+/**
+ * The connection that runs all writes of a database. It is opened when it is needed, and again
+ * after speculative commits were aborted. Its settings are reset after each request.
+ */
+export class WriterConnection {
+  readonly #store: PageStore
+  #connection: Connection | undefined
+
+  constructor(store: PageStore) {
+    this.#store = store
+  }
+
+  /** Without settings or temporary state of earlier requests. */
+  get connection(): Connection {
+    if (this.#connection && !this.#connection.closed) return this.#connection
+    this.#connection = this.#store.connect({
+      view: 'speculative',
+      writable: true,
+      profile: 'writer',
+      cachedStatements: CACHED_STATEMENTS,
+    })
+    return this.#connection
+  }
+
+  /** Resets the settings and the temporary state of the connection. */
+  endRequest(): void {
+    const connection = this.#connection
+    if (!connection || connection.closed) return
+    connection.resetRequestState()
+    if (connection.closed || !connection.isResettable) return this.close()
+    assert(connection.autocommit, 'no transaction outlives its request')
+  }
+
+  close(): void {
+    this.#connection?.[Symbol.dispose]()
+    this.#connection = undefined
+  }
+}
