@@ -58,7 +58,7 @@ test('lists a transaction and what waits for it, and cancelling it lets those ru
     shop.batch(['insert into t values (1)', "update t set v = 2 where v = 'x'"]),
   )
   await cluster.clock.advance(20)
-  const next = shop.begin()
+  const next = outcomeOf(shop.begin())
 
   const [holder, write, begin, ...others] = await work()
   expect(holder).toEqual({
@@ -87,7 +87,7 @@ test('lists a transaction and what waits for it, and cancelling it lets those ru
   expect(others).toEqual([])
 
   expect(await cancel(begin!.id)).toBe('cancelled')
-  expect(await codeOf(next)).toBe('CANCELLED')
+  expect(await run(next)).toBe('CANCELLED')
   expect(await cancel(holder!.id)).toBe('cancelled')
   expect(await run(waiting)).toBe('ok')
   expect(await codeOf(tx.execute('insert into t values (3)'))).toBe('CANCELLED')
