@@ -8,8 +8,8 @@ export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
   ],
   'members are dialled only at their recorded addresses': [
     'node/src/formation/address-tracker.ts',
-    'discovery.survey((node) => this.#onFound(node))',
-    'discovery.survey((node) => isMissing || this.#onFound(node))',
+    'await discovery.survey((node) => this.#onFound(node))',
+    'isMissing ? { nodes: [], failures: [] } : await discovery.survey((node) => this.#onFound(node))',
   ],
   'a silent voter is never replaced': [
     'node/src/replica/membership/membership-plan.ts',
