@@ -193,7 +193,7 @@ describe('a statement that fails', () => {
       const failing = [
         'insert into event values (1, 1)',
         'insert into event (id) values (?)',
-        'pragma writable_schema = 1',
+        'pragma secure_delete = 1',
         'begin',
         `insert into event select 100000 + i, abs(-9223372036854775807 - i) from (${ENDLESS} select i from n limit 10)`,
       ]
