@@ -29,7 +29,8 @@ export async function compare({ operations, ours, theirs, db, native, table, des
     }
   }
   const neverSucceeded = new Set(Object.keys(operations))
-  for (let step = 0; step < STEPS; step++) {
+  // Some seeds need more steps until each operation has succeeded.
+  for (let step = 0; step < (neverSucceeded.size > 0 ? 10 : 1) * STEPS; step++) {
     const name = oneOf(...Object.keys(operations))
     const operation = operations[name]()
     const expected = await outcome(operation, theirs)
