@@ -12,6 +12,7 @@ import {
   type NodeLimits,
   type NodeOptions,
   type NodeKeyFiles,
+  type TokenUseFile,
 } from '@quorumlite/node'
 import type { Engine, PageStore, WebAssemblyMemory } from '@quorumlite/sqlite'
 import {
@@ -80,6 +81,8 @@ interface Machine {
   secretFile?: string
   /** For rotations of its key. Without them, `peerId` is only a name. */
   keyFiles?: NodeKeyFiles
+  /** Without it, the last uses of tokens end with the process. */
+  tokenUseFile?: TokenUseFile
   /** As its last process has reported it. */
   health?: NodeHealth
   /** While set, its SQL worker gets no commands and sends no reports. */
@@ -255,6 +258,7 @@ export class InlineCluster {
       },
       resolveAddress: async (name: string) => this.network.resolve(name),
       ...(machine.keyFiles && { keyFiles: () => machine.keyFiles! }),
+      ...(machine.tokenUseFile && { tokenUseFile: () => machine.tokenUseFile! }),
       readFreeBytes: () => Promise.resolve(machine.disk.freeBytes),
       loadKey: async (_: unknown, redeem?: () => Promise<readonly Uint8Array[]>) => {
         if (redeem)

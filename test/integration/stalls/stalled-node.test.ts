@@ -2,6 +2,7 @@
 
 import { clusterOf } from '@quorumlite/cluster'
 import { describe, expect, test } from 'vitest'
+import { RawClient } from '../../support/raw-client.ts'
 import { type Hang, LoadedCluster } from './loaded-cluster.ts'
 
 const HANGS: readonly Hang[] = ['disk', 'SQL worker']
@@ -200,6 +201,25 @@ test('the polls of the free space wait with the other operations on a hung disk'
   expect(replica.status().storage.diskFreeBytes).toBe(2 ** 40)
   await inline.clock.advance(600)
   expect(replica.status().storage.diskFreeBytes).toBe(2 ** 39)
+})
+
+test('a disk that hangs first in the file of token uses does not keep the node from stopping', async () => {
+  const cluster = await LoadedCluster.start(0)
+  const { inline, client } = cluster
+  let thaw!: () => void
+  const thawed = new Promise<void>((resolve) => (thaw = resolve))
+  inline.machines[LEADER]!.tokenUseFile = { read: async () => [], write: () => thawed }
+  inline.crash(LEADER)
+  await inline.startNode(LEADER)
+  const node = inline.node(LEADER)
+  const { access } = clusterOf(client)
+  await inline.run(access.grant('app', 'read', 'main'))
+  const { token } = await inline.run(access.createToken('app'))
+  await RawClient.open(inline, LEADER, 'app', undefined, token)
+  await inline.run(node.stop(), 15_000)
+  expect(node.server.isClosed).toBe(false)
+  thaw()
+  await inline.until(() => node.server.isClosed, 'closed storage')
 })
 
 test('in a busy cluster no node is called stalled: checkpoints, a join, and stalls of 500 ms of each disk and SQL worker', async () => {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
-import { openStorage, type DiskQueue, type NodeStorage } from '@quorumlite/storage'
+import { openStorage, type NodeStorage } from '@quorumlite/storage'
 import {
   createSecretFile,
   openSecretRing,
@@ -65,7 +65,7 @@ export function nodeKeyFiles({ dataDir }: ResolvedNodeOptions): NodeKeyFiles {
   }
 }
 
-export function tokenUseFile({ dataDir }: ResolvedNodeOptions, disk: DiskQueue): TokenUseFile {
+export function tokenUseFile({ dataDir }: ResolvedNodeOptions): TokenUseFile {
   const path = joinPath(dataDir, TOKEN_USES_FILE)
   const read = async (): Promise<TokenUse[]> =>
     (JSON.parse(await readFile(path, 'utf8')) as TokenUse[]).filter(
@@ -77,11 +77,10 @@ export function tokenUseFile({ dataDir }: ResolvedNodeOptions, disk: DiskQueue):
     )
   return {
     read: () => read().catch(() => []),
-    write: (uses) =>
-      disk.run('untimed', async () => {
-        await writeFile(`${path}.next`, JSON.stringify(uses), { mode: 0o600, flush: true })
-        await rename(`${path}.next`, path)
-      }),
+    write: async (uses) => {
+      await writeFile(`${path}.next`, JSON.stringify(uses), { mode: 0o600, flush: true })
+      await rename(`${path}.next`, path)
+    },
   }
 }
 

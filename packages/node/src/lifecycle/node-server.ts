@@ -94,8 +94,9 @@ export class NodeServer implements AsyncDisposable {
       })
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)
-      const usesFile = platform.tokenUseFile?.(options, storage.disk)
-      const tokenUses = new TokenUses(clock, usesFile, usesFile ? await usesFile.read() : [])
+      const usesFile = platform.tokenUseFile?.(options)
+      const savedUses = (await usesFile?.read()) ?? []
+      const tokenUses = new TokenUses(clock, storage.disk, usesFile, savedUses)
       const resources = { options, metrics, platform, clock, storage, transport, key, tokenUses }
       return await NodeServer.#startReplica(resources, sqlPort, events)
     } catch (cause) {

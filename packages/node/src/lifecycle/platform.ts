@@ -8,7 +8,7 @@ import {
   type ScopedClock,
 } from '@quorumlite/runtime'
 import type { OpenReader } from '@quorumlite/sql'
-import type { DiskQueue, NodeStorage } from '@quorumlite/storage'
+import type { NodeStorage } from '@quorumlite/storage'
 import {
   loadOrCreateIdentity,
   openLibp2pTransport,
@@ -50,7 +50,7 @@ export interface Platform {
   /** Absent if the transport has no key. */
   readonly keyFiles?: (options: ResolvedNodeOptions) => NodeKeyFiles
   /** Absent: the last uses of tokens end with the process. */
-  readonly tokenUseFile?: (options: ResolvedNodeOptions, disk: DiskQueue) => TokenUseFile
+  readonly tokenUseFile?: (options: ResolvedNodeOptions) => TokenUseFile
   readonly resolveAddress: ResolveAddress
   /** Loads the cluster secrets. If there are none, stores those of `redeem`. */
   readonly loadKey: (options: ResolvedNodeOptions, redeem?: RedeemJoinToken) => Promise<SecretRing>

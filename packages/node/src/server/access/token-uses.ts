@@ -1,4 +1,5 @@
 import type { Clock } from '@quorumlite/runtime'
+import type { DiskQueue } from '@quorumlite/storage'
 import type { Channel } from '@quorumlite/transport'
 import type { TokenUse } from '@quorumlite/wire'
 import type { AccessTable } from '../../replica/state-machine/access-table.ts'
@@ -19,6 +20,7 @@ const SAVE_INTERVAL_MS = 60_000
  */
 export class TokenUses {
   readonly #clock: Clock
+  readonly #disk: Pick<DiskQueue, 'run'>
   readonly #file: TokenUseFile | undefined
   readonly #uses: Map<string, TokenUse>
   /** With the id of its token. */
@@ -27,8 +29,14 @@ export class TokenUses {
   #saving: Promise<void> | undefined
 
   /** `saved`: the content of `file`. Without a file, the uses end with the process. */
-  constructor(clock: Clock, file: TokenUseFile | undefined, saved: readonly TokenUse[]) {
+  constructor(
+    clock: Clock,
+    disk: Pick<DiskQueue, 'run'>,
+    file: TokenUseFile | undefined,
+    saved: readonly TokenUse[],
+  ) {
     this.#clock = clock
+    this.#disk = disk
     this.#file = file
     this.#uses = new Map(saved.map((use) => [use.id, use]))
   }
@@ -60,11 +68,14 @@ export class TokenUses {
   /** Writes the file if a token was used since the last call. Never rejects. */
   async save(access: AccessTable): Promise<void> {
     await this.#saving
-    if (!this.#isChanged && this.#open.size === 0) return
+    const file = this.#file
+    if (!file || (!this.#isChanged && this.#open.size === 0)) return
     const uses = this.list(access)
     this.#isChanged = false
     // A disk that fails is reported by the storage. The next call tries again.
-    this.#saving = this.#file?.write(uses).catch(() => void (this.#isChanged = true))
+    this.#saving = this.#disk
+      .run('write', () => file.write(uses))
+      .catch(() => void (this.#isChanged = true))
     await this.#saving
   }
 
