@@ -50,7 +50,8 @@ export class WriteService {
   /** Ids of the interactive transactions that hold or wait for a writer. A change of the leader rolls them back. */
   readonly openTransactions: Set<number> = new Set()
   readonly #options: WriteServiceOptions
-  #held: PendingWrite[] = []
+  /** In the order of their arrival. */
+  readonly #held = new Set<PendingWrite>()
   #isDraining = false
   #refusesTransactions = false
 
@@ -79,7 +80,7 @@ export class WriteService {
   /** Whether every accepted write has run and is applied: a leadership transfer loses no work now. */
   get isDrained(): boolean {
     const { commits, pending } = this.#options
-    return commits.isIdle && pending.size === this.#held.length
+    return commits.isIdle && pending.size === this.#held.size
   }
 
   /** Whether requests wait for an outcome that only a leader can bring about. */
@@ -117,7 +118,7 @@ export class WriteService {
     // While the leader drains, it accepts COMMIT: pending writes may wait for the writer that this
     // transaction holds.
     if (this.isOpen || (operation.kind === 'commit' && this.term > 0)) this.#run(write)
-    else this.#held.push(write)
+    else this.#held.add(write)
     return true
   }
 
@@ -128,7 +129,7 @@ export class WriteService {
     if (!write) return undefined
     if (sql.isPending(write.sqlRequestId))
       return write.sqlRequestId + request.sequenceNumber - write.request.sequenceNumber
-    return this.#held.includes(write) ? 'held' : 'proposed'
+    return this.#held.has(write) ? 'held' : 'proposed'
   }
 
   /**
@@ -160,7 +161,7 @@ export class WriteService {
   endTerm(): void {
     const { epochs, commits, sql, pending } = this.#options
     this.#isDraining = false
-    this.#held = []
+    this.#held.clear()
     commits.endTerm()
     if (this.term > 0) {
       epochs.endTerm()
@@ -231,8 +232,8 @@ export class WriteService {
   }
 
   #releaseHeld(): void {
-    const held = this.#held
-    this.#held = []
+    const held = [...this.#held]
+    this.#held.clear()
     for (const write of held) this.#runUnlessRecorded(write)
   }
 
@@ -319,7 +320,7 @@ export class WriteService {
     if (write.operation.kind === 'commit') return pending.fail(write, transactionLost())
     if ('upload' in write.operation) return pending.fail(write, uploadLost())
     if (this.isOpen) this.#runUnlessRecorded(write)
-    else this.#held.push(write)
+    else this.#held.add(write)
   }
 
   /** Every node needs memory for a new database when the entry is applied, where it cannot be refused any more. */
