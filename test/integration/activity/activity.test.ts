@@ -170,13 +170,14 @@ test('under random cancellations and changes of the leader, each write runs once
 })
 
 test('a write that has run waits for the majority, and is not reported as cancelled', async () => {
-  const { cluster, root, run, work, cancel, values } = await start()
+  const { cluster, root, run, work, cancel, values, audits } = await start()
   for (const peer of ['peer-1', 'peer-2'])
     cluster.network.setDelay({ minMs: 300, maxMs: 300 }, 'peer-0', peer)
   const written = outcomeOf(root.database('shop').execute('insert into t values (1)'))
   const [listed] = await work()
   expect(listed).toMatchObject({ kind: 'write', state: 'waiting', waitsFor: 'majority' })
   expect(await cancel(listed!.id)).toBe('finished')
+  expect(audits().at(-1)).toMatchObject({ action: 'cancelActivity', outcome: 'failed' })
   expect(await run(written)).toBe('ok')
   expect(await values()).toEqual([1])
 })
@@ -303,4 +304,31 @@ test('the list is bounded, has no literal of a long text, and survives malformed
   expect(activities.filter(({ nodeId }) => nodeId === 3)).toHaveLength(1_000)
   expect(omitted).toBe(202 + 3)
   expect(new Set(activities.map(({ sql }) => sql))).toEqual(new Set([undefined, 'select ?, ?…']))
+})
+
+test('a name that no database can have is not listed, so it cannot make the list too large to send', async () => {
+  const { cluster, root, run, tokenFor, openRaw } = await start()
+  const raw = await openRaw(await tokenFor('reader', 'read', '*'), 2)
+  cluster.network.setDelay({ minMs: 400, maxMs: 400 }, 'peer-2', 'peer-0')
+  for (let i = 0; i < 20; i++) raw.send(query('select 1', { database: 'x'.repeat(900_000) }))
+  await cluster.clock.advance(50)
+  const { activities, unanswered } = await run(clusterOf(root).activity())
+  expect(unanswered).toEqual([])
+  const queries = activities.filter(({ kind }) => kind === 'query')
+  expect(queries.map(({ database }) => database?.length)).toEqual(Array(20).fill(undefined))
+})
+
+test('only an administrator can cause any number of audit events by cancelling', async () => {
+  const { cluster, run, tokenFor, connect, cancel, audits } = await start()
+  const reader = await connect(await tokenFor('reader', 'read', 'shop'))
+  const owner = await connect(await tokenFor('owner', 'admin', 'shop'))
+  const count = (name: string): number => audits().filter((it) => it.principal === name).length
+  for (const by of [reader, owner]) for (let i = 0; i < 30; i++) await cancel('1.1.1', by)
+  expect([count('reader'), count('owner')]).toEqual([10, 30])
+  // They must not use up the events for its refusals.
+  await run(reader.dropDatabase('bank').catch(() => undefined))
+  expect(count('reader')).toBe(11)
+  await cluster.clock.advance(10_000)
+  await cancel('1.1.1', reader)
+  expect(count('reader')).toBe(12)
 })

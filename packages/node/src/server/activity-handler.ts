@@ -1,5 +1,6 @@
 import {
   QuorumliteError,
+  isValidDatabaseName,
   type ActivityList,
   type ActivityRecord,
   type CancelOutcome,
@@ -93,7 +94,8 @@ export class ActivityHandler {
         ...stateOf(entry),
         client: clientId,
         transaction: task?.transaction ? `${clientId}.${task.transaction}` : '',
-        database: task?.database ?? '',
+        // A request that waits can have any text there, of megabytes.
+        database: task && isValidDatabaseName(task.database) ? task.database : '',
         principal: principal.name,
         tokenId,
         address,

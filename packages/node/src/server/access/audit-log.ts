@@ -80,8 +80,8 @@ export class AuditLog {
   readonly #onEvent: NodeEventListener
   readonly #loginFailures: MetricFamily<Counter>
   readonly #denials: Counter
-  /** In the current period, by principal. */
-  readonly #refusals = new Map<string, number>()
+  /** In the current period: the refusals of each principal, and apart from those its cancellations. */
+  readonly #counts = new Map<string, number>()
   #periodEndMs = -Infinity
 
   constructor(clock: Clock, metrics: MetricRegistry, onEvent: NodeEventListener) {
@@ -105,6 +105,10 @@ export class AuditLog {
   ): void {
     const outcome = outcomeOf(response)
     if (outcome.outcome === 'denied') this.#denials.add()
+    // It is the only act that needs no role.
+    else if (request.kind === 'cancelActivity' && !administersAny(principal)) {
+      if (!this.#admits(`${principal.name} cancels`)) return
+    }
     this.record({
       principal: principal.name,
       ...(tokenId && { tokenId }),
@@ -134,20 +138,24 @@ export class AuditLog {
   }
 
   record(facts: AuditFacts): void {
-    if (facts.outcome === 'denied' && !this.#admitsRefusal(facts.principal)) return
+    if (facts.outcome === 'denied' && !this.#admits(facts.principal)) return
     this.#onEvent(toAuditEvent(facts))
   }
 
-  #admitsRefusal(principal: string): boolean {
+  #admits(source: string): boolean {
     const nowMs = this.#clock.nowMs()
     if (nowMs >= this.#periodEndMs) {
-      this.#refusals.clear()
+      this.#counts.clear()
       this.#periodEndMs = nowMs + REFUSAL_PERIOD_MS
     }
-    const count = (this.#refusals.get(principal) ?? 0) + 1
-    this.#refusals.set(principal, count)
+    const count = (this.#counts.get(source) ?? 0) + 1
+    this.#counts.set(source, count)
     return count <= REFUSAL_EVENTS_MAX
   }
+}
+
+function administersAny({ grants }: Login['principal']): boolean {
+  return [...grants.values()].includes('admin')
 }
 
 /** Takes the texts, numbers and flags of a request. Statements and keys are bytes, and so are left out. */
@@ -174,6 +182,8 @@ function outcomeOf(response: ClientResponseBody): Outcome {
       code,
     }
   }
+  if (response.kind === 'cancelOutcome' && response.value.outcome !== 'cancelled')
+    return { outcome: response.value.outcome === 'finished' ? 'failed' : 'unknown' }
   const result =
     response.kind === 'writeResult' ? decodeRecordedResult(response.value.result) : undefined
   if (result?.kind === 'failure') return { outcome: 'failed', code: result.value.code }
