@@ -1,14 +1,20 @@
 // `recover` and `restore` make a node the only voter. Run on several machines, or beside a cluster
 // that works, they would result in several clusters that accept writes.
 
-import type { NodeStorage } from '@quorumlite/storage'
+import type { NodeEnd, NodeStorage } from '@quorumlite/storage'
 import { formatAddress } from '@quorumlite/transport'
 import { QuorumliteError, timelineNumber } from '@quorumlite/wire'
 import { toContender } from './contender.ts'
 import type { Discovery } from './discovery.ts'
 import { storeEnd, TimelineEndError } from './node-end.ts'
 import type { Caller } from './peer-call.ts'
-import { describeNeedlessRecovery, mayHaveMore, nameOf, REJOIN } from './timeline-rules.ts'
+import {
+  describeNeedlessRecovery,
+  describeWrongSurvivor,
+  mayHaveMore,
+  nameOf,
+  REJOIN,
+} from './timeline-rules.ts'
 
 const ONE_MACHINE = `Restore or recover on one machine only. Keep the node that serves, if one does. On the others, run ${REJOIN} and start again.`
 
@@ -41,12 +47,7 @@ export async function assertNoOtherCluster(
       .map((node) => toContender(caller, node.address, node)),
   )
   const working = others.find(({ state }) => state.hasLeader)
-  if (working) {
-    const error = new TimelineEndError(describeNeedlessRecovery(own, working))
-    // Otherwise a supervisor would repeat the start until the others are out of reach for a moment.
-    await storeEnd(storage, error)
-    throw error
-  }
+  if (working) await refuseForGood(storage, describeNeedlessRecovery(own, working))
   const separate = others.find(
     ({ timeline }) => timelineNumber(timeline) >= timelineNumber(own.timeline),
   )
@@ -55,9 +56,12 @@ export async function assertNoOtherCluster(
     throw new QuorumliteError('WRONG_TIMELINE', message, { hint: ONE_MACHINE })
   }
   const better = others.find((other) => mayHaveMore(other, own))
-  if (!better) return
-  const message = `${nameOf(better)} has a more up-to-date log than this node had before its recovery`
-  throw new QuorumliteError('WRONG_TIMELINE', message, {
-    hint: `Recover that node instead, and run ${REJOIN} on this one. To give up the writes that only that node has, stop it, and run the same there.`,
-  })
+  if (better) await refuseForGood(storage, describeWrongSurvivor(better))
+}
+
+/** A supervisor would otherwise repeat the start until the other node is down, as it is for its own recovery. */
+async function refuseForGood(storage: NodeStorage, end: NodeEnd): Promise<never> {
+  const error = new TimelineEndError(end)
+  await storeEnd(storage, error)
+  throw error
 }

@@ -14,6 +14,8 @@ const RANKS = { starting: 0, unused: 1, alone: 2, shared: 3 } as const
 
 export const REJOIN: string = "'quorumlite recover --rejoin --data DIR'"
 
+const CHOOSE_DATA = `This directory may have acknowledged writes that the other timeline lacks; nothing was deleted. To keep the other timeline, run ${REJOIN} here. To keep this data instead, run that on the nodes of the other timeline, and 'quorumlite recover' here.`
+
 /** Whether `own` has to stop for good. Never true in both directions. */
 export function mustYield(own: Contender, other: Contender): boolean {
   if (own.state.stage === 'starting' || other.state.stage === 'starting') return false
@@ -27,7 +29,17 @@ export function mustYield(own: Contender, other: Contender): boolean {
 /** Whether an operator has to look at the data of `other`, which yields to `own`. */
 export function isRival(own: Contender, other: Contender): boolean {
   const lead = leadOf(own, other)
+  if (lead < 0) return mayHaveInheritedMore(other, own)
   return lead === 0 || (lead > 0 && mayHaveMore(other, own))
+}
+
+/** For a recovered node without writes of its own: the log from which it has begun may have some that `other` lacks. */
+function mayHaveInheritedMore(recovered: Contender, other: Contender): boolean {
+  const origin = recovered.forks?.at(-1)
+  if (!origin || origin.timeline === other.timeline) return false
+  const { timeline, term, index } = origin
+  const state = { ...recovered.state, hasLeader: false, term, index }
+  return mayHaveMore({ ...recovered, timeline, state }, other)
 }
 
 /** Whether `old` may have acknowledged writes that the timeline of `recovered` lacks, now or at any moment. */
@@ -44,7 +56,7 @@ export function describeEnd(own: Contender, other: Contender): NodeEnd {
   const lead = leadOf(own, other)
   if (lead > 0) return describeNeedlessRecovery(own, other)
   const hint = isRival(other, own)
-    ? `This directory may have acknowledged writes that the other timeline lacks; nothing was deleted. To keep the other timeline, run ${REJOIN} here. To keep this data instead, run that on the nodes of the other timeline, and 'quorumlite recover' here.`
+    ? CHOOSE_DATA
     : `Set its data aside with ${REJOIN}, and start it again.`
   if (lead === 0) {
     const message = `${nameOf(own)} and ${nameOf(other)} were recovered separately, and the latter continues`
@@ -58,14 +70,24 @@ export function describeNeedlessRecovery(own: Contender, other: Contender): Node
   return {
     code: 'WRONG_TIMELINE',
     message: `${nameOf(own)} was recovered, but the cluster still works: ${nameOf(other)} has a leader`,
-    hint: `Run ${REJOIN} on this node, and start it again: it joins that cluster. Only if the data of that cluster is to be given up, stop its nodes, and run 'quorumlite recover' here again.`,
+    hint: mayHaveInheritedMore(own, other)
+      ? CHOOSE_DATA
+      : `Run ${REJOIN} on this node, and start it again: it joins that cluster. Only if the data of that cluster is to be given up, stop its nodes, and run 'quorumlite recover' here again.`,
+  }
+}
+
+export function describeWrongSurvivor(better: Contender): NodeEnd {
+  return {
+    code: 'WRONG_TIMELINE',
+    message: `${nameOf(better)} has a more up-to-date log than this node had before its recovery`,
+    hint: `Start a majority of the old voters if that is possible, or else recover that node. Then run ${REJOIN} on this one. Only if the writes of that node are to be given up, stop it, and run 'quorumlite recover' here again.`,
   }
 }
 
 /** For `status`, on the timeline that continues. */
 export function describeRival(own: Contender, other: Contender): string {
   const what =
-    leadOf(own, other) === 0
+    leadOf(own, other) <= 0
       ? 'was recovered separately, and may have other writes'
       : `may have acknowledged writes of timeline ${timelineNumber(other.timeline)} that this one lacks`
   return `${nameOf(other)} ${what}. To keep this timeline, run ${REJOIN} there, which deletes nothing, and start that node. Otherwise see docs/disaster-recovery.md`

@@ -11,7 +11,12 @@ import {
   timelineNumber,
   timelineOf,
 } from '@quorumlite/wire'
-import { adoptTimeline, awaitsFirstStart, hashContent } from '../formation/timeline-state.ts'
+import {
+  adoptTimeline,
+  awaitsFirstStart,
+  hashContent,
+  isUnused,
+} from '../formation/timeline-state.ts'
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
@@ -56,6 +61,9 @@ export async function beginTimeline(
   const state = toTimeline(timeline, replay.state, storage, options.keepTokens ?? false)
   const { appliedTerm: term, appliedIndex: index } = replay.state
   const fork = { timeline: last, term, index, commitIndex: group.initialState().hardState.commit }
+  // The last fork is that of the log which has the data. A timeline without writes has added none.
+  const hasWrites = !isUnused(storage.identity!, replay.state)
+  const allForks = hasWrites ? [...forks, fork] : forks.toSpliced(-1, 0, fork)
   const addresses = [...members, ...replay.state.members.all()]
     .filter((member) => member.nodeId !== nodeId)
     .flatMap((member) => member.addresses.map(withoutPeer))
@@ -63,7 +71,7 @@ export async function beginTimeline(
   await storage.updateIdentity({
     nextRecovery: {
       timeline,
-      forks: isRepeated ? forks : [...forks, fork].slice(-TIMELINE_FORKS_MAX),
+      forks: isRepeated ? forks : allForks.slice(-TIMELINE_FORKS_MAX),
       content: hashContent(state),
       formerAddresses: [...new Set([...earlier, ...addresses])],
     },

@@ -58,7 +58,9 @@ async function recoverBest(dataDirs: string[], options: Flags, io: CommandIo): P
   const { dataDir, timeline, index, setAside } = result.recovered
   io.out(`\n${dataDir} is the only voter of timeline ${timeline}, which begins at index ${index}.`)
   for (const path of setAside) io.out(`Old data was moved to ${path}.`)
-  io.out("Run 'quorumlite recover --rejoin' on any other survivor, and start all nodes as usual.")
+  io.out(
+    "Start this node as usual. When it is ready, run 'quorumlite recover --rejoin' on any other survivor, and start the other nodes.",
+  )
 }
 
 async function rejoin(dataDirs: string[], options: Flags, io: CommandIo): Promise<void> {
@@ -94,7 +96,7 @@ function describePlan({ survivors, absentVoters, hasMajority }: RecoveryPlan): s
       lines.push(
         `${each.dataDir} has no write since its recovery. Term and index are from before that.`,
       )
-    else if (each.timeline < timeline && !isUnused)
+    else if (each.timeline < (isUnused ? timeline - 1 : timeline))
       lines.push(
         `${each.dataDir} is of an earlier timeline, and may have writes that the best log lacks.`,
       )
