@@ -81,7 +81,7 @@ export const ERROR_CODES = {
   },
   WRONG_TIMELINE: {
     retryable: true,
-    hint: "Stop that node, and run 'quorumlite recover --rejoin' on it. If its data is the one to keep, connect again instead.",
+    hint: 'Start the nodes of the timeline that this client has seen. If that one was given up, connect again: writes may be missing.',
   },
   TIMELINE_CHANGED: {
     retryable: false,

@@ -1,4 +1,5 @@
 import { clusterOf } from '@quorumlite/cluster'
+import type { QuorumliteError } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { describeSurvivor, planRecovery } from '../../../packages/node/src/offline/recovery-plan.ts'
 import type { Server } from '../../support/listed-cluster.ts'
@@ -58,9 +59,63 @@ test('a recovered node does not start beside a more up-to-date log', async () =>
     expect((await steps.refusalOf(survivor)).message).toContain('more up-to-date log')
   }
   expect(inline.failures).toEqual([])
+  // The operator stops the better node to recover it, and a supervisor restarts the other one.
+  cluster.kill(third)
+  expect((await steps.refusalOf(survivor)).message).toContain('more up-to-date log')
   await steps.recover(third)
   expect(await steps.values()).toEqual([1, 2])
 })
+
+test('a node that was recovered too late is not told to rejoin without a warning', async () => {
+  const { cluster, inline, leader, survivor, third, ...steps } = await setUpMistakes()
+  cluster.kill(survivor)
+  await steps.insert(2)
+  cluster.wipe(leader)
+  cluster.kill(third)
+  await steps.recover(survivor)
+  await recoverMachine(inline, third.machine)
+  const hint = expect.stringContaining('may have acknowledged writes')
+  expect(await steps.refusalOf(third)).toMatchObject({ code: 'WRONG_TIMELINE', hint })
+})
+
+test.each([false, true])(
+  'a second recovery does not hide whether the first one had writes: %s',
+  async (hadWrites) => {
+    const { inline, client, leader, survivor, third, ...steps } = await setUpMistakes()
+    await inline.run(client.close())
+    for (const other of [leader, third]) steps.separate(survivor, other)
+    const { position } = await steps.insertAt(leader, 2)
+    await steps.recover(survivor)
+    if (hadWrites) await steps.insertAt(survivor, 3)
+    await steps.recover(survivor)
+    inline.network.heal()
+    const { hint } = (await steps.failureOf(survivor)) as QuorumliteError
+    expect(hint.includes('may have acknowledged writes')).toBe(hadWrites)
+    const { healthy } = await steps.statusAt(leader)
+    expect(healthy).toBe(!hadWrites)
+    // Without writes, its log must not count as better than those of the old cluster.
+    expect((await steps.inspect(survivor)).index > position.index).toBe(hadWrites)
+  },
+)
+
+test.each([true, false])(
+  'a client of a timeline that has given way is told to connect again; same key: %s',
+  async (keepsKey) => {
+    const { cluster, inline, client, leader, survivor, third, ...steps } = await setUpMistakes()
+    await inline.run(client.close())
+    for (const other of [leader, third]) steps.separate(survivor, other)
+    await steps.recover(survivor)
+    const misled = await steps.connectTo(survivor)
+    inline.network.heal()
+    await steps.failureOf(survivor)
+    cluster.wipe(survivor, { keepsKey })
+    await cluster.startAll()
+    const hint = expect.stringContaining('Connect again')
+    const error = { code: 'WRONG_TIMELINE', retryable: false, hint }
+    await expect(inline.run(valuesOf(misled))).rejects.toMatchObject(error)
+    await expect(inline.run(misled.execute('delete from t'))).rejects.toMatchObject(error)
+  },
+)
 
 test('a recovered node without writes gives way to a majority that was only out of reach', async () => {
   const { cluster, inline, client, leader, survivor, third, ...steps } = await setUpMistakes()

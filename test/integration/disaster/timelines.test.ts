@@ -126,7 +126,8 @@ test('an old majority that returns gets no driver back, and stops when it meets 
 
   await expect(steps.insert(-2)).rejects.toThrow('a recovery has replaced by timeline 2')
   const stale = client.query('select a from t', [], { consistency: 'stale' })
-  await expect(inline.run(stale)).rejects.toMatchObject({ code: 'TIMEOUT' })
+  const hint = expect.stringContaining('connect again')
+  await expect(inline.run(stale)).rejects.toMatchObject({ code: 'TIMEOUT', hint })
 
   await cluster.start(survivor)
   await inline.until(() => inline.failures.length === 2, 'end of the old nodes')

@@ -24,7 +24,7 @@ import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.t
 import { NodeConnection } from './node-connection.ts'
 import type { PositionTracker } from './position-tracker.ts'
 import { shuffled } from './shuffled.ts'
-import { closedAsUnavailable, isPermanent, TargetErrors } from './target-errors.ts'
+import { closedAsUnavailable, isOtherTimeline, isPermanent, TargetErrors } from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
   readonly transport: Dialer
@@ -195,7 +195,7 @@ export class ConnectionPool {
           const refusal = await this.#dialOnce(withoutPeer(address)).catch(
             (cause: unknown) => cause,
           )
-          if (isPermanent(refusal)) lastError = refusal
+          if (isPermanent(refusal) || isOtherTimeline(refusal)) lastError = refusal
         }
       }
     }

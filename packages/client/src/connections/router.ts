@@ -166,6 +166,7 @@ export class Router {
           if (isPermanent(error)) permanent = error as Error
         }
       }
+      permanent ??= this.#pool.errors.endOfTimeline
       if (permanent) throw permanent
       await this.pause(attempt + 1, deadline)
     }

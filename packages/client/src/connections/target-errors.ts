@@ -24,7 +24,22 @@ export class TargetErrors {
 
   /** One that waiting does not solve, such as AUTHENTICATION_FAILED. */
   get permanent(): Error | undefined {
-    return [...this.#errors.values()].find(isPermanent)
+    return [...this.#errors.values()].find(isPermanent) ?? this.endOfTimeline
+  }
+
+  /** Set if the machines of all known members are on another timeline, so that waiting does not help. */
+  get endOfTimeline(): QuorumliteError | undefined {
+    const topology = this.#topology
+    const errors = topology.members.map(({ nodeId }) =>
+      this.#errors.get(topology.target(nodeId).name),
+    )
+    if (errors.length === 0 || !errors.every(isOtherTimeline)) return undefined
+    const message = 'all nodes of the timeline that this client has seen are on another one now'
+    return new QuorumliteError('WRONG_TIMELINE', message, {
+      cause: errors[0],
+      retryable: false,
+      hint: 'Connect again. Writes that this client has seen may be missing there.',
+    })
   }
 
   /** All errors in one: the cause of an operation that did not finish in time. Undefined if there are none. */
@@ -41,8 +56,10 @@ export class TargetErrors {
     const hasNoLeader = errors.some(
       (error) => error instanceof QuorumliteError && error.code === 'NO_LEADER',
     )
-    const code = hasNoLeader ? 'NO_LEADER' : 'UNAVAILABLE'
-    return new QuorumliteError(code, lines.join('; '), { cause: errors[0] })
+    if (hasNoLeader) return new QuorumliteError('NO_LEADER', lines.join('; '), { cause: errors[0] })
+    const refusal = errors.find(isOtherTimeline) as QuorumliteError | undefined
+    const options = refusal ? { cause: refusal, hint: refusal.hint } : { cause: errors[0] }
+    return new QuorumliteError('UNAVAILABLE', lines.join('; '), options)
   }
 }
 
@@ -55,7 +72,12 @@ const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
 
 /** Whether connecting fails for a reason that a retry does not solve. */
 export function isPermanent(error: unknown): boolean {
-  return error instanceof QuorumliteError && PERMANENT_CODES.has(error.code)
+  if (!(error instanceof QuorumliteError)) return false
+  return PERMANENT_CODES.has(error.code) || (isOtherTimeline(error) && !error.retryable)
+}
+
+export function isOtherTimeline(error: unknown): boolean {
+  return error instanceof QuorumliteError && error.code === 'WRONG_TIMELINE'
 }
 
 /** To callers, CLOSED means that their client is closed. A node that closes a stream is stopping, and may return. */

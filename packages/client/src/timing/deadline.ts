@@ -154,6 +154,9 @@ function aborted(signal: AbortSignal): QuorumliteError {
 /** The same error with a cause, whose message is appended: it says why the operation did not finish in time. */
 export function withCause(reason: QuorumliteError, cause: unknown): QuorumliteError {
   if (!(cause instanceof Error) || cause === reason) return reason
+  // An inner step has added the cause already.
+  const isSameReason = cause instanceof QuorumliteError && cause.code === reason.code
+  if (isSameReason && cause.message.startsWith(`${reason.message}: `)) return cause
   // A longer timeout does not help while nodes are down.
   const isOutage =
     cause instanceof QuorumliteError && (cause.code === 'NO_LEADER' || cause.code === 'UNAVAILABLE')

@@ -23,7 +23,11 @@ export interface BackupScheduleOptions extends BackupOptions {
 const EVERY_MS_MIN = 1_000
 const RETRY_MS = 60_000
 /** No later run with the same client would succeed. */
-const FINAL_CODES: ReadonlySet<ErrorCode> = new Set(['WRONG_CLUSTER', 'AUTHENTICATION_FAILED'])
+const FINAL_CODES: ReadonlySet<ErrorCode> = new Set([
+  'WRONG_CLUSTER',
+  'WRONG_TIMELINE',
+  'AUTHENTICATION_FAILED',
+])
 /** The time in UTC, so that names sort by age. */
 const NAME = /^\d{4}-\d\d-\d\dT\d{6}Z$/
 const NAME_CHARS = '2026-11-02T140000Z'.length
@@ -33,8 +37,9 @@ const NAME_CHARS = '2026-11-02T140000Z'.length
  * `everyMs` after the newest that is there, so that restarts neither skip backups nor displace old
  * ones. Use one schedule for each directory.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, at the start; WRONG_CLUSTER, AUTHENTICATION_FAILED if
- * the cluster does not accept this client any more, as after a restore: connect again
+ * @throws QuorumliteError INVALID_ARGUMENT, at the start; WRONG_CLUSTER, WRONG_TIMELINE,
+ * AUTHENTICATION_FAILED if the cluster does not accept this client any more, as after a restore:
+ * connect again
  * @example
  * await runBackupSchedule(client, 'backups', { everyMs: 3_600_000, keep: 48, onError: console.error, signal })
  */
