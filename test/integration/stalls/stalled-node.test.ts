@@ -1,5 +1,6 @@
 // Times are virtual. The election timeout is 1 s, and a silent voter is replaced after 10 s.
 
+import { streamBackup } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import { describe, expect, test } from 'vitest'
 import { RawClient } from '../../support/raw-client.ts'
@@ -251,4 +252,34 @@ test('in a busy cluster no node is called stalled: checkpoints, a join, and stal
   expect(kinds.filter((kind) => kind === 'checkpointWritten').length).toBeGreaterThan(3)
   expect(cluster.stallEvents).toEqual([])
   expect([inline.leader(), cluster.voters]).toEqual([LEADER, [LEADER, FOLLOWER, OTHER]])
+})
+
+describe('a backup that waits for a checkpoint on a disk that hangs', () => {
+  async function start(): Promise<{ cluster: LoadedCluster; backup: Promise<string> }> {
+    const cluster = await LoadedCluster.start(0)
+    await cluster.inline.run(cluster.client.execute('insert into t values (1)'))
+    await cluster.inline.clock.advance(500)
+    cluster.hang(LEADER, 'disk')
+    const read = async (): Promise<string> => {
+      let bytes = 0
+      for await (const chunk of streamBackup(cluster.client, {})) bytes += chunk.length
+      return bytes > 0 ? 'ok' : 'empty'
+    }
+    return { cluster, backup: read().catch(({ code }) => code) }
+  }
+
+  test('moves to another node', async () => {
+    const { cluster, backup } = await start()
+    expect(await cluster.inline.run(backup, 8_000)).toBe('ok')
+  })
+
+  test('can be cancelled', async () => {
+    const { cluster, backup } = await start()
+    const { inline, client } = cluster
+    await inline.clock.advance(500)
+    const { activities } = await inline.run(clusterOf(client).activity())
+    const { id } = activities.find(({ kind }) => kind === 'backup')!
+    expect(await inline.run(clusterOf(client).cancel(id))).toBe('cancelled')
+    expect(await inline.run(backup, 100)).toBe('CANCELLED')
+  })
 })

@@ -1,3 +1,4 @@
+import type { Timer } from '@quorumlite/runtime'
 import {
   CHUNK_CREDIT_MAX,
   QuorumliteError,
@@ -10,6 +11,7 @@ import type { Responder } from './responder.ts'
 
 /** While a backup is open, the disk keeps the pages that later checkpoints replace. */
 const IDLE_MS_MAX = 5 * 60_000
+const STALL_CHECK_MS = 250
 
 /** Sends a checkpoint to a client as it grants credit. The SQL worker is not involved, so evicted databases stay evicted. */
 export class BackupStream {
@@ -17,8 +19,10 @@ export class BackupStream {
   readonly #request: BackupRequest
   readonly #responder: Responder
   #credit: number
-  #failure: QuorumliteError | undefined
+  #hasFailed = false
   #wake: () => void = () => undefined
+  /** Set until the first chunk. */
+  #stallCheck: Timer | undefined
 
   constructor(replica: Replica, request: BackupRequest, responder: Responder) {
     this.#replica = replica
@@ -27,8 +31,14 @@ export class BackupStream {
     this.#credit = Math.min(request.window, CHUNK_CREDIT_MAX)
   }
 
-  /** Resolves after the last chunk. If it rejects, the request is not answered yet. */
-  async run(timeoutMs: number): Promise<void> {
+  /** Answers the request, with chunks or with an error. */
+  start(timeoutMs: number): void {
+    this.#checkStall()
+    if (!this.#hasFailed) this.#run(timeoutMs).catch((cause: unknown) => this.interrupt(cause))
+  }
+
+  /** Resolves after the last chunk. */
+  async #run(timeoutMs: number): Promise<void> {
     const { reads, snapshots, state, nodeId } = this.#replica
     const { stale } = this.#request
     const consistency = stale ? 'stale' : 'linearizable'
@@ -43,7 +53,10 @@ export class BackupStream {
       )
       let offset = 0
       for await (const data of chunks) {
-        await this.#takeCredit()
+        this.#stallCheck?.cancel()
+        await this.#waitForCredit()
+        if (this.#hasFailed) return
+        this.#credit--
         const last = offset + data.length === bytesTotal
         const value = { offset, data, last, bytesTotal, position, nodeId }
         await this.#responder.sendChunk({ kind: 'exportChunk', value })
@@ -69,14 +82,17 @@ export class BackupStream {
     return this.#credit === 0 ? 'client' : undefined
   }
 
-  /** Fails the backup before its next chunk. */
-  interrupt(failure: QuorumliteError): void {
-    this.#failure ??= failure
+  /** Fails the backup at once, also while it waits for the disk. */
+  interrupt(error: unknown): void {
+    if (this.#hasFailed) return
+    this.#hasFailed = true
+    this.#stallCheck?.cancel()
     this.#wake()
+    this.#responder.fail(error)
   }
 
-  async #takeCredit(): Promise<void> {
-    if (this.#credit === 0 && !this.#failure) {
+  async #waitForCredit(): Promise<void> {
+    if (this.#credit === 0 && !this.#hasFailed) {
       const timer = this.#replica.clock.setTimer(IDLE_MS_MAX, () =>
         this.interrupt(
           new QuorumliteError('TIMEOUT', `the backup was not read for ${IDLE_MS_MAX} ms`),
@@ -85,7 +101,12 @@ export class BackupStream {
       await new Promise<void>((resolve) => (this.#wake = resolve))
       timer.cancel()
     }
-    if (this.#failure) throw this.#failure
-    this.#credit--
+  }
+
+  /** The checkpoint needs the disk and the SQL worker. Without a chunk, the backup can still move to another node. */
+  #checkStall(): void {
+    const { stalls, clock } = this.#replica
+    if (stalls.stall) this.interrupt(stalls.refusal('it cannot write a checkpoint'))
+    else this.#stallCheck = clock.setTimer(STALL_CHECK_MS, () => this.#checkStall())
   }
 }

@@ -119,7 +119,7 @@ export class ReadHandler {
       openReads.release(responder.stream, 1)
       this.#streams.delete(requestId)
     })
-    stream.run(timeoutMs).catch((cause: unknown) => responder.fail(cause))
+    stream.start(timeoutMs)
   }
 
   #listDatabases(): ResponseBody {
