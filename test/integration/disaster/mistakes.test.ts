@@ -105,9 +105,16 @@ test.each([true, false])(
     await inline.run(client.close())
     for (const other of [leader, third]) steps.separate(survivor, other)
     await steps.recover(survivor)
-    const misled = await steps.connectTo(survivor)
+    for (const other of [leader, third]) cluster.kill(other)
+    const misled = await inline.connect({ addresses: cluster.peers })
+    await inline.run(valuesOf(misled))
+    for (const other of [leader, third]) await cluster.start(other)
+    await inline.until(() => cluster.healthOf(third)?.ready === true, 'old majority')
     inline.network.heal()
     await steps.failureOf(survivor)
+    // The usual hint for a lost majority would lead to another recovery of that node.
+    const outage = { code: 'NO_LEADER', hint: expect.stringContaining('connect again') }
+    await expect(inline.run(valuesOf(misled))).rejects.toMatchObject(outage)
     cluster.wipe(survivor, { keepsKey })
     await cluster.startAll()
     const hint = expect.stringContaining('Connect again')

@@ -81,7 +81,8 @@ export class MajorityWatch {
     const majority = Math.floor(voters.length / 2) + 1
     if (up >= majority) return undefined
     const message = `${up} of ${voters.length} voters are up, and ${majority} are needed`
-    return new QuorumliteError('NO_LEADER', message)
+    const refusal = pool.errors.otherTimeline
+    return new QuorumliteError('NO_LEADER', message, refusal ? { hint: refusal.hint } : {})
   }
 
   #createScope(): Deadline {

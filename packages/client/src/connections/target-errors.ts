@@ -27,6 +27,11 @@ export class TargetErrors {
     return [...this.#errors.values()].find(isPermanent) ?? this.endOfTimeline
   }
 
+  /** The refusal of a node of another timeline. Its hint is better than that for an outage. */
+  get otherTimeline(): QuorumliteError | undefined {
+    return [...this.#errors.values()].find(isOtherTimeline) as QuorumliteError | undefined
+  }
+
   /** Set if the machines of all known members are on another timeline, so that waiting does not help. */
   get endOfTimeline(): QuorumliteError | undefined {
     const topology = this.#topology
@@ -57,7 +62,7 @@ export class TargetErrors {
       (error) => error instanceof QuorumliteError && error.code === 'NO_LEADER',
     )
     if (hasNoLeader) return new QuorumliteError('NO_LEADER', lines.join('; '), { cause: errors[0] })
-    const refusal = errors.find(isOtherTimeline) as QuorumliteError | undefined
+    const refusal = this.otherTimeline
     const options = refusal ? { cause: refusal, hint: refusal.hint } : { cause: errors[0] }
     return new QuorumliteError('UNAVAILABLE', lines.join('; '), options)
   }
