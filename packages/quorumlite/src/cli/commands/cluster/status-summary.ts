@@ -104,7 +104,7 @@ function listNodes({ nodes, leaderId }: ClusterStatus, rowsMax: number): string 
   const rows = nodes
     .filter((node) => shown.has(node))
     .map((node) => [...describeMember(node), node.member.addresses[0]?.split('/p2p/')[0] ?? ''])
-  const text = table([...MEMBER_COLUMNS, 'address'], rows, SCREEN_COLUMNS)
+  const text = table([...MEMBER_COLUMNS, 'address'], rows, { width: SCREEN_COLUMNS })
   return count < nodes.length ? `${text}\nand ${counted(nodes.length - count, 'more node')}` : text
 }
 

@@ -52,14 +52,14 @@ async function executeStatement(sql: string, options: SqlFlags, io: CommandIo): 
     const { columns, nodeId, position } = found
     if (options.json) {
       io.out(toJson({ columns, rows: [...found], nodeId, index: position.index }))
-    } else if (columns.length > 0) io.out(table(columns, found))
+    } else if (columns.length > 0) io.out(table(columns, found, { absent: 'NULL' }))
     return
   }
   const result = await client.execute(sql, undefined, { values: true, signal })
   const { changes, lastInsertRowid, columns, rows, position } = result
   if (options.json) {
     io.out(toJson({ changes, lastInsertRowid, columns, rows, index: position.index }))
-  } else if (columns.length > 0) io.out(table(columns, rows))
+  } else if (columns.length > 0) io.out(table(columns, rows, { absent: 'NULL' }))
   else io.out(`${changes} row${changes === 1 ? '' : 's'} changed`)
 }
 

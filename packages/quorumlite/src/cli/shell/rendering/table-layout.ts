@@ -77,12 +77,16 @@ function isNumber(value: SqlValue | undefined): boolean {
   return typeof value === 'number' || typeof value === 'bigint'
 }
 
-/** A text table with aligned columns. Control characters are escaped. The widest columns are truncated to fit `width`. */
+/**
+ * A text table with aligned columns. Control characters are escaped. The widest columns are
+ * truncated to fit `width`. `absent` is the text of a null.
+ */
 export function table(
   names: readonly string[],
   rows: readonly (readonly SqlValue[])[],
-  width: number = Infinity,
+  { width = Infinity, absent = '-' }: { readonly width?: number; readonly absent?: string } = {},
 ): string {
-  const layout = new TableLayout(names, rows, width, formatValue)
+  const format = (value: SqlValue): string => (value === null ? absent : formatValue(value))
+  const layout = new TableLayout(names, rows, width, format)
   return (layout.head + rows.map((row) => layout.row(row)).join('')).slice(0, -1)
 }
