@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { defaultExclude, defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { RunReporter } from './test/support/run-reporter.ts'
 
 process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
@@ -21,6 +22,15 @@ const QUICK_OTHER_TESTS = [
   'test/integration/{driver,killed-leader,power-loss,server,simulator,transactions}.test.ts',
   'test/integration/tools/{drizzle,kysely}.test.ts',
 ]
+
+/** Vitest begins with large files. This small one takes longest, and would run alone at the end. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number =>
+      moduleId.endsWith('test/installed.test.ts') ? 0 : 1
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
+  }
+}
 
 // Tests import the packages' sources through the '@quorumlite/source' export condition, so they
 // never see a stale build. Process tests start the built files: `npm test` builds first.
@@ -52,6 +62,7 @@ export default defineConfig({
     ],
     setupFiles: ['test/support/setup.ts'],
     reporters: ['minimal', new RunReporter()],
+    sequence: { sequencer: LongestFirst },
     pool: 'forks',
     maxWorkers: 2,
     // For tests that never end. A busy machine can be ten times as slow as an idle one.

@@ -78,7 +78,9 @@ test('shows whole problems and the voters, and counts what it leaves to --verbos
   const shown = problems.filter((problem) => text.replaceAll('\n  ', ' ').includes(problem))
   expect(shown).toEqual(problems.slice(0, 3))
   expect(text).toContain('! and 47 more problems')
-  expect(text).toMatch(/^ +39 .* unreachable .* - +- .*\n +40 .* 8589934592 .*\nand 36 more nodes$/m)
+  expect(text).toMatch(
+    /^ +39 .* unreachable .* - +- .*\n +40 .* 8589934592 .*\nand 36 more nodes$/m,
+  )
   expect(text).toContain('200 databases, 200.0 MiB')
   const verbose = describeStatus(cluster)
   for (const part of [...problems, 'checksum', 'may grow', '/p2p/K'])
