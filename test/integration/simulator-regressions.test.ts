@@ -9,6 +9,8 @@ test.each([
   ['core', [2078452999, 2078457005]],
   // A stale read at a node that had not applied the schema yet was reported as a violation.
   ['full', [73_003, 795_835_972]],
+  // After a hung disk had recovered, the apply loop that had waited for it was called stalled.
+  ['full', [301_377]],
   // A lost majority was not reported: after a join, in a joint configuration, and by a learner.
   ['formation', [2081250814, 2081251257, 2081251454]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {

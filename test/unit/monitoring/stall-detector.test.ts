@@ -71,6 +71,15 @@ test('a pause of the apply loop is progress for as long as its checkpoint advanc
   expect(run(5)).toBe('apply loop')
 })
 
+test('the time that the apply loop has waited for a hung disk does not count against it', () => {
+  apply.commitIndex = 9
+  disk.progress = 1
+  expect(run(20)).toBe('disk')
+  disk.progress = undefined
+  expect(run(4)).toBeUndefined()
+  expect(run(2)).toBe('apply loop')
+})
+
 test('the installation of a snapshot is progress for as long as the disk works', () => {
   Object.assign(apply, { commitIndex: 9, isReplacingDatabases: true })
   expect(run(60, () => (disk.progress = (disk.progress ?? 0) + 1))).toBeUndefined()

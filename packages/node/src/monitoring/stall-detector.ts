@@ -148,9 +148,11 @@ export class StallDetector {
 
     const isBehind = commitIndex > publishedIndex
     this.#published.tick(isBehind ? publishedIndex : undefined)
+    // A worker that has not answered the ping runs a long statement, or is stalled itself. Entries
+    // are applied only when the disk has them.
+    const waitsForOtherPart = this.#isPinging || this.#disk.ms > 0
     if (!isBehind || progress.isReplacingDatabases) this.#apply.tick(undefined)
-    // A worker that has not answered the ping runs a long statement, or is stalled itself.
-    else this.#apply.tick(publishedIndex + pageTransfers, this.#isPinging)
+    else this.#apply.tick(publishedIndex + pageTransfers, waitsForOtherPart)
 
     // Requests may wait in a worker that is idle, for example for an open transaction.
     if (this.#isPinging || this.#silence.ms < timing.electionTimeoutMs * PING_TIMEOUTS) return
