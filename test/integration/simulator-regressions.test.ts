@@ -13,6 +13,8 @@ test.each([
   ['full', [301_377]],
   // A lost majority was not reported: after a join, in a joint configuration, and by a learner.
   ['formation', [2081250814, 2081251257, 2081251454]],
+  // `status` reported no leader and no conflict if it had connected to a node that was joining.
+  ['recovery', [500_542, 500_772, 500_829, 501_136]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

@@ -9,12 +9,26 @@ export type MemberAnswer<Value> = { readonly nodeId: number; readonly name: stri
   | { readonly error: QuorumliteError }
 )
 
+/**
+ * A client knows no members if it has only met a node that is joining, and has no state yet. It
+ * learns them from the leader. Without one the list stays empty.
+ */
+export async function learnMembers(client: Client, signal?: AbortSignal): Promise<void> {
+  if (client.members.length > 0) return
+  try {
+    await client.waitForLeader({ timeoutMs: MEMBER_TIMEOUT_MS, ...(signal && { signal }) })
+  } catch (error) {
+    if (!(error instanceof QuorumliteError) || CALLER_ERRORS.has(error.code)) throw error
+  }
+}
+
 /** Asks all members at the same time. Throws only errors that say nothing about a member. */
-export function askMembers<Value>(
+export async function askMembers<Value>(
   client: Client,
   ask: (nodeId: number) => Promise<Value>,
 ): Promise<MemberAnswer<Value>[]> {
-  return Promise.all(
+  await learnMembers(client)
+  return await Promise.all(
     client.members.map(async ({ nodeId, name }) => {
       try {
         return { nodeId, name, value: await ask(nodeId) }

@@ -10,7 +10,7 @@ import { type CancelOutcome, type Member, QuorumliteError, type Role } from '@qu
 import { collectMetrics, type MemberMetrics } from './metrics.ts'
 import { accessOf, type ClusterAccess } from './access.ts'
 import { cancelActivity, type ClusterActivity, collectActivity } from './activity.ts'
-import { MEMBER_TIMEOUT_MS } from './ask-members.ts'
+import { learnMembers, MEMBER_TIMEOUT_MS } from './ask-members.ts'
 import { policyOf, type RolePolicy, toPolicyRequest } from './role-policy.ts'
 import { type Answer, type ClusterStatus, summarize } from './status.ts'
 
@@ -260,6 +260,7 @@ class ClientCluster implements Cluster {
 
   /** An answer can report new members, which are then asked as well. */
   async #askAllMembers(options: StatusOptions): Promise<Answer[]> {
+    await learnMembers(this.#client, options.signal)
     const answers = new Map<number, Answer>()
     for (;;) {
       const unasked = this.#client.members.filter(({ nodeId }) => !answers.has(nodeId))
