@@ -15,6 +15,8 @@ test.each([
   ['formation', [2081250814, 2081251257, 2081251454]],
   // `status` reported no leader and no conflict if it had connected to a node that was joining.
   ['recovery', [500_542, 500_772, 500_829, 501_136]],
+  // A recovered node without writes gave way to one old node, and ended another that knew no leader.
+  ['recovery', [501_444]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

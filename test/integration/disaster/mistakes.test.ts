@@ -137,6 +137,21 @@ test('a recovered node without writes gives way to a majority that was only out 
   expect((await steps.statusAt(leader)).healthy).toBe(true)
 })
 
+test('a recovered node without writes gives way to a better log that was only out of reach', async () => {
+  const { cluster, inline, client, leader, survivor, third, ...steps } = await setUpMistakes()
+  await inline.run(client.close())
+  for (const other of [leader, third]) steps.separate(survivor, other)
+  await steps.insertAt(leader, 2)
+  for (const other of [leader, third]) cluster.kill(other)
+  await steps.recover(survivor)
+  inline.network.heal()
+  await cluster.start(leader)
+  expect((await steps.failureOf(survivor)).message).toContain('more up-to-date log')
+  await cluster.start(third)
+  const rows = await inline.run((await steps.connectTo(leader)).query('select a from t'))
+  expect(rows).toEqual([{ a: 1 }, { a: 2 }])
+})
+
 test('each client that has seen lost writes gets one error, at a call of any kind', async () => {
   const { cluster, inline, client, leader, survivor, third, ...steps } = await setUpMistakes()
   const [writer, inTransaction] = [await cluster.connect(), await cluster.connect()]

@@ -105,6 +105,8 @@ export class TimelineGuard {
     if (!found || !this.#isOfOtherTimeline(found)) return
     if (!found.state) return this.#meetOlderRelease(await toContender(caller, address, found))
     const own = discovery.describeMember()
+    // Before the call: the other node stops when it has answered, also if this one has crashed.
+    await this.#record(own, { ...found, state: found.state })
     const request = encodeNodeDescription(own)
     const call = { address, protocol: TIMELINE_PROTOCOL, side: ANONYMOUS, request }
     const other = this.#decode(await callPeer(caller, call))

@@ -54,7 +54,10 @@ export function mayHaveMore(old: Contender, recovered: Contender): boolean {
 export function describeEnd(own: Contender, other: Contender): NodeEnd {
   const { timeline } = other
   const lead = leadOf(own, other)
-  if (lead > 0) return describeNeedlessRecovery(own, other)
+  if (lead > 0)
+    return other.state.hasLeader
+      ? describeNeedlessRecovery(own, other)
+      : describeWrongSurvivor(other)
   const hint = isRival(other, own)
     ? CHOOSE_DATA
     : `Set its data aside with ${REJOIN}, and start it again.`
@@ -97,9 +100,12 @@ export function nameOf({ self }: Pick<Contender, 'self'>): string {
   return `node ${self.nodeId} (${self.name})`
 }
 
-/** A recovery from which nothing would be lost gives way to a majority that works. */
+/**
+ * A recovery from which nothing would be lost gives way as at its first start. A leader alone is
+ * not enough to go by: the nodes of a cluster that works have none during an election.
+ */
 function isNeedless(later: Contender, earlier: Contender): boolean {
-  return later.state.stage === 'unused' && earlier.state.hasLeader
+  return later.state.stage === 'unused' && mayHaveMore(earlier, later)
 }
 
 function leadOf(own: Contender, other: Contender): number {
