@@ -201,6 +201,9 @@ test.runIf(release)(
     const select = 'select price / ? as half from jar'
     expect(await client.query(select, [real(2)], { ...options, ...onOld })).toEqual([{ half: 3.5 }])
     await expect(client.describe(select, onOld)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
+    await expect(
+      client.transaction((tx) => tx.describe(select), { ...onOld, readOnly: true }),
+    ).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' })
   },
 )
 

@@ -105,18 +105,18 @@ export function refuseOutdatedNode(
 
 /**
  * A node closes the stream at a request that it does not know, which fails all other requests on
- * it.
+ * it. `describe` stands for a step of a transaction with that field.
  *
  * @throws QuorumliteError UPGRADE_REQUIRED if a node that speaks `protocol` does not know the
  * request
  */
 export function requireKnownRequest(
-  body: ClientRequestBody,
+  body: ClientRequestBody | { readonly kind: 'describe' },
   protocol: number,
   nodeId: number,
 ): void {
   if (protocol === PROTOCOL_VERSION) return
-  const kind = kindOf(body)
+  const kind = body.kind === 'describe' ? body.kind : kindOf(body)
   const hasNewRole = body.kind === 'changeRole' && !['voter', 'standby'].includes(body.value.role)
   if (protocol >= Math.max(FIRST_PROTOCOL_OF[kind], hasNewRole ? 3 : 0)) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`

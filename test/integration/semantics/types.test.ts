@@ -112,6 +112,21 @@ describe('describe()', () => {
     }),
   )
 
+  test('in a transaction sees its schema, runs nothing, and leaves it open after an error', () =>
+    run(async ({ db }) => {
+      await db.transaction(async (tx) => {
+        await tx.execute('create table pot (size real); insert into pot values (1)')
+        const { columns } = await tx.transaction((it) => it.describe('delete from pot returning *'))
+        expect(columns).toEqual([{ name: 'size', type: 'REAL', table: 'pot', column: 'size' }])
+        for (const sql of ['rollback', 'pragma foreign_keys = off']) await tx.describe(sql)
+        await expect(tx.describe('select * from pan')).rejects.toThrow('no such table')
+        const state = 'select changes(), size, foreign_keys from pot, pragma_foreign_keys'
+        expect(await tx.query(state, [], { values: true })).toEqual([[1, 1, 1]])
+      })
+      const described = db.transaction((tx) => tx.describe('delete from pot'), { readOnly: true })
+      expect(await described).toEqual({ columns: [], parameters: [], readOnly: false })
+    }))
+
   test('follows a change of the schema', () =>
     run(async ({ db }) => {
       expect((await db.describe('select * from jar')).columns).toHaveLength(3)

@@ -1,6 +1,6 @@
 import type { LogPosition, QuorumliteError, SqlParameters, SqlValue } from '@quorumlite/wire'
 import type { ExecuteManyOptions, RowOptions } from './options.ts'
-import type { ExecuteManyResult, ExecuteResult, Row, Rows } from './result.ts'
+import type { ExecuteManyResult, ExecuteResult, Row, Rows, StatementDescription } from './result.ts'
 import type { RowSource, StatementInput } from './statement.ts'
 
 /**
@@ -61,6 +61,9 @@ export interface Transaction {
     params?: SqlParameters,
     options?: RowOptions,
   ): Promise<Rows<T>>
+
+  /** As `describe` of a database. It sees the changes that this transaction has made to the schema. */
+  describe(sql: string): Promise<StatementDescription>
 
   /**
    * Runs `work` in a nested transaction (a savepoint). If `work` throws, only its changes are

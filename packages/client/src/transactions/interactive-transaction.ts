@@ -11,7 +11,7 @@ import assert from 'node:assert'
 import { callError } from '../api/call-error.ts'
 import { WriteError } from '../api/write-error.ts'
 import type { MajorityWatch } from '../connections/majority-watch.ts'
-import { ConnectionLostError, type NodeConnection } from '../connections/node-connection.ts'
+import { ConnectionLostError } from '../connections/node-connection.ts'
 import { tooLarge } from '../encoding/row-assembler.ts'
 import { INLINE_BATCH_BYTES } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
@@ -23,7 +23,6 @@ import type { Guardable } from './transaction-guard.ts'
 import { type LevelContext, TransactionLevel } from './transaction-level.ts'
 
 export interface TransactionContext extends LevelContext {
-  readonly connection: NodeConnection
   readonly readOnly: boolean
   /** For each statement, and for COMMIT. */
   readonly timeoutMs: number

@@ -3,6 +3,7 @@ import {
   type Begun,
   type LogPosition,
   QuorumliteError,
+  requireKnownRequest,
   type SqlParameters,
   type Statement,
   type StatementResult,
@@ -10,13 +11,21 @@ import {
 import { callError } from '../api/call-error.ts'
 import { checkCallOptions } from '../api/check-options.ts'
 import type { ExecuteManyOptions, RowOptions } from '../api/options.ts'
-import type { ExecuteManyResult, ExecuteResult, Row, Rows } from '../api/result.ts'
+import type {
+  ExecuteManyResult,
+  ExecuteResult,
+  Row,
+  Rows,
+  StatementDescription,
+} from '../api/result.ts'
 import type { RowSource, StatementInput } from '../api/statement.ts'
 import type { Transaction } from '../api/transaction.ts'
+import type { NodeConnection } from '../connections/node-connection.ts'
 import {
   decodeStatementResult,
   formatRows,
   type RowFormat,
+  toDescription,
   toRows,
 } from '../encoding/decode-result.ts'
 import { encodeStatement } from '../encoding/encode-statement.ts'
@@ -27,6 +36,7 @@ import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
 
 export interface LevelContext {
+  readonly connection: NodeConnection
   readonly begun: Begun
   readonly position: LogPosition
   readonly format: RowFormat
@@ -106,6 +116,20 @@ export abstract class TransactionLevel implements Transaction {
         position: this.position,
         nodeId: this.#context.begun.nodeId,
       })
+    })
+  }
+
+  describe(sql: string): Promise<StatementDescription> {
+    return this.enqueue(async () => {
+      const { connection, format } = this.#context
+      try {
+        requireKnownRequest({ kind: 'describe' }, connection.protocol, connection.nodeId)
+        const result = await this.send(encodeForWire({ ...encodeStatement(sql), describe: true }))
+        const { rows } = decodeStatementResult(result, this.position, { ...format, values: false })
+        return toDescription(rows[0]?.['description'])
+      } catch (error) {
+        throw callError(error, this.#context, sql)
+      }
     })
   }
 

@@ -11,6 +11,7 @@ import {
   type Statement as StatementText,
   type StatementResult,
 } from '@quorumlite/wire'
+import { describeStatement } from './describe-statement.ts'
 import { SETTING_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
@@ -68,6 +69,10 @@ export class StatementRunner {
 
   /** Runs one request of an interactive transaction. If it fails within a block, the block is rolled back. */
   step(text: StatementText, budget: ResultBudget, timer: RequestTimer): StatementResult {
+    if (text.describe) {
+      const cells = describeStatement(this.#connection, text.sql)
+      return { ...EMPTY_RESULT, columns: ['description'], rowCount: 1, cells }
+    }
     try {
       const result = this.run(text, budget, timer)
       this.#checkBlockClosed()

@@ -6,7 +6,7 @@ import {
   ROWS_CHUNK_BYTES,
 } from '@quorumlite/wire'
 import type { ConnectionPool } from './connection-pool.ts'
-import { describeStatement } from './describe-statement.ts'
+import { describeStatement } from '../execution/describe-statement.ts'
 import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'

@@ -5,7 +5,7 @@ import {
   QuorumliteError,
   type StatementDescription,
 } from '@quorumlite/wire'
-import { areNamesShort, namesTooLong } from '../execution/result-encoding.ts'
+import { areNamesShort, namesTooLong } from './result-encoding.ts'
 
 /**
  * Compiles one statement of any kind, and does not run it. Returns a cell with the encoded
