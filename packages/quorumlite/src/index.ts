@@ -117,6 +117,7 @@ export {
 } from './backup/restore.ts'
 export { type BackupScheduleOptions, runBackupSchedule } from './backup/schedule.ts'
 export { freeAddresses } from './free-addresses.ts'
+export { readDatabaseFile } from './load/read-database-file.ts'
 export type { LocalDatabase, LocalStatement } from './local-database.ts'
 export type { MigrationSource } from './migrations/load-migrations.ts'
 export {

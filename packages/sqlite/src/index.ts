@@ -16,6 +16,13 @@ export type {
 export type { ChangedPage, PinnedVersion } from './page-store/pinned-version.ts'
 export { exportDatabase } from './page-store/export-database.ts'
 export { convertDatabaseFile } from './conversion/convert-database-file.ts'
+export {
+  FILE_VERSION,
+  isDatabaseFile,
+  readFileHeader,
+  setRollbackMode,
+} from './conversion/file-header.ts'
+export type { FileHeader } from './conversion/file-header.ts'
 export type { Connection, ConnectOptions, Prepared } from './connection/connection.ts'
 export type { CellBatch, Statement } from './connection/statement.ts'
 export { SETTINGS } from './connection/statement-kind.ts'

@@ -3,6 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { readDatabaseFile } from 'quorumlite'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { readImage } from '../../../packages/quorumlite/src/cli/commands/data/load.ts'
 import { useCluster } from './support.ts'
@@ -82,6 +84,16 @@ describe.skipIf(!hasStockShell)('a file in WAL mode', () => {
     [`${TWO_COMMITS} delete from t where rowid > 1; vacuum`, '1,2'],
   ])('is read after %s', async (sql, sum) => {
     expect(await expectAsStock(withWal(sql), ...SUM)).toContain(sum)
+  })
+
+  test('is imported by a program through readDatabaseFile()', async () => {
+    const file = withWal(TWO_COMMITS, 1024)
+    await expect(
+      on.run(on.client.importDatabase(on.db.name, fs.readFileSync(file))),
+    ).rejects.toMatchObject({ hint: expect.stringContaining('readDatabaseFile()') })
+    await on.run(on.client.importDatabase(on.db.name, await readDatabaseFile(pathToFileURL(file))))
+    expect(await on.rows(SUM[0]!)).toEqual([[400, 800]])
+    await expect(readDatabaseFile(`${file}-wal`)).rejects.toThrow('not an SQLite 3 database')
   })
 
   test('is refused if a checkpoint runs between the reads of its files', async () => {

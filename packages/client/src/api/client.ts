@@ -75,6 +75,9 @@ export interface Client extends Database, AsyncDisposable {
    * limit is ten minutes. A source that can be read only once is kept in memory, in case the upload
    * has to start again on another leader.
    *
+   * The file needs the layout of an export: pages of 4096 bytes, UTF-8, and no WAL mode.
+   * `readDatabaseFile` of the package `quorumlite` reads any SQLite file into that layout.
+   *
    * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, and the errors of any write
    */
   importDatabase(name: string, source: ImportSource, options?: ImportOptions): Promise<void>

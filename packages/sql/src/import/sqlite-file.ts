@@ -1,3 +1,4 @@
+import { FILE_VERSION, type FileHeader, readFileHeader } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 
 /** An SQLite database file that can be imported without conversion. */
@@ -6,21 +7,6 @@ export interface DatabaseFile {
   page(pgno: number): Uint8Array
 }
 
-// Offsets of the header of a database file: https://sqlite.org/fileformat2.html#the_database_header
-const MAGIC = 'SQLite format 3\0'
-const HEADER_BYTES = 100
-const AT_PAGE_SIZE = 16
-const AT_WRITE_VERSION = 18
-const AT_READ_VERSION = 19
-const AT_RESERVED_BYTES = 20
-const AT_CHANGE_COUNTER = 24
-const AT_PAGE_COUNT = 28
-const AT_TEXT_ENCODING = 56
-const AT_VERSION_VALID_FOR = 92
-
-const ROLLBACK_MODE = 1
-const WAL_MODE = 2
-const UTF_8 = 1
 /** The page with the byte at 1 GiB, which SQLite uses for file locks and leaves empty. */
 const LOCK_PGNO: number = 2 ** 30 / PAGE_BYTES + 1
 
@@ -33,12 +19,10 @@ const RELOAD = 'sqlite3 app.db .dump | sqlite3 import.db'
  * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE
  */
 export function readSqliteFile(bytes: Uint8Array): DatabaseFile {
-  if (bytes.length < HEADER_BYTES || headText(bytes) !== MAGIC) {
-    throw unsupported('it is not an SQLite 3 database, or it is encrypted')
-  }
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  checkFormat(view)
-  const pageCount = readPageCount(view)
+  const header = readFileHeader(bytes)
+  if (!header) throw unsupported('it is not an SQLite 3 database, or it is encrypted')
+  checkFormat(header)
+  const pageCount = countPages(header, bytes.length)
   return {
     pageCount,
     page: (pgno) => bytes.subarray((pgno - 1) * PAGE_BYTES, pgno * PAGE_BYTES),
@@ -52,48 +36,33 @@ export function* contentPages(file: DatabaseFile): Generator<{ pgno: number; pag
   }
 }
 
-function checkFormat(view: DataView): void {
-  const pageBytes = view.getUint16(AT_PAGE_SIZE)
+function checkFormat(header: FileHeader): void {
+  const { pageBytes, reservedBytes, writeVersion: write, readVersion: read } = header
   if (pageBytes !== PAGE_BYTES) {
-    const found = pageBytes === 1 ? 65_536 : pageBytes
-    throw unsupported(`its pages have ${found} bytes instead of ${PAGE_BYTES}`, REWRITE)
+    throw unsupported(`its pages have ${pageBytes} bytes instead of ${PAGE_BYTES}`, REWRITE)
   }
-  const reserved = view.getUint8(AT_RESERVED_BYTES)
-  if (reserved !== 0) throw unsupported(`it reserves ${reserved} bytes of every page`, RELOAD)
-  const encoding = view.getUint32(AT_TEXT_ENCODING)
-  // 0: a database without a schema has no encoding yet.
-  if (encoding !== UTF_8 && encoding !== 0) throw unsupported('its text encoding is UTF-16', RELOAD)
-  const write = view.getUint8(AT_WRITE_VERSION)
-  const read = view.getUint8(AT_READ_VERSION)
-  if (write === WAL_MODE && read === WAL_MODE) {
+  if (reservedBytes !== 0)
+    throw unsupported(`it reserves ${reservedBytes} bytes of every page`, RELOAD)
+  if (!header.isUtf8) throw unsupported('its text encoding is UTF-16', RELOAD)
+  if (write === FILE_VERSION.wal && read === FILE_VERSION.wal) {
     const why = 'it is in WAL mode: what is only in its -wal file would be lost without a word'
     throw unsupported(why, REWRITE)
   }
-  if (write !== ROLLBACK_MODE || read !== ROLLBACK_MODE) {
+  if (write !== FILE_VERSION.rollback || read !== FILE_VERSION.rollback) {
     throw unsupported(`its file format version is ${write}/${read}`, RELOAD)
   }
 }
 
-function readPageCount(view: DataView): number {
-  const filePages = view.byteLength / PAGE_BYTES
+function countPages({ pageCount }: FileHeader, fileBytes: number): number {
+  const filePages = fileBytes / PAGE_BYTES
   if (!Number.isInteger(filePages)) {
-    throw unsupported(`its ${view.byteLength} bytes are no whole number of pages: it was cut off`)
+    throw unsupported(`its ${fileBytes} bytes are no whole number of pages: it was cut off`)
   }
-  // Versions of SQLite before 3.7.0 did not update the field. The counters tell whether it is
-  // current.
-  const isCurrent = view.getUint32(AT_CHANGE_COUNTER) === view.getUint32(AT_VERSION_VALID_FOR)
-  const headerPages = view.getUint32(AT_PAGE_COUNT)
-  if (!isCurrent || headerPages === 0) return filePages
-  if (headerPages > filePages) {
-    throw unsupported(
-      `it has ${filePages} of the ${headerPages} pages of its header: it was cut off`,
-    )
+  if (pageCount === undefined) return filePages
+  if (pageCount > filePages) {
+    throw unsupported(`it has ${filePages} of the ${pageCount} pages of its header: it was cut off`)
   }
-  return headerPages
-}
-
-function headText(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, MAGIC.length).toString('latin1')
+  return pageCount
 }
 
 export function unsupported(why: string, conversion?: string): QuorumliteError {
@@ -102,6 +71,8 @@ export function unsupported(why: string, conversion?: string): QuorumliteError {
     `the database file cannot be imported: ${why}`,
     conversion === undefined
       ? { hint: 'Import an SQLite 3 file that `PRAGMA integrity_check` finds nothing wrong with.' }
-      : { hint: `Use 'quorumlite load', which converts it, or convert it first: ${conversion}` },
+      : {
+          hint: `Use 'quorumlite load' or readDatabaseFile(), which convert it, or convert it first: ${conversion}`,
+        },
   )
 }
