@@ -42,6 +42,7 @@ import type { QueryFormat } from './encoding/row-assembler.ts'
 import type { OpenCalls } from './open-calls.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
+import { checkCounters } from './scripts/check-counters.ts'
 import {
   findTrailingPragmas,
   HANDLE_SETTINGS,
@@ -195,7 +196,7 @@ export class RemoteDatabase implements Database {
   ): Promise<StatementDescription> {
     using deadline = this.createDeadline(options)
     try {
-      const statement = { ...encodeQuery(sql, []), describe: true }
+      const statement = { ...encodeStatement(sql), describe: true }
       const format = this.toQueryFormat({})
       const [row] = await this.context.reads.query(this.name, statement, options, format, deadline)
       return toDescription(row?.['description'])
@@ -260,6 +261,7 @@ export class RemoteDatabase implements Database {
     options: ExecuteOptions,
   ): Promise<ExecuteResult[]> {
     this.context.transactions.checkOutsideTransaction(this.name)
+    checkCounters(statements)
     const { foreignKeysOff = false, migration = false } = options
     // A migration has its own rules for settings.
     const settings = migration ? new HandleSettings() : this.#settingsOf(options)

@@ -26,6 +26,23 @@ test('lastInsertRowid is that of its own statement; last_insert_rowid() is as in
   expect(await on.rows('select v from u')).toEqual([[1]])
 })
 
+test('last_insert_rowid() and changes() are refused where they would ask about an earlier call', async () => {
+  await on.execute('insert into t values (1, 1)')
+  await expect(on.rows('select Changes ( )')).rejects.toThrow('changes() would be 0')
+  await expect(
+    on.execute('update t set w = 2; insert into t values (2, last_insert_rowid())'),
+  ).rejects.toThrow('last_insert_rowid() would be 0')
+  expect(await on.rows("select v, w, 'changes()' from t")).toEqual([[1, 1, 'changes()']])
+
+  await on.execute('create table changes (n default (changes()))')
+  await on.execute('insert into changes (n) values (5); insert into changes values (changes())')
+  const { rows } = await on.execute(
+    'insert into t values (2, 2) returning last_insert_rowid() as id',
+  )
+  expect(rows).toEqual([{ id: 2 }])
+  expect(await on.rows('select n from changes')).toEqual([[5], [1]])
+})
+
 test.each([
   ['explain query plan select * from t where w = 1', 'by_w'],
   ['explain select * from t where w = 1', 'SeekGE'],

@@ -9,6 +9,7 @@ import {
   limitExceeded,
 } from '@quorumlite/wire'
 import type { StatementInput } from '../api/statement.ts'
+import { checkCounters } from '../scripts/check-counters.ts'
 
 /** As `encodeStatement`, for a query. Its parameters are never uploaded, so that their size is limited. */
 export function encodeQuery(
@@ -17,6 +18,7 @@ export function encodeQuery(
   columnTypes?: boolean,
 ): Statement {
   const statement = encodeStatement(input, params, columnTypes)
+  checkCounters([statement])
   const bytes = statement.parameters.cells.length
   if (bytes > INLINE_PARAMETERS_BYTES_MAX) {
     throw limitExceeded(
