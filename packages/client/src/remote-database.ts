@@ -44,7 +44,7 @@ import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
 import { RemoteExportStream, RemoteRowStream } from './reads/remote-streams.ts'
 import { checkCounters } from './scripts/check-counters.ts'
 import {
-  findTrailingPragmas,
+  findLastingSettings,
   HANDLE_SETTINGS,
   HandleSettings,
   type SettingChange,
@@ -265,7 +265,7 @@ export class RemoteDatabase implements Database {
     const { foreignKeysOff = false, migration = false } = options
     // A migration has its own rules for settings.
     const settings = migration ? new HandleSettings() : this.#settingsOf(options)
-    const { changes, rest } = findTrailingPragmas(statements)
+    const { changes, rest } = findLastingSettings(statements)
     if (rest === 'nothing' && !migration)
       return this.#changeSettings(settings, changes, statements.length, options)
     const inForce = rest === 'pragmas' ? settings.changed : settings.takeChanged()

@@ -38,6 +38,8 @@ const WAYS: [string, Run][] = [
   ['the shell after BEGIN', (...all) => inShell(['begin', ...all, 'commit'])],
 ]
 
+const SCRIPTS = new Set(WAYS.filter(([way]) => /execute|script/.test(way)).map(([, run]) => run))
+
 async function inShell(statements: string[]): Promise<object[]> {
   const lines = (await on.shell(statements.join(';\n'))).trim().split('\n')
   return JSON.parse(lines.at(-1) || '[]') as object[]
@@ -50,7 +52,8 @@ const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
   async setting(run, pragma) {
     const [initial, changed] = pragma === 'PRAGMA foreign_keys' ? [1, 0] : [0, 1]
     expect(await valueOf(run(`${pragma} = ${changed}`, 'select 1', pragma))).toBe(changed)
-    expect(await valueOf(run(pragma))).toBe(initial)
+    const lasts = SCRIPTS.has(run) && !pragma.endsWith('foreign_keys')
+    expect(await valueOf(run(pragma))).toBe(lasts ? changed : initial)
     await run(`${pragma} = ${initial}`)
     await expect(run(`${pragma} = of`, pragma)).rejects.toThrow(`${pragma} is ON or OFF`)
   },
@@ -162,6 +165,17 @@ describe('a setting that no statement follows holds for its handle', () => {
       })(),
     ),
   )
+
+  test.each([
+    ['pragma foreign_keys = on; select 1', 1],
+    ['begin; commit; pragma foreign_keys = on; select 1', 1],
+    ['begin; savepoint s; rollback to s; pragma foreign_keys = on; commit', 0],
+    ['pragma foreign_keys = on; select 1; pragma foreign_keys = off; select 2', 0],
+  ])('until a script turns it on as in SQLite: %s', async (script, expected) => {
+    await on.execute('pragma foreign_keys = off')
+    await on.execute(script)
+    expect(await on.rows('pragma foreign_keys')).toEqual([[expected]])
+  })
 
   test('but not after a request that has failed', async () => {
     const db = newHandle()

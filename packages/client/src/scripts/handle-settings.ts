@@ -3,7 +3,7 @@
 // connection of SQLite (docs/pragmas.md).
 
 import { parsePragma, type Statement } from '@quorumlite/wire'
-import { splitStatements } from './statement-splitter.ts'
+import { endsTransaction, splitStatements } from './statement-splitter.ts'
 
 /** The settings that a handle remembers, with their initial values. */
 const DEFAULTS: ReadonlyMap<string, boolean> = new Map([
@@ -24,15 +24,15 @@ export interface SettingChange {
   readonly on: boolean
 }
 
-/** The pragmas of a request that no other statement follows. */
-export interface TrailingPragmas {
-  /** Those that change a setting, in order. */
+/** What a request means for the settings of its handle. */
+export interface LastingSettings {
+  /** The changes that outlast the request, in order. */
   readonly changes: readonly SettingChange[]
-  /** What precedes them or is among them. */
+  /** What else the request has. */
   readonly rest: 'nothing' | 'pragmas' | 'statements'
 }
 
-const NO_PRAGMAS: TrailingPragmas = { changes: [], rest: 'statements' }
+const NO_PRAGMAS: LastingSettings = { changes: [], rest: 'statements' }
 const NO_CHANGES: readonly SettingChange[] = []
 
 /** The key of a call's option with other settings than those of its database: those of an adapter. */
@@ -99,10 +99,38 @@ export function parseSettingChange(sql: string): SettingChange | undefined {
   return isSetting && (ON.test(value) || OFF.test(value)) ? { name, on: ON.test(value) } : undefined
 }
 
-export function findTrailingPragmas(statements: readonly Statement[]): TrailingPragmas {
-  if (!PRAGMA.test(statements.at(-1)?.sql ?? '')) return NO_PRAGMAS
+export function findLastingSettings(statements: readonly Statement[]): LastingSettings {
+  const last = statements.at(-1)?.sql ?? ''
+  if (!PRAGMA.test(last)) return NO_PRAGMAS
+  const { changes, rest } = findTrailingPragmas(statements)
+  const isScript = statements.length === 1 && rest === 'statements'
+  return { changes: isScript ? [...findScriptSettings(last), ...changes] : changes, rest }
+}
+
+/**
+ * The settings of a script last, as on a connection. An OFF of `foreign_keys` does not: each dump
+ * begins with one, and all callers of a handle would lose their checks.
+ */
+function findScriptSettings(script: string): SettingChange[] {
+  const values = new Map<string, boolean>()
+  let isInBlock = false
+  for (const { text, verb } of splitStatements(script)) {
+    if (verb === 'begin') isInBlock = true
+    else if (endsTransaction(text, verb)) isInBlock = false
+    const change = verb === 'pragma' && parseSettingChange(text)
+    // SQLite ignores `foreign_keys` within a transaction.
+    if (change && !(isInBlock && change.name === 'foreign_keys')) values.set(change.name, change.on)
+  }
+  values.delete('defer_foreign_keys')
+  values.delete(IGNORED)
+  if (!values.get('foreign_keys')) values.delete('foreign_keys')
+  return [...values].map(([name, on]) => ({ name, on }))
+}
+
+/** The pragmas that no other statement follows. */
+function findTrailingPragmas(statements: readonly Statement[]): LastingSettings {
   const changes: SettingChange[] = []
-  let rest: TrailingPragmas['rest'] = 'nothing'
+  let rest: LastingSettings['rest'] = 'nothing'
   for (const { sql, parameters } of statements.toReversed()) {
     if (parameters.cells.length > 0) return { changes, rest: 'statements' }
     for (const { text, verb } of splitStatements(sql).toReversed()) {

@@ -6,7 +6,7 @@ import {
   parsePragma,
   SQL_TEXT_BYTES_MAX,
 } from '@quorumlite/wire'
-import { splitStatements } from './statement-splitter.ts'
+import { endsTransaction, splitStatements } from './statement-splitter.ts'
 
 /** One or several statements, and where they are in the script. */
 export interface ScriptPart {
@@ -71,8 +71,7 @@ function completeBlocks(statements: readonly ScriptStatement[]): ScriptPart[] {
       block = 'added'
     }
     expectsRunner ||= commits && block === 'added'
-    const rollsBack = verb === 'rollback' && !firstWords(sql, 4).split(' ').includes('to')
-    if (commits || rollsBack) block = 'none'
+    if (endsTransaction(sql, verb)) block = 'none'
     parts.push(statement)
   }
   if (block === 'added' || (block === 'own' && expectsRunner)) add('COMMIT', parts.at(-1)!)

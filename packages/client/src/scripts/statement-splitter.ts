@@ -1,4 +1,4 @@
-import { tokenize, type SqlToken } from '@quorumlite/wire'
+import { firstWords, tokenize, type SqlToken } from '@quorumlite/wire'
 
 export interface SplitStatement {
   /** Without its semicolon and surrounding white space. */
@@ -122,6 +122,12 @@ export function splitStatements(text: string): SplitStatement[] {
   // SQLite reports the error in an incomplete statement.
   if (last === 'broken') return [...statements, { text: rest, verb: '' }]
   return last ? [...statements, last] : statements
+}
+
+/** COMMIT, END, or a ROLLBACK that names no savepoint. */
+export function endsTransaction(text: string, verb: string): boolean {
+  if (verb !== 'rollback') return verb === 'commit' || verb === 'end'
+  return !firstWords(text, 4).split(' ').includes('to')
 }
 
 /** `explain query plan create temp trigger` */
