@@ -354,6 +354,27 @@ describe('the files of other tools', () => {
     },
   )
 
+  test.each([
+    ['-- !Ups', '-- !Downs'],
+    ['-- ==== UP ====', '-- ==== DOWN ===='],
+    ['-- Up', '-- Down:'],
+  ])('of the sections %s and %s, only the first runs', async (up, down) => {
+    const db = await databaseWith(LOG)
+    await migrate(db, folderWith({ '1.sql': `${up}\n${ONE}\n${down}\n${DOWN}` }))
+    expect(await keysOf(db, 'log')).toEqual([1])
+  })
+
+  test('a baseline file does not run on a database that has migrations', async () => {
+    const db = await databaseWith(LOG)
+    await migrate(db, folderWith({ 'V1__a.sql': ONE }))
+    await expect(migrate(db, folderWith({ 'B2__all.sql': ONE + TWO }))).rejects.toThrow(
+      'B2__all.sql is for an empty database',
+    )
+    await migrate(db, folderWith({ 'V1__a.sql': ONE, 'V2__b.sql': TWO }))
+    await migrate(db, folderWith({ 'B2__all.sql': ONE + TWO, 'V3__c.sql': step(3) }))
+    expect(await keysOf(db, 'log')).toEqual([1, 2, 3])
+  })
+
   test('folders of versions are ordered by their numbers', async () => {
     const db = await databaseWith(LOG)
     await migrate(db, folderWith({ '0.10/00__b.sql': TWO, '0.9/01__a.sql': ONE }))
@@ -395,6 +416,7 @@ describe('the files of other tools', () => {
   test.each([
     ['2_b.go', 'package migrations'],
     ['2_b.sql', '-- +goose ENVSUB ON'],
+    ['2_b.sql', `${TWO}\n-- down\n${DOWN}`],
     ['schema.sql', ''],
     ['2023-archive/1_old.sql', ''],
   ])('%s is refused by name before anything runs', async (name, text) => {

@@ -3,7 +3,6 @@ import type { Migration } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 import { compareNumbers, isRepeatable, numberOf } from './migration-name.ts'
 import { readDirectory } from './read-directory.ts'
-import { upSection } from './up-section.ts'
 
 /**
  * A directory with files like `001-create-accounts.sql`, or a list with such names. The names and
@@ -12,7 +11,6 @@ import { upSection } from './up-section.ts'
  */
 export type MigrationSource = string | URL | readonly Migration[]
 
-/** `sql` is the part of the file that is run. */
 export interface LoadedMigration extends Migration {
   /** Empty for a repeatable migration. */
   readonly number: readonly bigint[]
@@ -55,7 +53,7 @@ function toLoaded(migration: Migration): LoadedMigration {
   // Git may check out the same file with other line endings.
   const hash = createHash('sha256').update(sql.replaceAll('\r\n', '\n')).digest('hex')
   const isSummary = /(^|\/)B\d[\d._]*?__/.test(name) || /^--\s*atlas:checkpoint\b/m.test(sql)
-  return { name, sql: upSection(migration), number, hash, isSummary }
+  return { name, sql, number, hash, isSummary }
 }
 
 function compare(a: LoadedMigration, b: LoadedMigration): number {

@@ -11,6 +11,7 @@ import { type LoadedMigration, loadMigrations, type MigrationSource } from './lo
 import { CREATE_TABLE, findPending, readRecords, recordBaseline } from './migration-records.ts'
 import { isRepeatable } from './migration-name.ts'
 import { readAppliedByOtherTool } from './other-tools.ts'
+import { upSection } from './up-section.ts'
 
 /** `timeoutMs` applies to each migration. Default: three minutes. */
 export interface MigrateOptions extends OperationOptions {
@@ -60,7 +61,9 @@ export async function migrate(
         : upTo(baseline, migrations)
     if (earlier.length > 0) records = await recordBaseline(db, earlier, options)
   }
-  let pending = findPending(migrations, records)
+  const readPending = (): LoadedMigration[] =>
+    findPending(migrations, records).map((it) => ({ ...it, sql: upSection(it) }))
+  let pending = readPending()
   while (pending.length > 0) {
     // The version is the primary key, so an insert fails if another process has applied any migration.
     const withInserts = pending.map(({ name, sql: text, hash }, i) => ({
@@ -76,7 +79,7 @@ export async function migrate(
     }
     if (count > 0) continue
     records = await readRecords(db, options)
-    pending = findPending(migrations, records)
+    pending = readPending()
   }
   return { applied, version: records.filter(({ name }) => !isRepeatable(name)).length }
 }

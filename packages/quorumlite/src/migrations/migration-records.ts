@@ -57,7 +57,8 @@ export async function recordBaseline(
  * The migrations that have no record, also those with a lower number than an applied one, as after
  * a merge. Records without a migration are those of a newer release.
  *
- * @throws QuorumliteError INVALID_MIGRATIONS if an applied migration has another text or number now
+ * @throws QuorumliteError INVALID_MIGRATIONS if an applied migration has another text or number now,
+ * or if only a summary leads on from the applied ones
  */
 export function findPending(
   migrations: readonly LoadedMigration[],
@@ -68,6 +69,12 @@ export function findPending(
   const others = records.filter(({ name }) => !names.has(name) && !isRepeatable(name))
   return migrations.filter(({ name, number, hash, isSummary }, i) => {
     if (isSummary && i > 0) return false
+    if (isSummary && records.length > 0 && !latest.has(name)) {
+      if (records.some((it) => compareNumbers(numberOf(it.name), number) >= 0)) return false
+      const message = `${name} is for an empty database, and this one may lack migrations that it replaces`
+      const hint = 'Restore the files that it replaces, from the last applied one on.'
+      throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+    }
     if (isRepeatable(name)) return latest.get(name)?.hash !== hash
     const sameNumber = latest.has(name)
       ? [latest.get(name)!]

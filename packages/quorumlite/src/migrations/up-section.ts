@@ -2,14 +2,15 @@ import type { Migration } from '@quorumlite/client'
 import { QuorumliteError, tokenize } from '@quorumlite/wire'
 
 /** The comments with which tools divide a file. */
-const SECTIONS: readonly { readonly up?: RegExp; readonly down: RegExp }[] = [
-  { down: /^--\s*\+(goose|migrate)\s+down\b/i },
-  { down: /^--\s*migrate:down\b/i },
-  { down: /^---- create above \/ drop below ----/ },
-  { down: /^--\s*\/\/\s*@UNDO\b/ },
-  // The npm package `sqlite`. Without the first comment, the second may be an ordinary one.
-  { up: /^--\s*up( migration)?\s*$/i, down: /^--\s*down( migration)?\s*$/i },
+const DOWN: readonly RegExp[] = [
+  /^--\s*\+(goose|migrate)\s+down\b/i,
+  /^--\s*migrate:down\b/i,
+  /^---- create above \/ drop below ----/,
+  /^--\s*\/\/\s*@UNDO\b/,
 ]
+/** `-- Up` of the npm package `sqlite`, `-- !Ups` of Play, `-- == UP ==`. Without the first comment, the second may be an ordinary one. */
+const PLAIN_UP = /^--[^\p{L}\d]*up(s| migration)?[^\p{L}\d]*$/iu
+const PLAIN_DOWN = /^--[^\p{L}\d]*down(s| migration)?[^\p{L}\d]*$/iu
 const UP = /^--\s*(\+(goose|migrate)\s+up|migrate:up)\b/i
 /** A statement before these needs no semicolon. */
 const END_OF_STATEMENT = /^(--\s*\+(goose|migrate)\s+StatementEnd\b|--> statement-breakpoint)/i
@@ -21,7 +22,9 @@ const UNSUPPORTED = /^--\s*(\+goose\s+envsub\s+on|atlas:txtar|atlas:delimiter)\b
  * @throws QuorumliteError INVALID_MIGRATIONS
  */
 export function upSection({ name, sql }: Migration): string {
-  const begun = new Set(SECTIONS.filter(({ up }) => !up))
+  let hasPlainUp = false
+  let hasStatement = false
+  let doubtful: string | undefined
   let isDown = false
   let result = ''
   for (const { kind, text } of tokenize(sql)) {
@@ -30,12 +33,23 @@ export function upSection({ name, sql }: Migration): string {
         const message = `migration ${name} has the directive '${text.trim()}', which is not supported`
         throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint: 'Write it as plain SQL.' })
       }
-      for (const section of SECTIONS) if (section.up?.test(text)) begun.add(section)
+      hasPlainUp ||= PLAIN_UP.test(text)
       if (UP.test(text)) isDown = false
-      else isDown ||= [...begun].some(({ down }) => down.test(text))
+      else if (DOWN.some((down) => down.test(text))) isDown = true
+      else if (PLAIN_DOWN.test(text) && hasPlainUp) isDown = true
+      else if (PLAIN_DOWN.test(text) && hasStatement && !isDown) doubtful = text.trim()
       if (!isDown && (END_OF_STATEMENT.test(text) || UP.test(text))) result += ';'
+    } else if (kind !== 'blank' && !isDown) {
+      if (doubtful) throw mayUndo(name, doubtful)
+      hasStatement = true
     }
     result += isDown ? text.replace(/[^\n]+/g, '') : text
   }
   return result
+}
+
+function mayUndo(name: string, comment: string): QuorumliteError {
+  const message = `the statements after '${comment}' in migration ${name} may be those that undo it`
+  const hint = "If they are, begin the file with the line '-- Up'. Otherwise reword the comment."
+  return new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
 }
