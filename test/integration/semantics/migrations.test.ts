@@ -93,6 +93,13 @@ describe('a script for `load`', () => {
     await expectAllRows()
   })
 
+  test('may choose a layout and a journal, which changes nothing', async () => {
+    const script = `pragma page_size = 8192; pragma auto_vacuum = full; pragma locking_mode = exclusive;
+      PRAGMA journal_mode=OFF; create table t as select 1; vacuum; pragma journal_mode = delete`
+    await on.run(on.client.importDatabase(on.db.name, await runScript(script)))
+    expect(await on.rows('select * from t, pragma_page_size')).toEqual([[1, 4096]])
+  })
+
   test('can turn foreign keys on after BEGIN', async () => {
     const script = `pragma synchronous = off; pragma encoding = 'UTF-8'; pragma page_size;
       create table t (id integer primary key, parent references t);
@@ -103,11 +110,7 @@ describe('a script for `load`', () => {
   test.each([
     ['foreign_key', 'off'],
     ['foreign_keys', 'of'],
-    ['page_size', '8192'],
     ['encoding', "'UTF-16'"],
-    ['auto_vacuum', 'full'],
-    ['journal_mode', 'off'],
-    ['locking_mode', 'exclusive'],
   ])('is refused with PRAGMA %s = %s', async (name, value) => {
     await expect(runScript(`pragma ${name} = ${value}; create table t (v)`)).rejects.toMatchObject({
       code: 'STATEMENT_REFUSED',

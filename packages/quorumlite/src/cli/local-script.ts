@@ -1,17 +1,22 @@
-import type { Connection, Statement } from '@quorumlite/sqlite'
-import { firstWord, parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
+import type { SplitStatement } from '@quorumlite/client'
+import type { Connection } from '@quorumlite/sqlite'
+import { parsePragma, type Pragma, QuorumliteError } from '@quorumlite/wire'
 
 const ON = ['on', 'true', 'yes', '1']
 const OFF = ['off', 'false', 'no', '0']
 
-/** SQLite would ignore other values, misread them, or fail with "database is locked". */
+/** They choose the layout and the locks of a file, and cannot change a result. A page store has its own. */
+const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
+  'auto_vacuum',
+  'journal_mode',
+  'locking_mode',
+  'page_size',
+])
+
+/** SQLite would misread other values, or compare text in another order. */
 const ALLOWED_VALUES: ReadonlyMap<string, readonly string[]> = new Map([
-  ['auto_vacuum', ['none', '0']],
   ['encoding', ['utf-8', 'utf8']],
   ['foreign_keys', [...ON, ...OFF]],
-  ['journal_mode', ['wal']],
-  ['locking_mode', ['normal']],
-  ['page_size', ['4096']],
 ])
 
 /**
@@ -32,13 +37,14 @@ export class LocalScript {
   }
 
   /** @throws SqliteError; QuorumliteError STATEMENT_REFUSED */
-  run(statement: Statement): void {
-    const verb = firstWord(statement.sql)
-    const pragma = verb === 'pragma' && parsePragma(statement.sql)
+  run({ text, verb }: SplitStatement): void {
+    const pragma = verb === 'pragma' ? parsePragma(text) : undefined
+    // Not even compiled, because that applies some of them.
+    if (pragma && WITHOUT_EFFECT.has(pragma.name)) return
     if (pragma) this.#applyPragma(pragma)
     const keepsChildren = verb === 'drop' && this.#wereForeignKeysTurnedOff
     if (keepsChildren) this.#connection.set('foreign_keys', false)
-    statement.run()
+    this.#connection.exec(text)
     if (keepsChildren) this.#connection.set('foreign_keys', this.#hasForeignKeys)
   }
 

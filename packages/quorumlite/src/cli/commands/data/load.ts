@@ -1,4 +1,4 @@
-import type { Client } from '@quorumlite/client'
+import { type Client, splitStatements } from '@quorumlite/client'
 import { createEngine, exportDatabase, isDatabaseFile } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command.ts'
@@ -72,7 +72,7 @@ export async function runScript(script: string): Promise<Uint8Array> {
   store.setMaxTransactionBytes(2 ** 31)
   const local = new LocalScript(connection)
   try {
-    for (const statement of connection.statements(script)) {
+    for (const statement of splitStatements(script)) {
       local.run(statement)
       store.publish(store.speculativeCount)
     }
