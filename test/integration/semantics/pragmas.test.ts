@@ -81,6 +81,13 @@ const RULES: Record<string, (run: Run, pragma: string) => Promise<unknown>> = {
     await run(`${pragma} = 512`)
     expect(await run(`${pragma}('off')`, pragma)).toEqual(inForce)
   },
+  'default only': async (run, pragma) => {
+    const isOn = /automatic_index|short_column_names/.test(pragma)
+    const rows = await run(`${pragma} = '${isOn ? 'ON' : 'off'}'`, pragma)
+    const isReadable = !/case_sensitive_like|legacy_file_format/.test(pragma)
+    expect(rows.flatMap(Object.values)).toEqual(isReadable ? [Number(isOn)] : [])
+    await expect(run(`${pragma} = ${Number(!isOn)}`)).rejects.toThrow(`${pragma} is not allowed`)
+  },
   refused: (run, pragma) =>
     expect(run(`${pragma} = 1`)).rejects.toThrow(`${pragma} is not allowed`),
 }
@@ -95,8 +102,8 @@ test('the table has all pragmas of this SQLite, and the hints of the refused one
   for (const [name] of await on.rows('pragma pragma_list')) {
     const rows = TABLE.filter((row) => row.name === name)
     expect(rows, String(name)).toHaveLength(1)
-    if (rows[0]!.rule !== 'refused') continue
-    await expect(on.execute(`pragma ${String(name)}`)).rejects.toMatchObject({
+    if (!['refused', 'default only'].includes(rows[0]!.rule)) continue
+    await expect(on.execute(`pragma ${String(name)} = 2`)).rejects.toMatchObject({
       code: 'STATEMENT_REFUSED',
       hint: rows[0]!.notes,
     })
@@ -234,6 +241,7 @@ describe('a setting that no statement follows holds for its handle', () => {
 })
 
 test('the pragmas of a start answer as in SQLite, with the value in force', async () => {
+  await on.execute('pragma encoding = "utf8"')
   expect(await on.rows('pragma journal_mode = delete')).toEqual([['wal']])
   expect((await on.execute('PRAGMA main."busy_timeout"(5000);')).rows).toEqual([{ timeout: 0 }])
   expect((await on.execute("-- it's fast\npragma synchronous /* = */ = NORMAL")).columns).toEqual(

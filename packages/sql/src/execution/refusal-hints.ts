@@ -34,7 +34,13 @@ const PRAGMA_HINTS: readonly (readonly [names: readonly string[], hint: string])
     'Control the plan in the statement, with INDEXED BY, NOT INDEXED or ORDER BY.',
   ],
   [
-    ['count_changes', 'empty_result_callbacks', 'full_column_names', 'short_column_names'],
+    [
+      'count_changes',
+      'empty_result_callbacks',
+      'full_column_names',
+      'legacy_file_format',
+      'short_column_names',
+    ],
     'SQLite has deprecated it. Use AS, and `changes` and `columns` of the result.',
   ],
 ]

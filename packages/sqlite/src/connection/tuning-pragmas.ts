@@ -7,10 +7,20 @@ interface TuningPragma {
   readonly row?: string
   /** As in SQLite, setting it returns that row, too. */
   readonly answersChange?: boolean
+  /** The values that are accepted, because others would change results. Default: all. */
+  readonly values?: RegExp
+}
+
+const ON = /^(1|on|true|yes)$/i
+const OFF = /^(0|off|false|no)$/i
+
+/** A switch that may only be set to the value that it has. */
+function fixedSwitch(name: string, on: boolean): TuningPragma {
+  return { row: `${Number(on)} AS ${name}`, values: on ? ON : OFF }
 }
 
 const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
-  Object.entries({
+  Object.entries<TuningPragma>({
     analysis_limit: { row: '0 AS analysis_limit', answersChange: true },
     // The authorizer allows reading these three.
     auto_vacuum: {},
@@ -37,6 +47,20 @@ const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
     trusted_schema: { row: '1 AS trusted_schema' },
     wal_autocheckpoint: { row: '0 AS wal_autocheckpoint', answersChange: true },
     wal_checkpoint: { row: '0 AS busy, 0 AS log, 0 AS checkpointed', answersChange: true },
+
+    automatic_index: fixedSwitch('automatic_index', true),
+    case_sensitive_like: { values: OFF },
+    count_changes: fixedSwitch('count_changes', false),
+    empty_result_callbacks: fixedSwitch('empty_result_callbacks', false),
+    // The authorizer allows reading it, and the spelling UTF-8.
+    encoding: { values: /^utf8$/i },
+    full_column_names: fixedSwitch('full_column_names', false),
+    ignore_check_constraints: fixedSwitch('ignore_check_constraints', false),
+    legacy_file_format: { values: OFF },
+    query_only: fixedSwitch('query_only', false),
+    reverse_unordered_selects: fixedSwitch('reverse_unordered_selects', false),
+    secure_delete: { ...fixedSwitch('secure_delete', false), answersChange: true },
+    short_column_names: fixedSwitch('short_column_names', true),
   }),
 )
 
@@ -44,7 +68,7 @@ const TUNING_PRAGMAS: ReadonlyMap<string, TuningPragma> = new Map(
 const NO_OPERATION = 'PRAGMA page_size = 4096'
 
 const QUOTED_OR_COMMENT = /'[^']*'|"[^"]*"|--.*|\/\*[^]*?\*\//g
-/** https://sqlite.org/syntax/pragma-stmt.html, without blanks and with `x` for what is quoted. */
+/** https://sqlite.org/syntax/pragma-stmt.html, without blanks and without quotes. */
 const SYNTAX = /^;*pragma[\w.[\]`]+(==?[+-]?[\w.]+|\([+-]?[\w.]+\))?;?$/i
 
 /**
@@ -57,9 +81,14 @@ export function replaceTuningPragma(sql: string, deniedReason: string): string |
   const [verb, name = ''] = deniedReason.toLowerCase().split(' ')
   const pragma = verb === 'pragma' && TUNING_PRAGMAS.get(name)
   if (!pragma) return undefined
-  const bare = sql.replace(QUOTED_OR_COMMENT, (match) => (/^['"]/.test(match) ? 'x' : ''))
+  // A quoted word stays readable, unless it has signs of the syntax.
+  const bare = sql.replace(QUOTED_OR_COMMENT, (match) =>
+    /^['"]/.test(match) ? (/^.(\w+).$/.exec(match)?.[1] ?? 'x') : '',
+  )
   const syntax = SYNTAX.exec(bare.replace(/\s/g, ''))
   if (!syntax) return undefined
-  const hasRow = pragma.row && (syntax[1] === undefined || pragma.answersChange)
+  const value = syntax[1]?.replace(/[=()]/g, '')
+  if (value !== undefined && pragma.values?.test(value) === false) return undefined
+  const hasRow = pragma.row && (value === undefined || pragma.answersChange)
   return hasRow ? `SELECT ${pragma.row}` : NO_OPERATION
 }
