@@ -114,6 +114,25 @@ test.each([
   }),
 )
 
+test.each([
+  [
+    'pragma foreign_keys = off; begin; pragma foreign_keys = on',
+    'replace into parent values (1)',
+    2,
+  ],
+  [
+    'pragma foreign_keys = on; begin; pragma foreign_keys = off',
+    'delete from parent where id = 1',
+    1,
+  ],
+  ['begin; pragma foreign_keys = on', 'delete from parent where id = 1', 1],
+])('the foreign keys that a file chooses before its BEGIN hold: %s', (start, change, children) =>
+  run(async ({ db }) => {
+    await migrate(db, list(FAMILY, `${start}; ${change}; commit`))
+    expect(await db.query('select * from child')).toHaveLength(children)
+  }),
+)
+
 test('VACUUM runs after its migration', () =>
   run(async ({ db }) => {
     await migrate(db, list('create table big as select zeroblob(99999)', 'drop table big; VACUUM;'))

@@ -6,6 +6,7 @@ import {
   parsePragma,
   SQL_TEXT_BYTES_MAX,
 } from '@quorumlite/wire'
+import { parseSettingChange } from './handle-settings.ts'
 import { endsTransaction, splitStatements } from './statement-splitter.ts'
 
 /** One or several statements, and where they are in the script. */
@@ -47,7 +48,27 @@ export function parseMigration(script: string, migrations: number): MigrationScr
       statements.push({ sql, verb, first, last: first })
     }
   }
-  return { parts: pack(completeBlocks(statements), PARTS_MAX / migrations), hasVacuum }
+  return {
+    parts: pack(completeBlocks(withoutIgnoredPragmas(statements)), PARTS_MAX / migrations),
+    hasVacuum,
+  }
+}
+
+/**
+ * SQLite ignores `PRAGMA foreign_keys` after BEGIN, and a node does not. If the file has chosen a
+ * value before its BEGIN, that one holds. Otherwise its runner may have had either, and the pragma
+ * tells which.
+ */
+function withoutIgnoredPragmas(statements: readonly ScriptStatement[]): ScriptStatement[] {
+  let isInBlock = false
+  let hasChosen = false
+  return statements.filter(({ sql, verb }) => {
+    if (verb === 'begin') isInBlock = true
+    else if (endsTransaction(sql, verb)) isInBlock = false
+    if (verb !== 'pragma' || parseSettingChange(sql)?.name !== 'foreign_keys') return true
+    hasChosen ||= !isInBlock
+    return !isInBlock || !hasChosen
+  })
 }
 
 /**
