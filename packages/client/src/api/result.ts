@@ -45,7 +45,7 @@ export type Rows<T = Row> = T[] & {
 export interface ExecuteResult<T = Row> {
   /** Rows that this statement inserted, changed or deleted, as `sqlite3_changes()` counts them. */
   readonly changes: number
-  /** A bigint above 2^53-1; undefined if the statement inserted nothing. */
+  /** A bigint above 2^53-1; undefined if the statement inserted nothing, or a row with the rowid 0. */
   readonly lastInsertRowid: number | bigint | undefined
   /** The rows of a RETURNING clause. */
   readonly rows: T[]
