@@ -161,6 +161,7 @@ export class RawClient {
     const waiting = this.#waiting.get(id)
     if (!waiting) throw new Error(`an answer to ${id}, which waits for none`)
     waiting.bodies.push(body)
+    if (body.kind === 'resultPart') return
     if ((body.kind === 'rows' || body.kind === 'exportChunk') && !body.value.last) return
     this.#waiting.delete(id)
     if (body.kind === 'failure') waiting.reject(failureToError(body.value))
@@ -169,14 +170,19 @@ export class RawClient {
 }
 
 /** One statement as a write with a sequence number. */
-export function write(request: RequestKey, sql: string, database = 'main'): ClientRequestBody {
+export function write(
+  request: RequestKey,
+  sql: string | Statement,
+  database = 'main',
+): ClientRequestBody {
+  const statements = [typeof sql === 'string' ? statement(sql) : sql]
   return {
     kind: 'write',
     value: {
       request,
       operation: {
         kind: 'execute',
-        value: encodeWrite({ database, statements: [statement(sql)], foreignKeysOff: false }),
+        value: encodeWrite({ database, statements, foreignKeysOff: false }),
       },
     },
   }

@@ -208,6 +208,36 @@ test.runIf(release)(
 )
 
 test.runIf(release)(
+  'a large result that an old leader or an old driver cannot handle changes nothing',
+  async () => {
+    await found(OLD, NEW, NEW)
+    await lead(0)
+    const insert = (bytes: number): string =>
+      `insert into t values (${bytes}) returning zeroblob(${bytes})`
+    await client.execute('create table t (bytes)')
+    await expect(client.execute(insert(2e6))).rejects.toMatchObject({ code: 'RESULT_TOO_LARGE' })
+    await lead(1)
+    await client.execute(insert(20e6))
+    await using old = await previous.connect({
+      addresses: cluster.addresses,
+      secret: { file: cluster.secretFile },
+      timeoutMs: ROUND_TIMEOUT_MS,
+      waitForMajority: true,
+    })
+    expect((await old.execute(insert(3e6))).rows).toHaveLength(1)
+    expect((await old.transaction((tx) => tx.execute(insert(4e6)))).rows).toHaveLength(1)
+    const refusal = {
+      code: 'RESULT_TOO_LARGE',
+      hint: expect.stringContaining('Upgrade') as unknown,
+    }
+    await expect(old.execute(insert(9e6))).rejects.toMatchObject(refusal)
+    await expect(old.transaction((tx) => tx.execute(insert(9e6)))).rejects.toMatchObject(refusal)
+    const stored = await client.query('select * from t', [], { values: true, readFrom: idOf(0) })
+    expect(stored).toEqual([[20e6], [3e6], [4e6]])
+  },
+)
+
+test.runIf(release)(
   'no setting of a handle is ignored by an old leader, or lost by an old driver',
   async () => {
     await found(OLD, NEW, NEW)

@@ -30,6 +30,7 @@ export class RawClient {
     this.channel = channel
     channel.onFrame((frame) => {
       const { id, body } = decodeClientResponse(frame)
+      if (body.kind === 'resultPart') return
       this.#waiting.get(id)?.(body)
       this.#waiting.delete(id)
     })

@@ -72,6 +72,9 @@ export const MEMBERS_REFRESH_MS = 30_000
 /** ... and while only one member is known, or none answers. */
 export const LONE_MEMBER_REFRESH_MS = 1_000
 
+/** The pause before a refused statement of a transaction is sent again. It is short, because the transaction is idle meanwhile. */
+export const STEP_RETRY_MS = 100
+
 export const ROWS_BYTES_MAX: number = 128 * 1024 * 1024
 
 /** Chunks of a stream that are sent ahead of the reader. */

@@ -37,7 +37,7 @@ import type { ExportStream, RowStream } from './api/streams.ts'
 import type { OpenTransaction, Transaction } from './api/transaction.ts'
 import { WriteError } from './api/write-error.ts'
 import { decodeStatementResult, type RowFormat, toDescription } from './encoding/decode-result.ts'
-import { encodeQuery, encodeStatement } from './encoding/encode-statement.ts'
+import { encodeQuery, encodeStatement, withRowsLimit } from './encoding/encode-statement.ts'
 import type { QueryFormat } from './encoding/row-assembler.ts'
 import type { OpenCalls } from './open-calls.ts'
 import type { ReadRequests, StreamTimeouts } from './reads/read-requests.ts'
@@ -269,12 +269,14 @@ export class RemoteDatabase implements Database {
     if (rest === 'nothing' && !migration)
       return this.#changeSettings(settings, changes, statements.length, options)
     const inForce = rest === 'pragmas' ? settings.changed : settings.takeChanged()
-    const batch = { database: this.name, statements, foreignKeysOff, migration }
-    const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
+    const { rowsBytesMax = this.context.rowsBytesMax } = options
+    const limited = statements.map((each, i) => (i > 0 ? each : withRowsLimit(each, rowsBytesMax)))
+    const batch = { database: this.name, statements: limited, foreignKeysOff, migration }
     const deadline = this.createDeadline(options)
     let executed: ExecutedWrite
     // As in `query`, instead of `using`.
     try {
+      const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
       const admitted = this.context.transactions.admit(this.name, deadline)
       if (admitted) await admitted
       executed = await this.context.writes.run(send, deadline)

@@ -233,6 +233,12 @@ export interface Statement {
    * encoded StatementDescription. From protocol 4 on.
    */
   readonly describe?: boolean | undefined
+  /**
+   * In a step, and in the first statement of a write: the request fails if the cells of all its
+   * results take more. 0: the driver takes only a result that fits into one frame. Nodes ignore it
+   * before protocol 4.
+   */
+  readonly rowsBytesMax?: number | undefined
 }
 
 export declare const Statement: MessageCodec<Statement>
@@ -602,6 +608,11 @@ export interface ClientResponseAlternatives {
   readonly begun: Begun
   /** An encoded StatementResult. */
   readonly stepResult: Uint8Array
+  /**
+   * The next bytes of a large result. After the last part follows a `writeResult` or `stepResult`
+   * whose own result is empty. From protocol 4 on.
+   */
+  readonly resultPart: Uint8Array
   readonly databases: DatabaseList
   readonly access: AccessList
   readonly status: NodeStatus

@@ -1597,6 +1597,7 @@ export const Statement = {
     if (m.parameters != null) Parameters.encode(m.parameters, w.uint32(18).fork(), q + 1).ldelim()
     if (m.columnTypes != null && m.columnTypes !== false) w.uint32(24).bool(m.columnTypes)
     if (m.describe != null && m.describe !== false) w.uint32(32).bool(m.describe)
+    if (m.rowsBytesMax != null && m.rowsBytesMax !== 0) w.uint32(120).uint32(m.rowsBytesMax)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -1643,6 +1644,12 @@ export const Statement = {
           if (u !== 0) break
           if ((v = r.bool())) m.describe = v
           else delete m.describe
+          continue
+        }
+        case 15: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.rowsBytesMax = v
+          else delete m.rowsBytesMax
           continue
         }
       }
@@ -4374,6 +4381,7 @@ export const ClientResponse = {
       CancelOutcome.encode(m.body.value, w.uint32(1050).fork(), q + 1).ldelim()
     if (m.body.kind === 'tokenUses')
       TokenUses.encode(m.body.value, w.uint32(1058).fork(), q + 1).ldelim()
+    if (m.body.kind === 'resultPart') w.uint32(1442).bytes(m.body.value)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4481,6 +4489,12 @@ export const ClientResponse = {
           if (u !== 2) break
           const value = r.bytes()
           m.body = { kind: 'stepResult', value }
+          continue
+        }
+        case 180: {
+          if (u !== 2) break
+          const value = r.bytes()
+          m.body = { kind: 'resultPart', value }
           continue
         }
         case 17: {

@@ -30,6 +30,13 @@ export function describeLimit(name: string): string {
   return `limit ${name}, fixed at ${value.factor} times the ${describeLimit(value.of)}`
 }
 
+/** The rows of a call exceed its option `rowsBytesMax`. */
+export function rowsTooLarge(bytesMax: number): QuorumliteError {
+  return new QuorumliteError('RESULT_TOO_LARGE', `the rows take more than ${bytesMax} bytes`, {
+    hint: 'Ask for fewer rows at a time (LIMIT), or raise rowsBytesMax.',
+  })
+}
+
 export function sizeOf(pages: number): string {
   return `${((pages * PAGE_BYTES) / MIB).toFixed(1)} MiB`
 }

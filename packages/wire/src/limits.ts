@@ -20,10 +20,16 @@ export const FRAME_FIELDS_MAX: number = 1024 * KIB
 
 /** Encoded page records in one log entry. A larger commit is split into fragments of this size. */
 export const ENTRY_PAGES_BYTES_MAX: number = 1 * MIB
-/** The result of one write. With a larger one, the request is rolled back with RESULT_TOO_LARGE. */
+/** The results in one log entry. */
 export const RECORDED_RESULT_BYTES_MAX: number = 1 * MIB
 /** A larger result is sent to the client, but not stored for a retry. */
 export const KEPT_RESULT_BYTES_MAX: number = 64 * KIB
+/** A larger result of a write or a step is sent in parts of this size. */
+export const RESULT_PART_BYTES: number = 1 * MIB
+/** The result of a write or a step for a driver that cannot join parts. */
+export const UNSPLIT_RESULT_BYTES_MAX: number = 8 * MIB
+/** The highest value of the limit `resultBytesMax`. */
+export const RESULT_BYTES_MAX: number = 1024 * MIB
 /** Longer error messages are truncated. */
 export const FAILURE_MESSAGE_CHARS_MAX = 8192
 /** The data of one log entry. Follows from the limits of pages and results. */
@@ -163,8 +169,10 @@ export const LIMIT_RELATIONS: readonly { readonly holds: boolean; readonly becau
     because: 'only large rows are split',
   },
   {
-    holds: RECORDED_RESULT_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX <= FRAME_BYTES_MAX,
-    because: 'a stored result has to fit into a frame',
+    holds:
+      Math.max(RECORDED_RESULT_BYTES_MAX, RESULT_PART_BYTES) <= UNSPLIT_RESULT_BYTES_MAX &&
+      UNSPLIT_RESULT_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX <= FRAME_BYTES_MAX,
+    because: 'a stored result, a part, and a result that is not split have to fit into a frame',
   },
   {
     holds:

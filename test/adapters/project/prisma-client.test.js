@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Prisma, PrismaClient } from '@prisma/client'
 import { migrate, PrismaQuorumlite } from '@quorumlite/prisma'
+import { openLibp2pTransport } from '@quorumlite/transport'
 import { connect, freeAddresses, generateSecret, open } from 'quorumlite'
 import { writeMigration } from './schema-engine.js'
 
@@ -276,6 +277,37 @@ await check("errors have Prisma's codes, or keep ours", async () => {
     addPort(prismaOf(client, { signal: AbortSignal.abort() }), 'Riga'),
     (error) => error.code === 'ABORTED' && error.meta.cause.outcome === 'not-executed',
   )
+})
+
+await check('creates, updates and deletes a large row, also if a result is lost', async () => {
+  const seal = new Uint8Array(1_200_000).fill(7)
+  const { id } = await embedded[0].cargo.create({ data: { crates: 0, seal } })
+  const addCrate = (db) => db.cargo.update({ where: { id }, data: { crates: { increment: 1 } } })
+  assert.deepEqual((await prisma.$transaction(addCrate)).seal, seal)
+  for (const db of embedded) assert.deepEqual((await addCrate(db)).seal, seal)
+
+  const transport = await openLibp2pTransport()
+  const openAndLoseLargeFrames = async (...args) => {
+    const channel = await transport.open(...args)
+    const onFrame = channel.onFrame.bind(channel)
+    const filter = (listener) => (frame) =>
+      frame.length < 1_000_000 ? listener(frame) : channel.abort(new Error('the frame is lost'))
+    channel.onFrame = (listener) => onFrame(listener && filter(listener))
+    return channel
+  }
+  const lossy = await connect({
+    addresses: peers,
+    secret,
+    ...patience,
+    transport: { peerId: transport.peerId, open: openAndLoseLargeFrames, close: () => undefined },
+  })
+  await assert.rejects(
+    addCrate(prismaOf(lossy)),
+    (error) => error.code === 'RESULT_NOT_KEPT' && error.meta.cause.outcome === 'executed',
+  )
+  await lossy.close()
+  await transport.close()
+  assert.equal((await prisma.cargo.delete({ where: { id } })).crates, 5)
 })
 
 await check(

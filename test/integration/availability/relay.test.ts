@@ -39,7 +39,11 @@ test('every kind of call works for a client that never reaches the leader', asyn
   cutOff(leader)
   const client = await connect()
   const calls = async (): Promise<void> => {
-    await client.execute('insert into t values (?)', [new Uint8Array(3 << 20)])
+    const inserted = await client.execute<{ a: Uint8Array }>(
+      'insert into t values (?) returning a',
+      [new Uint8Array(3 << 20)],
+    )
+    expect(inserted.rows[0]!.a.length).toBe(3 << 20)
     await client.transaction((tx) => tx.execute('insert into t values (1)'))
     const chunks: Uint8Array[] = []
     for await (const chunk of client.export({ readFrom: 'leader' })) chunks.push(chunk)

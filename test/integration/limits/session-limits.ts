@@ -1,4 +1,4 @@
-import { KEPT_RESULT_BYTES_MAX, RECORDED_RESULT_BYTES_MAX } from '@quorumlite/wire'
+import { KEPT_RESULT_BYTES_MAX } from '@quorumlite/wire'
 import { expect } from 'vitest'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
 import { recordedOf, write } from '../../support/raw-client.ts'
@@ -39,9 +39,8 @@ export const SESSION_LIMITS: LimitCases = {
     },
   },
   resultBytesMax: {
-    value: RECORDED_RESULT_BYTES_MAX,
-    exceed: ({ cluster, client }) =>
-      cluster.run(client.execute(returning(RECORDED_RESULT_BYTES_MAX))),
+    ...lowered('resultBytesMax', 2 << 20),
+    exceed: ({ cluster, client }) => cluster.run(client.execute(returning(2 << 20))),
   },
   keptResultBytesMax: {
     value: KEPT_RESULT_BYTES_MAX,

@@ -11,8 +11,6 @@ import {
   describeLimit,
   EXPERIMENTAL_LIMITS,
   FIXED_LIMITS,
-  FRAME_BYTES_MAX,
-  MESSAGE_OVERHEAD_BYTES_MAX,
   STABLE_LIMITS,
 } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
@@ -102,13 +100,12 @@ test('ratios follow the limit that is set, and undefined is the default', () => 
   )
 })
 
-test('fragments leave space for other entries, and a result fits into a frame', () => {
+test('fragments leave space for other entries', () => {
   const { fragmentBytesMax, fragmentsInFlightMax } = EXPERIMENTAL_LIMITS
-  const { uncommittedBytesMax, stepResultBytesMax } = DEFAULT_NODE_LIMITS
+  const { uncommittedBytesMax } = DEFAULT_NODE_LIMITS
   expect(fragmentBytesMax[2]! * fragmentsInFlightMax[2]!).toBeLessThanOrEqual(
     uncommittedBytesMax / 2,
   )
-  expect(stepResultBytesMax + MESSAGE_OVERHEAD_BYTES_MAX).toBeLessThanOrEqual(FRAME_BYTES_MAX)
 })
 
 test('--limit adds to the earlier ones', () => {

@@ -24,8 +24,8 @@ const numbers = (to: number): string =>
   `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${to})`
 
 describe('results', () => {
-  test('a request is rolled back if its RETURNING rows exceed the limit for recorded results', async () => {
-    await open({ limits: { recordedResultBytesMax: 10_000 } })
+  test('a request is rolled back if its RETURNING rows exceed the limit for results', async () => {
+    await open({ limits: { resultBytesMax: 10_000 } })
     const insert = `${numbers(500)} INSERT INTO t SELECT i, zeroblob(100) FROM n`
     expect((await worker.error(`${insert} RETURNING v`)).code).toBe('RESULT_TOO_LARGE')
     expect(await count()).toBe(0)
@@ -33,7 +33,7 @@ describe('results', () => {
   })
 
   test('the statements of a batch share the limit', async () => {
-    await open({ limits: { recordedResultBytesMax: 10_000 } })
+    await open({ limits: { resultBytesMax: 10_000 } })
     const row = sql('INSERT INTO t (v) VALUES (zeroblob(4000)) RETURNING v')
     expect((await worker.run([row, row])).error).toBeUndefined()
     const error = await worker.error([row, row, row])
@@ -41,8 +41,13 @@ describe('results', () => {
     expect(await count()).toBe(2)
   })
 
+  test('of a script, only the rows that it returns count', async () => {
+    await open({ limits: { resultBytesMax: 10_000 } })
+    expect((await worker.result('SELECT zeroblob(6000);'.repeat(3))).rows).toHaveLength(1)
+  })
+
   test('the overhead of the encoding counts as well', async () => {
-    await open({ limits: { recordedResultBytesMax: 1_000 } })
+    await open({ limits: { resultBytesMax: 1_000 } })
     const insert = sql('INSERT INTO t (v) VALUES (1)')
     expect((await worker.error(Array.from({ length: 200 }, () => insert))).code).toBe(
       'RESULT_TOO_LARGE',

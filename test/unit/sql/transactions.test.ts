@@ -13,7 +13,7 @@ let worker: TestWorker
 
 beforeEach(async () => {
   worker = await openLeader({
-    limits: { transactionIdleMs: 1_000, transactionTotalMs: 5_000, stepResultBytesMax: 100_000 },
+    limits: { transactionIdleMs: 1_000, transactionTotalMs: 5_000, resultBytesMax: 100_000 },
   })
   await worker.result('CREATE TABLE t (v UNIQUE)')
   await worker.runPending()

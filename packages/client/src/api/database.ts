@@ -22,9 +22,10 @@ import type { OpenTransaction, Transaction } from './transaction.ts'
  * fails with
  * - the error of its statement (SQL_ERROR, CONSTRAINT_UNIQUE, STATEMENT_REFUSED and others):
  *   nothing was changed;
+ * - RESULT_TOO_LARGE: its rows take more than `rowsBytesMax`, and nothing was changed;
  * - NOT_EXECUTED: it was not executed within its time limit, and never will be;
  * - ABORTED or CLOSED: `outcome` of the `WriteError` is `executed`, `not-executed` or `unknown`;
- * - RESULT_NOT_KEPT: it was executed, but the response was lost, and the result was too large to be
+ * - RESULT_NOT_KEPT: it is committed, but the response was lost, and the result was too large to be
  *   stored;
  * - OUTCOME_UNKNOWN: it may have been executed, and no leader could be asked. `ask()` of the error
  *   asks again.

@@ -39,7 +39,7 @@ export interface ConnectOptions {
    * `mixed` returns those as bigints; `bigint` returns all as bigints.
    */
   readonly integers?: IntegerMode
-  /** The maximum size of the rows of a query, in bytes. Default: 128 MiB. */
+  /** The maximum size of the rows that a query or a write returns, in bytes. Default: 128 MiB. */
   readonly rowsBytesMax?: number
   /** Whether errors have the `params` of their statement beside its `sql`. Default: false, because errors are often logged. */
   readonly paramsInErrors?: boolean
@@ -129,6 +129,8 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
    * the write fails if it leaves a violation that was not there before.
    */
   readonly migration?: boolean
+  /** For the rows of all statements together. Above it, nothing is changed. Default: as in the options of `connect`. */
+  readonly rowsBytesMax?: number
 }
 
 /** `timeoutMs` applies to each commit. */
@@ -154,6 +156,7 @@ export interface BeginOptions extends ReadOptions {
   /** Rolls back, with code ABORTED. */
   readonly signal?: AbortSignal
   readonly integers?: IntegerMode
+  /** For the rows of each statement. One that writes and exceeds it rolls the transaction back. */
   readonly rowsBytesMax?: number
 }
 

@@ -27,6 +27,7 @@ import {
 } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { SilenceTimer } from '../timing/silence-timer.ts'
+import { ResultParts } from './result-parts.ts'
 import { UploadSlots } from './upload-slots.ts'
 import { type OutgoingRequest, WriteCoalescer } from './write-coalescer.ts'
 
@@ -80,6 +81,8 @@ interface PendingRequest {
   /** Stops listening to the deadline. */
   readonly unsubscribe: () => void
   readonly isLimited: boolean
+  /** Set from the first part of a large result on. */
+  parts?: ResultParts
 }
 
 /** An open connection to one node, after the handshake. It carries many requests at once. */
@@ -348,9 +351,10 @@ export class NodeConnection {
       this.#remove(id)?.reject(error)
       return
     }
+    if (body.kind === 'resultPart') return (pending.parts ??= new ResultParts()).add(body.value)
     let answer: unknown
     try {
-      answer = pending.read(body)
+      answer = pending.read(pending.parts?.complete(body) ?? body)
     } catch (error) {
       if ((error as QuorumliteError).code === 'MALFORMED') throw error
       return this.#cancel(id, error as Error)

@@ -3,6 +3,7 @@ import {
   INLINE_PARAMETERS_BYTES_MAX,
   NO_PARAMETERS,
   QuorumliteError,
+  RESULT_BYTES_MAX,
   SQL_TEXT_BYTES_MAX,
   type SqlParameters,
   type Statement,
@@ -55,4 +56,9 @@ export function encodeStatement(
   }
   const parameters = given === undefined ? NO_PARAMETERS : encodeParameters(given)
   return columnTypes === true ? { sql, parameters, columnTypes } : { sql, parameters }
+}
+
+/** For a step or the first statement of a write. The node checks the limit, because it can still roll back. */
+export function withRowsLimit(statement: Statement, rowsBytesMax: number): Statement {
+  return { ...statement, rowsBytesMax: Math.floor(Math.min(rowsBytesMax, RESULT_BYTES_MAX)) }
 }

@@ -1,10 +1,10 @@
 import {
   malformed,
   type LogPosition,
-  QuorumliteError,
   ROW_BYTES_MAX,
   type Rows as RowsChunk,
   ROWS_CHUNK_BYTES,
+  rowsTooLarge,
   type SqlValue,
 } from '@quorumlite/wire'
 import type { Row, Rows } from '../api/result.ts'
@@ -33,7 +33,7 @@ export class RowAssembler {
     this.#columns ??= received.columns
     this.#bytes += received.cells.length
     const { bytesMax } = this.#format
-    if (this.#bytes > bytesMax) throw tooLarge(bytesMax)
+    if (this.#bytes > bytesMax) throw rowsTooLarge(bytesMax)
     if (received.unfinished) this.#joiner ??= new ChunkJoiner()
     const chunk = this.#joiner ? this.#joiner.add(received) : received
     if (!chunk) return false
@@ -58,12 +58,6 @@ export class RowAssembler {
       nodeId,
     })
   }
-}
-
-export function tooLarge(bytesMax: number): QuorumliteError {
-  return new QuorumliteError('RESULT_TOO_LARGE', `the rows take more than ${bytesMax} bytes`, {
-    hint: 'Ask for fewer rows at a time (LIMIT), or raise rowsBytesMax.',
-  })
 }
 
 /** The chunks of one large row: full ones, and the last, which contains the end of the row. */

@@ -4,6 +4,7 @@ import {
   type ErrorCode,
   INLINE_PARAMETERS_BYTES_MAX,
   QuorumliteError,
+  rowsTooLarge,
   type StatementResult,
   type StepRequest,
 } from '@quorumlite/wire'
@@ -12,8 +13,7 @@ import { callError } from '../api/call-error.ts'
 import { WriteError } from '../api/write-error.ts'
 import type { MajorityWatch } from '../connections/majority-watch.ts'
 import { ConnectionLostError } from '../connections/node-connection.ts'
-import { tooLarge } from '../encoding/row-assembler.ts'
-import { INLINE_BATCH_BYTES } from '../limits.ts'
+import { INLINE_BATCH_BYTES, STEP_RETRY_MS } from '../limits.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { traced } from '../tracing/call-tracer.ts'
 import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requests.ts'
@@ -26,7 +26,6 @@ export interface TransactionContext extends LevelContext {
   readonly readOnly: boolean
   /** For each statement, and for COMMIT. */
   readonly timeoutMs: number
-  readonly rowsBytesMax: number
   readonly clock: Clock
   readonly commits: ExactlyOnceRequests
   readonly majority: MajorityWatch
@@ -127,21 +126,33 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
 
   async send(statement: Uint8Array): Promise<StatementResult> {
     if (this.ended) throw this.ended
-    const { connection, begun, rowsBytesMax } = this.#context
+    const { rowsBytesMax } = this.#context
     using deadline = this.#deadline()
-    const { transaction } = begun
     let result: StatementResult
     try {
-      const encoded = await this.#uploadIfLarge(statement, deadline, (sent) => {
-        const value = { transaction, statement: sent }
-        return connection.request({ kind: 'step', value }, 'stepResult', deadline)
-      })
-      result = decodeFromWire(encoded)
+      result = decodeFromWire(await this.#step(statement, deadline))
     } catch (error) {
       throw this.#onFailure(toQuorumliteError(error), deadline)
     }
-    if (result.cells.length > rowsBytesMax) throw tooLarge(rowsBytesMax)
+    // Nodes ignore the limit before protocol 4.
+    if (result.cells.length > rowsBytesMax) throw rowsTooLarge(rowsBytesMax)
     return result
+  }
+
+  /** A statement that is refused with TOO_MANY_REQUESTS has changed nothing, or has ended the transaction. */
+  async #step(statement: Uint8Array, deadline: Deadline): Promise<Uint8Array> {
+    const { connection, begun } = this.#context
+    for (;;) {
+      try {
+        return await this.#uploadIfLarge(statement, deadline, (sent) => {
+          const value = { transaction: begun.transaction, statement: sent }
+          return connection.request({ kind: 'step', value }, 'stepResult', deadline)
+        })
+      } catch (error) {
+        if (toQuorumliteError(error).code !== 'TOO_MANY_REQUESTS') throw error
+        await deadline.sleep(STEP_RETRY_MS).catch(() => deadline.throwIfEnded(error))
+      }
+    }
   }
 
   #uploadIfLarge(

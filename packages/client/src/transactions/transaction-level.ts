@@ -28,7 +28,7 @@ import {
   toDescription,
   toRows,
 } from '../encoding/decode-result.ts'
-import { encodeStatement } from '../encoding/encode-statement.ts'
+import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { type CallTracer, traced } from '../tracing/call-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
@@ -40,6 +40,7 @@ export interface LevelContext {
   readonly begun: Begun
   readonly position: LogPosition
   readonly format: RowFormat
+  readonly rowsBytesMax: number
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   /** The deadline of the whole transaction. */
@@ -157,7 +158,8 @@ export abstract class TransactionLevel implements Transaction {
     try {
       if (options !== undefined) checkCallOptions(options)
       // Encoded now, because the caller may change the parameters while the statement waits.
-      statement = encodeForWire(encodeStatement(input, params, options?.columnTypes))
+      const encoded = encodeStatement(input, params, options?.columnTypes)
+      statement = encodeForWire(withRowsLimit(encoded, this.#context.rowsBytesMax))
     } catch (error) {
       const failure = callError(error, this.#context, input, params)
       return this.enqueue(() => Promise.reject(failure as Error))

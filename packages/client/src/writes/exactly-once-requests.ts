@@ -279,7 +279,7 @@ function toExecuted({ position, result }: RecordedOutcome): ExecutedWrite {
     case 'failure':
       throw failureToError(result.value)
     case 'resultNotKept': {
-      const message = `the write was executed, but its result was not kept (${describeLimit(result.limit)})`
+      const message = `the write is committed, but its response was lost, and its result was not kept (${describeLimit(result.limit)})`
       throw new WriteError('RESULT_NOT_KEPT', 'executed', message)
     }
     case 'notExecuted': {

@@ -39,6 +39,8 @@ export interface ClientConnectionOptions {
   readonly id: number
   readonly channel: Channel
   readonly login: Login
+  /** The version that the handshake has negotiated. */
+  readonly protocol: number
   readonly audit: AuditLog
   readonly replica: Replica
   readonly transactions: TransactionRegistry
@@ -77,6 +79,7 @@ export class ClientConnection implements ActiveClient {
     id,
     channel,
     login,
+    protocol,
     audit,
     replica,
     transactions,
@@ -99,6 +102,7 @@ export class ClientConnection implements ActiveClient {
       id,
       channel,
       login,
+      protocol,
       isInProcess,
       clock: replica.clock,
       turns,
@@ -156,7 +160,7 @@ export class ClientConnection implements ActiveClient {
   }
 
   get isReading(): boolean {
-    return this.#reads.isBusy
+    return this.#reads.isBusy || this.#responses.isSendingParts
   }
 
   refuseNewWork(): void {

@@ -6,6 +6,8 @@ import {
   errorToFailure,
   malformed,
   QuorumliteError,
+  RESULT_PART_BYTES,
+  UNSPLIT_RESULT_BYTES_MAX,
   limitExceeded,
   type ClientRequestBody,
   type ClientResponse,
@@ -33,6 +35,21 @@ interface Listener {
 }
 
 const NO_LISTENERS: readonly Listener[] = []
+const NO_BYTES = new Uint8Array(0)
+
+/** Older drivers close the stream at a `resultPart`. */
+const RESULT_PARTS_PROTOCOL = 4
+
+/** The result of a write or a step, which may be too large for one frame. */
+interface OutgoingResult {
+  readonly result: Uint8Array
+  /** Builds the last response. */
+  readonly toBody: (result: Uint8Array) => ResponseBody
+  /** Called whenever the client has taken a part, also one of an earlier result on its stream. */
+  readonly onProgress?: (() => void) | undefined
+  /** Called after the last response, also if the stream is closed by then. */
+  readonly onSent?: (() => void) | undefined
+}
 
 /** Responds to one request, or to coalesced writes, whose ids are consecutive. */
 export class Responder {
@@ -71,6 +88,15 @@ export class Responder {
 
   send(body: ResponseBody): void {
     void this.stream.send(this.id, this.count, body, true)
+  }
+
+  sendResult(outgoing: OutgoingResult): void {
+    const { result, toBody, onSent } = outgoing
+    if (result.length > RESULT_PART_BYTES && this.stream.acceptsParts)
+      return this.stream.sendInParts(this.id, outgoing)
+    if (result.length <= UNSPLIT_RESULT_BYTES_MAX) this.send(toBody(result))
+    else this.fail(malformed('the request allows a result that its protocol cannot carry'))
+    onSent?.()
   }
 
   /** Builds the response in a turn of the stream. For a request that has waited: many of them can become due together. */
@@ -113,6 +139,8 @@ export interface ResponseStreamOptions {
   readonly id: number
   readonly channel: Channel
   readonly login: Login
+  /** The version that the handshake has negotiated. */
+  readonly protocol: number
   readonly isInProcess: boolean
   readonly clock: Clock
   readonly turns: ClientTurns
@@ -136,6 +164,8 @@ export class ResponseStream implements WriteOrigin {
   /** Requests without their last response. Coalesced writes share their responder. */
   readonly #inFlight = new SequentialIdMap<Responder>()
   readonly #idleListeners: (() => void)[] = []
+  /** Results that are sent in parts, one after the other. */
+  readonly #largeResults: (OutgoingResult & { readonly id: number })[] = []
   #drained: Promise<void> | undefined
   /** Sent since the channel is above its high-water mark. */
   #unreadBytes = 0
@@ -152,6 +182,14 @@ export class ResponseStream implements WriteOrigin {
 
   get isClosed(): boolean {
     return this.#isClosed
+  }
+
+  get acceptsParts(): boolean {
+    return this.#options.protocol >= RESULT_PARTS_PROTOCOL
+  }
+
+  get isSendingParts(): boolean {
+    return this.#largeResults.length > 0
   }
 
   get hasLoginEnded(): boolean {
@@ -212,6 +250,12 @@ export class ResponseStream implements WriteOrigin {
     return this.#drained
   }
 
+  /** Sends a result as fast as the client reads it. Other responses pass between its parts. */
+  sendInParts(id: number, outgoing: OutgoingResult): void {
+    this.#options.unreadBytes.add(this, outgoing.result.length)
+    if (this.#largeResults.push({ ...outgoing, id }) === 1) void this.#sendLargeResults()
+  }
+
   whenAnswered(id: number, then: AnswerListener): void {
     const responder = this.#inFlight.get(id)
     if (responder) responder.listeners = [...responder.listeners, { id, call: then }]
@@ -227,6 +271,22 @@ export class ResponseStream implements WriteOrigin {
   whenDrained(then: () => void): void {
     if (this.#drained) void this.#drained.then(then)
     else then()
+  }
+
+  async #sendLargeResults(): Promise<void> {
+    const queue = this.#largeResults
+    while (queue.length > 0) {
+      const { id, result, toBody, onSent } = queue[0]!
+      for (let at = 0; at < result.length && !this.#isClosed; at += RESULT_PART_BYTES) {
+        const value = result.subarray(at, at + RESULT_PART_BYTES)
+        await this.send(id, 1, { kind: 'resultPart', value }, false)
+        for (const { onProgress } of queue) onProgress?.()
+      }
+      this.#options.unreadBytes.release(this, result.length)
+      void this.send(id, 1, toBody(NO_BYTES), true)
+      onSent?.()
+      queue.shift()
+    }
   }
 
   #end(id: number, response: ResponseBody): void {

@@ -112,16 +112,19 @@ export class StreamListener {
 
   /** Authenticates a client stream, and serves it. */
   serve(channel: Channel, isInProcess: boolean): Promise<void> {
-    return this.#admit(channel, (login) => this.#open(channel, login, isInProcess))
+    return this.#admit(channel, (login, protocol) =>
+      this.#open(channel, login, protocol, isInProcess),
+    )
   }
 
-  #open(channel: Channel, login: Login, isInProcess: boolean): void {
+  #open(channel: Channel, login: Login, protocol: number, isInProcess: boolean): void {
     const { replica, audit } = this.#options
     const { transactions, quotas } = this
     const options = {
       id: this.#nextStreamId++,
       channel,
       login,
+      protocol,
       audit,
       replica,
       transactions,
@@ -138,7 +141,7 @@ export class StreamListener {
     void connection.ended.then(() => this.#connections.delete(connection))
   }
 
-  /** No transaction or read is open. */
+  /** No transaction or read is open, and no large result is being sent. */
   get isIdle(): boolean {
     return (
       this.transactions.count === 0 && [...this.#connections].every(({ isReading }) => !isReading)
@@ -162,10 +165,10 @@ export class StreamListener {
     this.#connections.clear()
   }
 
-  async #admit(channel: Channel, accept: (login: Login) => void): Promise<void> {
-    const login = await this.#authenticator.admit(channel)
+  async #admit(channel: Channel, accept: (login: Login, protocol: number) => void): Promise<void> {
+    const admitted = await this.#authenticator.admit(channel)
     if (this.#closed) channel.abort(this.#closed)
-    else if (login) accept(login)
+    else if (admitted) accept(admitted.login, admitted.protocol)
   }
 
   /** Accepts only the cluster secret. */

@@ -1,6 +1,7 @@
 import {
   QuorumliteError,
   failureToError,
+  RESULT_PART_BYTES,
   TRANSACTIONS_PER_STREAM_MAX,
   limitExceeded,
   type BeginRequest,
@@ -17,7 +18,7 @@ import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { StreamIds } from './quotas/quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireDatabase } from './request-validation.ts'
-import type { Responder } from './responder.ts'
+import type { Responder, ResponseBody } from './responder.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
 import { respondWith } from './write-handler.ts'
 
@@ -239,13 +240,35 @@ export class TransactionHandler {
       command,
       (report) => {
         open.steps.delete(responder)
-        if (report.kind === 'stepped') {
-          return responder.send({ kind: 'stepResult', value: report.result })
-        }
+        if (report.kind === 'stepped')
+          return this.#sendStepResult(transaction, open.readOnly, report.result, responder)
         if (report.kind === 'refused') responder.fail(this.#reasonOf(transaction, report.failure))
       },
       transfer,
     )
+  }
+
+  #sendStepResult(
+    transaction: number,
+    readOnly: boolean,
+    result: Uint8Array,
+    responder: Responder,
+  ): void {
+    if (result.length <= RESULT_PART_BYTES) return responder.send(toStepResult(result))
+    if (readOnly) {
+      // As for the rows of a query. The driver repeats the statement.
+      const refusal = this.#quotas.unreadBytes.refusal(this.#stream)
+      if (refusal) return responder.fail(refusal)
+      return responder.sendResult({ result, toBody: toStepResult })
+    }
+    const { sql } = this.#replica
+    responder.sendResult({
+      result,
+      toBody: toStepResult,
+      // A transaction is not idle while its client reads.
+      onProgress: () => sql.send({ kind: 'touchTransaction', transaction }),
+      onSent: () => sql.send({ kind: 'releaseResult', request: responder.stepId }),
+    })
   }
 
   /** If the transaction was ended before or during a request, the SQL worker does not know why. */
@@ -308,4 +331,8 @@ export class TransactionHandler {
     this.#replica.writes.openTransactions.delete(transaction)
     this.#registry.close(transaction)
   }
+}
+
+function toStepResult(value: Uint8Array): ResponseBody {
+  return { kind: 'stepResult', value }
 }

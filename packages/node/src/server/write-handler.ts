@@ -2,6 +2,8 @@ import {
   QuorumliteError,
   checkDatabaseName,
   decodeBatch,
+  encodeRecordedResult,
+  UNSPLIT_RESULT_BYTES_MAX,
   requireClusterVersion,
   type ClientRequest,
   type EntryPayload,
@@ -21,7 +23,7 @@ import { peekBatch } from './activity-sql.ts'
 import type { SessionQuota } from './quotas/session-quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
-import type { Responder } from './responder.ts'
+import type { Responder, ResponseBody } from './responder.ts'
 
 type Body = Extract<
   ClientRequest['body'],
@@ -176,13 +178,18 @@ export function respondWith(replica: Replica, responder: Responder): Respond {
   return (outcome, position) => {
     const target = position === undefined ? responder : responder.at(position)
     if (outcome.kind === 'failure') return target.fail(outcome.error)
-    const { index, result } = outcome
+    const { index, onSent } = outcome
     const count = target.count > 1 ? target.count : 0
-    const send = (): void =>
-      target.send({
-        kind: 'writeResult',
-        value: { position: replica.reads.positionAt(index), result, count },
-      })
+    const toBody = (result: Uint8Array): ResponseBody => ({
+      kind: 'writeResult',
+      value: { position: replica.reads.positionAt(index), result, count },
+    })
+    // An older driver can ask for the outcome of a write that a newer one has sent.
+    const fits = target.stream.acceptsParts || outcome.result.length <= UNSPLIT_RESULT_BYTES_MAX
+    const result = fits
+      ? outcome.result
+      : encodeRecordedResult({ kind: 'resultNotKept', limit: 'keptResultBytesMax' })
+    const send = (): void => target.sendResult({ result, toBody, onSent })
     // The write is committed, and need not wait until the SQL worker has published it. But a
     // service reads the databases of its own node directly (`db.local`), and expects to find its
     // writes there.

@@ -52,6 +52,7 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'grantCredit':
     case 'cancel':
     case 'resumeStream':
+    case 'releaseResult':
     case 'withdrawStream':
     case 'touchTransaction':
     case 'pinDatabases':

@@ -1,49 +1,97 @@
 import {
+  BATCH_STATEMENTS_MAX,
   COLUMNS_MAX,
   encodeIntegerCell,
   encodeRecordedResult,
   encodeStatementResult,
+  FRAME_FIELDS_MAX,
   limitExceeded,
+  QuorumliteError,
+  RESULT_PART_BYTES,
+  rowsTooLarge,
+  UNSPLIT_RESULT_BYTES_MAX,
   type Failure,
   type StatementResult,
-  type QuorumliteError,
 } from '@quorumlite/wire'
 
 const NO_BYTES = new Uint8Array(0)
+
+/** The names and types of all columns of a batch. A driver decodes only so many fields of one message. */
+const NAMES_MAX = FRAME_FIELDS_MAX - 4 * BATCH_STATEMENTS_MAX
 
 /**
  * Counts the bytes of a result, so that a result that is too large is refused before the commit.
  */
 export class ResultBudget {
+  readonly #resultBytesMax: number
+  readonly #rowsBytesMax: number
+  readonly #refusal: QuorumliteError | undefined
+  /** The lowest of the limits for the encoded result. */
   readonly #bytesMax: number
   #bytes = 0
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
+  /**
+   * @param resultBytesMax the limit of the node
+   * @param rowsBytesMax as in the `Statement` of the request
+   * @param refusal if given, the error for a result that would be sent in parts
+   */
+  constructor(resultBytesMax: number, rowsBytesMax: number = 0, refusal?: QuorumliteError) {
+    this.#resultBytesMax = resultBytesMax
+    this.#rowsBytesMax = rowsBytesMax || Infinity
+    this.#refusal = refusal
+    this.#bytesMax = Math.min(
+      resultBytesMax,
+      rowsBytesMax > 0 ? Infinity : UNSPLIT_RESULT_BYTES_MAX,
+      refusal ? RESULT_PART_BYTES : Infinity,
+    )
   }
 
+  /** For further cells. */
   get bytesLeft(): number {
-    return this.#bytesMax - this.#bytes
+    return Math.min(this.#bytesMax, this.#rowsBytesMax) - this.#bytes
   }
 
-  /** @throws QuorumliteError RESULT_TOO_LARGE */
+  /** Counts cells. @throws QuorumliteError RESULT_TOO_LARGE, or the refusal */
   consume(bytes: number): void {
     this.#bytes += bytes
-    if (this.#bytes > this.#bytesMax) throw this.exceeded()
+    if (this.bytesLeft < 0) throw this.exceeded()
   }
 
+  /** Cells that were counted are not part of the result. */
+  release(bytes: number): void {
+    this.#bytes -= bytes
+  }
+
+  /** Checks the size of the whole result. @throws as `consume` */
+  check(bytes: number): void {
+    if (bytes > this.#bytesMax) throw this.#exceededByResult()
+  }
+
+  /** The error for more cells than `bytesLeft`. */
   exceeded(): QuorumliteError {
+    if (this.#rowsBytesMax <= this.#bytesMax) return rowsTooLarge(this.#rowsBytesMax)
+    return this.#exceededByResult()
+  }
+
+  #exceededByResult(): QuorumliteError {
     const message = `the result is larger than ${this.#bytesMax} bytes`
-    return limitExceeded('RESULT_TOO_LARGE', 'resultBytesMax', message)
+    if (this.#bytesMax === this.#resultBytesMax)
+      return limitExceeded('RESULT_TOO_LARGE', 'resultBytesMax', message)
+    const hint = 'Upgrade the driver: its release cannot receive more.'
+    return this.#refusal ?? new QuorumliteError('RESULT_TOO_LARGE', message, { hint })
   }
 }
 
 /** False if the names and types of the columns take too much of a frame: every chunk of rows repeats them. */
 export function areNamesShort(columns: readonly string[], types?: readonly string[]): boolean {
+  return unitsOf(columns, types) <= COLUMNS_MAX * 1024
+}
+
+function unitsOf(columns: readonly string[], types: readonly string[] | undefined): number {
   let units = 0
   for (const column of columns) units += column.length
   if (types) for (const type of types) units += type.length
-  return units <= COLUMNS_MAX * 1024
+  return units
 }
 
 export function namesTooLong(): QuorumliteError {
@@ -51,24 +99,41 @@ export function namesTooLong(): QuorumliteError {
   return limitExceeded('RESULT_TOO_LARGE', 'columnNamesBytesMax', message)
 }
 
-/** @throws QuorumliteError RESULT_TOO_LARGE */
-export function encodeOk(results: readonly StatementResult[], bytesMax: number): Uint8Array {
+/** @throws as `ResultBudget.check` */
+export function encodeOk(results: readonly StatementResult[], budget: ResultBudget): Uint8Array {
+  checkNames(results, budget)
   const encoded = encodeRecordedResult({ kind: 'ok', value: { results } })
-  if (encoded.length > bytesMax) throw new ResultBudget(bytesMax).exceeded()
+  budget.check(encoded.length)
   return encoded
+}
+
+/** For a write without statements. */
+export function encodeDone(): Uint8Array {
+  return encodeRecordedResult({ kind: 'ok', value: { results: [] } })
+}
+
+/** Before encoding, because each statement of a batch can have megabytes of names. */
+function checkNames(results: readonly StatementResult[], budget: ResultBudget): void {
+  let count = 0
+  let units = 0
+  for (const { columns, columnTypes } of results) {
+    count += columns.length + (columnTypes?.length ?? 0)
+    units += unitsOf(columns, columnTypes)
+    if (count > NAMES_MAX) throw namesTooLong()
+  }
+  budget.check(units)
 }
 
 export function encodeFailed(failure: Failure): Uint8Array {
   return encodeRecordedResult({ kind: 'failure', value: failure })
 }
 
-/** @throws QuorumliteError RESULT_TOO_LARGE */
-export function encodeStepped(result: StatementResult, bytesMax: number): Uint8Array {
+/** @throws as `ResultBudget.check` */
+export function encodeStepped(result: StatementResult, budget: ResultBudget): Uint8Array {
+  checkNames([result], budget)
   const encoded = encodeStatementResult(result)
-  if (encoded.length > bytesMax) throw new ResultBudget(bytesMax).exceeded()
-  // The encoder returns a view of a pooled buffer. Sending it to another thread would copy the
-  // whole pool.
-  return encoded.slice()
+  budget.check(encoded.length)
+  return encoded
 }
 
 /** An empty cell if nothing was inserted: SQLite begins each request with 0. */

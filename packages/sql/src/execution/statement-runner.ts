@@ -115,6 +115,7 @@ export class StatementRunner {
       timer.check()
       const { kind } = statement
       if (kind === 'ordinary' || kind === 'describes-schema') {
+        budget.release(last.cells.length)
         last = this.#runOrdinary(statement, text, budget)
         changes += last.changes
       } else if (kind === 'begin') this.#openBlock()

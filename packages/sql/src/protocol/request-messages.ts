@@ -14,6 +14,7 @@ export type RequestCommand =
   | GrantCreditCommand
   | CancelCommand
   | ResumeStreamCommand
+  | ReleaseResultCommand
   | WithdrawStreamCommand
   | TouchTransactionCommand
 
@@ -172,6 +173,12 @@ export interface ResumeStreamCommand {
   readonly kind: 'resumeStream'
   readonly database: number
   readonly stream: number
+}
+/** The replica has sent or dropped a result above `RESULT_PART_BYTES`, of a write or a step. No answer. */
+export interface ReleaseResultCommand {
+  readonly kind: 'releaseResult'
+  /** The `requestId` of its report. */
+  readonly request: number
 }
 /** Refuses the requests of a stream that wait for a writer or an evicted database, with UNAVAILABLE. No answer of its own. */
 export interface WithdrawStreamCommand {

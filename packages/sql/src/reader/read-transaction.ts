@@ -69,10 +69,9 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
 
   step(requestId: number, statement: Statement): void {
     const { report, transactions, scheduler, running, limits } = this.#services
-    const { stepResultBytesMax } = limits
     running.begin(requestId, this.#owner.database, this.#owner.principal)
     try {
-      const budget = new ResultBudget(stepResultBytesMax)
+      const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
       const timer = new RequestTimer(
         scheduler.clock,
         running,
@@ -80,7 +79,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
         limits.readerTimeLimitMs,
       )
       const rows = this.#runner.step(statement, budget, timer)
-      const result = encodeStepped(rows, stepResultBytesMax)
+      const result = encodeStepped(rows, budget)
       running.end()
       report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {

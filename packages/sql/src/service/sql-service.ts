@@ -34,6 +34,7 @@ import { ReaderThreads } from '../reader/reader-threads.ts'
 import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
 import { PausedPrincipals } from '../writer/paused-principals.ts'
 import { PausedSessions } from '../writer/paused-sessions.ts'
+import { UnsentResults } from '../writer/unsent-results.ts'
 import { ImportChecks } from './import-checks.ts'
 import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
@@ -65,6 +66,7 @@ export class SqlService {
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
   readonly #pausedPrincipals: PausedPrincipals
+  readonly #unsentResults: UnsentResults
   readonly #imports: ImportChecks
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
   /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
@@ -134,6 +136,7 @@ export class SqlService {
     this.#evictor = memory
 
     this.#pausedPrincipals = new PausedPrincipals(clock)
+    this.#unsentResults = new UnsentResults(limits)
     const writerServices = {
       engine,
       scheduler,
@@ -146,6 +149,7 @@ export class SqlService {
       pipeline,
       paused: new PausedSessions(clock, limits.sessionPauseMs),
       pausedPrincipals: this.#pausedPrincipals,
+      unsentResults: this.#unsentResults,
       report,
     }
     this.#imports = new ImportChecks(writerServices, threads, (command) => this.#handle(command))
@@ -239,6 +243,7 @@ export class SqlService {
   #discardDatabases(why: Failure): void {
     const pages = findCorruptPages(this.#databases.entries())
     this.#corruption = why
+    this.#unsentResults.releaseAll()
     this.#leadership.term = 0
     this.#reset(why)
     this.#report({ kind: 'corruption', failure: why, pages })
@@ -303,6 +308,8 @@ export class SqlService {
         return this.#cancel(command.requestId)
       case 'resumeStream':
         return databases.find(command.database)?.writer.resumeStream(command.stream)
+      case 'releaseResult':
+        return this.#unsentResults.release(command.request)
       case 'withdrawStream':
         return this.#withdrawStream(command.stream)
       case 'touchTransaction':

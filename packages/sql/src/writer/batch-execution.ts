@@ -1,5 +1,6 @@
 import type { Connection } from '@quorumlite/sqlite'
 import {
+  errorToFailure,
   firstWord,
   firstWords,
   QuorumliteError,
@@ -7,8 +8,13 @@ import {
   type Failure,
   type StatementResult,
 } from '@quorumlite/wire'
-import { encodeFailed, encodeOk, ResultBudget } from '../execution/result-encoding.ts'
-import { toStatementFailure, wasStopped, type FailureSource } from '../execution/errors.ts'
+import { encodeFailed, encodeOk, type ResultBudget } from '../execution/result-encoding.ts'
+import {
+  cancelled,
+  toStatementFailure,
+  wasStopped,
+  type FailureSource,
+} from '../execution/errors.ts'
 import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
@@ -25,24 +31,28 @@ export interface WriteOutcome {
   readonly lackedMemory?: boolean
   /** It has used up its time, or has crashed SQLite. */
   readonly wasStopped?: boolean
-  /** It was cancelled. It is refused instead of answered: the replica knows whether it may be sent again. */
-  readonly wasCancelled?: boolean
+  /**
+   * Set if it is refused instead of answered, so that the log does not record the failure. If it was
+   * cancelled, the replica knows whether it may be sent again.
+   */
+  readonly refusal?: Failure | undefined
 }
 
 export function failedOutcome(failure: Failure): WriteOutcome {
   const lackedMemory = failure.code === 'MEMORY_LOW'
   const wasCancelled = failure.code === 'CANCELLED'
+  const mayFitLater = failure.code === 'TOO_MANY_REQUESTS'
   return {
     result: encodeFailed(failure),
     failed: true,
     lackedMemory,
     wasStopped: !wasCancelled && wasStopped(failure),
-    wasCancelled,
+    refusal: wasCancelled ? errorToFailure(cancelled()) : mayFitLater ? failure : undefined,
   }
 }
 
 export interface WriteRules {
-  readonly recordedResultBytesMax: number
+  readonly budget: ResultBudget
   readonly batchTimeLimitMs: number
   readonly maintenanceTimeLimitMs: number
   /** Runs a statement that reads the whole database, with a longer time limit. */
@@ -99,7 +109,6 @@ function runAll(
   rules: WriteRules,
   progress: Progress,
 ): Uint8Array {
-  const { recordedResultBytesMax } = rules
   const only = statements.length === 1 ? statements[0] : undefined
   const prepared = only && prepareOrdinary(writer, only)
   if (only && prepared && prepared.columns.length === 0 && !changesRows(prepared)) {
@@ -110,14 +119,14 @@ function runAll(
     const verb = firstWord(prepared.sql)
     if (verb === 'vacuum') rules.growth.checkVacuum(pagesInUse(writer))
     const result = isMaintenance(verb, prepared.sql) ? rules.maintain(run) : run()
-    return encodeOk([result], recordedResultBytesMax)
+    return encodeOk([result], rules.budget)
   }
   writer.begin()
   // Not earlier, because SQLite turns `defer_foreign_keys` off at the end of each transaction.
   if (settingsOn) runner.turnOn(settingsOn)
   const results = runEach(writer, runner, statements, rules, 'batchTimeLimitMs', progress)
   progress.statementIndex = undefined
-  const encoded = encodeOk(results, recordedResultBytesMax)
+  const encoded = encodeOk(results, rules.budget)
   writer.commit()
   return encoded
 }
@@ -145,7 +154,7 @@ function runMigration(
     rules.maintenanceTimeLimitMs,
   )
   checkMigration(writer, rules.connectReader, timer)
-  const encoded = encodeOk(results, rules.recordedResultBytesMax)
+  const encoded = encodeOk(results, rules.budget)
   writer.commit()
   return encoded
 }
@@ -163,12 +172,11 @@ function runEach(
   limit: 'batchTimeLimitMs' | 'maintenanceTimeLimitMs',
   progress: Progress,
 ): StatementResult[] {
-  const budget = new ResultBudget(rules.recordedResultBytesMax)
   const results: StatementResult[] = []
   const timer = new RequestTimer(rules, rules.running, limit, rules[limit])
   for (let index = 0; index < statements.length; index++) {
     progress.statementIndex = index
-    results.push(runner.run(statements[index]!, budget, timer))
+    results.push(runner.run(statements[index]!, rules.budget, timer))
     if (writer.autocommit) throw endedTransaction()
     timer.check()
   }

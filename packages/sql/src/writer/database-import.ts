@@ -7,7 +7,7 @@ import {
   type DatabaseFile,
 } from '../import/sqlite-file.ts'
 import { heapCapacity } from '../execution/heap-usage.ts'
-import { encodeOk } from '../execution/result-encoding.ts'
+import { encodeDone } from '../execution/result-encoding.ts'
 import { toStatementFailure } from '../execution/errors.ts'
 import { failedOutcome, type WriteOutcome } from './batch-execution.ts'
 import type { WriterServices } from './writer-services.ts'
@@ -21,7 +21,7 @@ export function importDatabase(
 ): WriteOutcome {
   const failure = writeFile(services, store, database, bytes)
   if (failure) return failedOutcome(failure)
-  return { result: encodeOk([], services.limits.recordedResultBytesMax), failed: false }
+  return { result: encodeDone(), failed: false }
 }
 
 /** Makes the file a speculative version of `store`, within the limits of `database`. If it returns a failure, the store is unchanged. */

@@ -263,7 +263,7 @@ export class DatabaseWriter implements TransactionHost {
       return
     }
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
-    if (outcome.wasCancelled) return this.#refuse({ requestId }, errorToFailure(cancelled()))
+    if (outcome.refusal) return this.#refuse({ requestId }, outcome.refusal)
     const { result } = outcome
     const pages = written?.commit.bytes ?? NO_PAGES
     const speculation = written?.speculation ?? 0
@@ -394,9 +394,10 @@ export class DatabaseWriter implements TransactionHost {
     switch (task.kind) {
       case 'execute': {
         const { connection } = this.#writer
-        const { limits, scheduler, running } = this.services
-        const outcome = executeBatch(connection, task.writes[0]!, {
-          recordedResultBytesMax: limits.recordedResultBytesMax,
+        const { limits, scheduler, running, unsentResults } = this.services
+        const batch = task.writes[0]!
+        const outcome = executeBatch(connection, batch, {
+          budget: unsentResults.budgetFor(task, batch.statements[0]),
           batchTimeLimitMs: limits.batchTimeLimitMs,
           maintenanceTimeLimitMs: limits.maintenanceTimeLimitMs,
           maintain: this.#maintain,
@@ -428,6 +429,7 @@ export class DatabaseWriter implements TransactionHost {
       this.#queue.putBack(task)
     } else {
       if (outcome.result.length > KEPT_RESULT_BYTES_MAX) this.#queue.suspend(task.stream)
+      this.services.unsentResults.add(task.requestId, task, outcome.result)
       this.reportExecuted(task.requestId, outcome)
     }
     if (!outcome.wasStopped) return

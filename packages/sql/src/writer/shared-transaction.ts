@@ -62,9 +62,10 @@ export function executeShared(
     if (!next) return { results }
     writer.begin()
     while (next) {
-      const result = runPrepared(writer, next.statement, next.text, new ResultBudget(resultBytes))
+      const budget = new ResultBudget(resultBytes, next.text.rowsBytesMax)
+      const result = runPrepared(writer, next.statement, next.text, budget)
       writer.nextRequest()
-      const encoded = encodeOk([result], resultBytes)
+      const encoded = encodeOk([result], budget)
       resultBytes -= encoded.length
       results.push(encoded)
       parameterBytes += next.text.parameters.cells.length

@@ -1,22 +1,25 @@
 import type { Connection } from '@quorumlite/sqlite'
-import { QuorumliteError, type Statement } from '@quorumlite/wire'
+import { type Failure, QuorumliteError, type Statement } from '@quorumlite/wire'
 import { failure, toStatementFailure, wasStopped } from '../execution/errors.ts'
 import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import {
+  encodeDone,
   encodeFailed,
-  encodeOk,
   encodeStepped,
-  ResultBudget,
   transferable,
 } from '../execution/result-encoding.ts'
 import { prepareOrNot } from '../execution/statement-execution.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import { TransactionDeadline } from '../execution/transaction-deadline.ts'
+import type { FromStream } from '../protocol/request-messages.ts'
 import type { WriteOutcome } from './batch-execution.ts'
 import type { GrowthLimits } from './growth-limits.ts'
 import type { BeginTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
+
+/** The errors of `ResultBudget`. */
+const RESULT_REFUSALS: ReadonlySet<string> = new Set(['RESULT_TOO_LARGE', 'TOO_MANY_REQUESTS'])
 
 /** The database writer that a transaction holds. */
 export interface TransactionHost {
@@ -34,13 +37,17 @@ export interface TransactionHost {
 export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
-  readonly #principal: number | undefined
+  readonly #owner: FromStream
   readonly #writer: Connection
   readonly #runner: StatementRunner
   readonly #deadline: TransactionDeadline
 
-  constructor(host: TransactionHost, { transaction, principal }: BeginTask, writer: Connection) {
-    this.#principal = principal
+  constructor(
+    host: TransactionHost,
+    { transaction, stream, principal }: BeginTask,
+    writer: Connection,
+  ) {
+    this.#owner = { stream, principal }
     this.transaction = transaction
     this.#host = host
     this.#writer = writer
@@ -59,29 +66,30 @@ export class WriteTransaction implements OpenTransaction {
   /** As in SQLite, a failed statement leaves the transaction open, unless the error has ended it. */
   step(requestId: number, statement: Statement): void {
     const { services, growth } = this.#host
-    const { stepResultBytesMax, batchTimeLimitMs } = services.limits
-    const { scheduler, running } = services
+    const { batchTimeLimitMs } = services.limits
+    const { scheduler, running, unsentResults } = services
     const startedMs = scheduler.clock.nowMs()
     growth.refresh()
-    running.begin(requestId, this.#host.database, this.#principal)
+    running.begin(requestId, this.#host.database, this.#owner.principal)
     try {
-      const budget = new ResultBudget(stepResultBytesMax)
+      const budget = unsentResults.budgetFor(this.#owner, statement)
       const timer = new RequestTimer(scheduler.clock, running, 'batchTimeLimitMs', batchTimeLimitMs)
       const rows = this.#runner.step(statement, budget, timer)
-      const result = encodeStepped(rows, stepResultBytesMax)
+      const result = encodeStepped(rows, budget)
       if (this.#writer.autocommit) throw endedByStatement()
+      unsentResults.add(requestId, this.#owner, result)
       services.report({ kind: 'stepped', requestId, result }, transferable(result))
     } catch (error) {
       running.protect()
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
-      const isIncomplete = failure.code === 'RESULT_TOO_LARGE' && !this.#readsOnly(statement.sql)
+      const isIncomplete = RESULT_REFUSALS.has(failure.code) && !this.#readsOnly(statement.sql)
       if (isIncomplete || wasStopped(failure) || this.#writer.closed || this.#writer.autocommit)
-        this.#endRolledBack(failure.message)
+        this.#endRolledBack(failure)
       // After the end, so that the node knows its reason when the next request arrives.
       services.report({ kind: 'refused', requestId, failure })
     }
     running.end()
-    services.pausedPrincipals.charge(this.#principal, startedMs)
+    services.pausedPrincipals.charge(this.#owner.principal, startedMs)
     this.touch()
   }
 
@@ -92,10 +100,10 @@ export class WriteTransaction implements OpenTransaction {
   commit(requestId: number): void {
     const { services, growth } = this.#host
     let outcome: WriteOutcome
-    services.running.begin(requestId, this.#host.database, this.#principal)
+    services.running.begin(requestId, this.#host.database, this.#owner.principal)
     services.running.protect()
     try {
-      const result = encodeOk([], services.limits.recordedResultBytesMax)
+      const result = encodeDone()
       this.#writer.commit()
       outcome = { result, failed: false }
     } catch (error) {
@@ -121,9 +129,11 @@ export class WriteTransaction implements OpenTransaction {
     return prepareOrNot(this.#writer, sql)?.readonly ?? false
   }
 
-  #endRolledBack(cause: string): void {
-    const message = `a statement that failed has rolled the transaction back: ${cause}`
-    this.#host.services.transactions.end(this, failure('TRANSACTION_ROLLED_BACK', message))
+  #endRolledBack(cause: Failure): void {
+    const message = `a statement that failed has rolled the transaction back: ${cause.message}`
+    // With the first code, the driver may run the transaction again.
+    const code = cause.code === 'TOO_MANY_REQUESTS' ? 'TRANSACTION_LOST' : 'TRANSACTION_ROLLED_BACK'
+    this.#host.services.transactions.end(this, failure(code, message))
   }
 
   #unregister(): void {

@@ -8,6 +8,7 @@ import type { SizeLimits } from '../execution/size-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type { PausedPrincipals } from './paused-principals.ts'
 import type { PausedSessions } from './paused-sessions.ts'
+import type { UnsentResults } from './unsent-results.ts'
 
 /** Objects that the writers of all databases share. */
 export interface WriterServices {
@@ -18,6 +19,7 @@ export interface WriterServices {
   readonly transactions: OpenTransactions
   readonly paused: PausedSessions
   readonly pausedPrincipals: PausedPrincipals
+  readonly unsentResults: UnsentResults
   readonly limits: NodeLimits
   readonly sizeLimits: SizeLimits
   /** The term in which this node leads; 0: it does not lead, and writer queues pause. */

@@ -14,7 +14,7 @@ import {
   SQLITE_ROW,
   SQLITE_TOOBIG,
 } from '../module/abi.ts'
-import { copyOut } from '../module/heap.ts'
+import { copyOut, joinSlices } from '../module/heap.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { decodeRows } from './decode-rows.ts'
 import {
@@ -117,6 +117,8 @@ export interface StatementConnection {
 
 /** Size of the rows that one call returns to be decoded. */
 const BATCH_BYTES = 256 * 1024
+/** Cells are copied out in slices, because the memory of WebAssembly is shared with the pages and never shrinks. */
+const CELL_SLICE_BYTES = 512 * 1024
 const ROWS_MAX = 0x7fff_ffff
 const NO_PARAMETERS: EncodedParameters = { address: 0, bytes: 0 }
 
@@ -254,14 +256,24 @@ export class WasmStatement implements Statement {
   }
 
   stepCells(maxRows: number, maxBytes: number): CellBatch {
-    const output = this.#stepRows(maxRows, maxBytes + OUTPUT_HEADER_BYTES)
-    const { heap } = this.#runtime
-    const used = heap.u32(output + 8)
-    return {
-      rowCount: heap.u32(output + 4),
-      cells: copyOut(heap, output + OUTPUT_HEADER_BYTES, output + used),
-      done: !this.#running,
-    }
+    const pointer = this.#pointerForStep(maxRows)
+    const { heap, exports } = this.#runtime
+    // All slices share one time limit.
+    return this.#timed(() => {
+      const slices: Uint8Array[] = []
+      let rowCount = 0
+      let bytes = 0
+      do {
+        const outputBytes = OUTPUT_HEADER_BYTES + Math.min(maxBytes - bytes, CELL_SLICE_BYTES)
+        const output = exports.ql_step_rows(pointer, maxRows - rowCount, outputBytes) >>> 0
+        this.#readOutput(output)
+        const slice = copyOut(heap, output + OUTPUT_HEADER_BYTES, output + heap.u32(output + 8))
+        if (slice.length > 0 || slices.length === 0) slices.push(slice)
+        rowCount += heap.u32(output + 4)
+        bytes += slice.length
+      } while (this.#running && rowCount < maxRows && bytes < maxBytes)
+      return { rowCount, cells: joinSlices(slices, bytes), done: !this.#running }
+    })
   }
 
   /** Returns SQLITE_ROW, whose columns are then read from SQLite, or SQLITE_DONE. */
@@ -400,10 +412,15 @@ export class WasmStatement implements Statement {
     return this.#readOutput(exports.ql_query(pointer, address, bytes, maxRows, BATCH_BYTES) >>> 0)
   }
 
-  #stepRows(maxRows: number, maxBytes: number): Pointer {
+  #pointerForStep(maxRows: number): Pointer {
     assert(maxRows > 0, 'a step returns at least one row')
     const pointer = this.usePointer()
     if (!this.#running) this.#parametersOrBound(undefined)
+    return pointer
+  }
+
+  #stepRows(maxRows: number, maxBytes: number): Pointer {
+    const pointer = this.#pointerForStep(maxRows)
     const { exports } = this.#runtime
     return this.#timed(() =>
       this.#readOutput(exports.ql_step_rows(pointer, maxRows, maxBytes) >>> 0),

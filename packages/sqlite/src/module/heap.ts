@@ -175,3 +175,15 @@ export function copyOut(heap: Heap, from: Pointer, to: Pointer): Uint8Array {
   sharedUsed += (bytes + 7) & ~7
   return copy
 }
+
+/** Joins results of `copyOut`, which have `bytes` together. */
+export function joinSlices(slices: readonly Uint8Array[], bytes: number): Uint8Array {
+  if (slices.length === 1) return slices[0]!
+  const joined = new Uint8Array(bytes)
+  let at = 0
+  for (const slice of slices) {
+    joined.set(slice, at)
+    at += slice.length
+  }
+  return joined
+}

@@ -34,8 +34,9 @@ export function decodeRecordedFailure(bytes: Uint8Array): Failure | undefined {
   return result.kind === 'failure' ? result.value : undefined
 }
 
+/** Has its own memory, as the result of `encodeRecordedResult`. */
 export function encodeStatementResult(result: StatementResult): Uint8Array {
-  return encodeMessage(pb.StatementResult, result)
+  return encodeMessage(pb.StatementResult, result, 'own')
 }
 
 /** Byte fields are views of `bytes`. */

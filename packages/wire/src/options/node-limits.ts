@@ -5,7 +5,7 @@ import {
   ENTRY_PAGES_BYTES_MAX,
   OUTSTANDING_REQUESTS_MAX,
   PAGE_BYTES,
-  RECORDED_RESULT_BYTES_MAX,
+  RESULT_BYTES_MAX,
   TRANSACTION_BYTES_MAX,
   UPLOADS_PER_STREAM_MAX,
 } from '../limits.ts'
@@ -76,6 +76,8 @@ export const EXPERIMENTAL_LIMITS = {
   readerThreadsReserve: [1, 0, 4] as Setting,
   /** Read-only transactions, row streams and exports on a node. */
   openReadsMax: [128, 1] as Setting,
+  /** The result of a write, or of a statement in a transaction. The node holds all of it in memory. */
+  resultBytesMax: [128 * MIB, MIB, RESULT_BYTES_MAX] as Setting,
   /** Responses that clients have not read. */
   unreadBytesMax: [times(1 / 32, 'memoryBytesMax', 32 * MIB), MIB] as Setting,
   /** A stream is closed if its client leaves responses unread for this time. */
@@ -158,9 +160,6 @@ export const FIXED_LIMITS = {
   transferDrainMs: 1_000,
   /** Pages that one transaction may write. */
   transactionPagesMax: COMMIT_PAGES as Value,
-  /** The result of a write, and that of a statement in an interactive transaction. */
-  recordedResultBytesMax: RECORDED_RESULT_BYTES_MAX as Value,
-  stepResultBytesMax: (8 * MIB) as Value,
   /** After a write had to be stopped, further writes of its session are refused for so long. */
   sessionPauseMs: 250,
   /** Reading the schema of an imported file, or compiling one object. Connections repeat that. */
@@ -200,7 +199,6 @@ export const CONSTANT_LIMITS = [
   'queryParameterBytesMax',
   'relayedStreamsMax',
   'requestsPerStreamMax',
-  'resultBytesMax',
   'rowBytesMax',
   'sqlTextBytesMax',
   'stepsPerTransactionMax',

@@ -2,6 +2,7 @@ import {
   QuorumliteError,
   encodeEntryPayload,
   KEPT_RESULT_BYTES_MAX,
+  RESULT_PART_BYTES,
   type EntryPayload,
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
@@ -65,11 +66,13 @@ export class CommitProposer {
   propose(writes: readonly PendingWrite[], executed: Executed, retry: Retry): void {
     const { pending, epochs, stages } = this.#options
     const { database, term, epoch, speculation, pages, isFragmented } = executed
+    const discard = (): void => this.releaseResult(executed)
+    const execution: Execution = { database, term, epoch, speculation }
+    if (!epochs.isCurrent(execution)) discard()
     if (!epochs.has(database)) {
       for (const write of writes) pending.fail(write, databaseDropped())
       return
     }
-    const execution: Execution = { database, term, epoch, speculation }
     if (!epochs.isCurrent(execution)) return writes.forEach(retry)
     stages.end('execute', writes)
     const results = [executed, ...executed.others].map(({ result }) => result)
@@ -92,9 +95,16 @@ export class CommitProposer {
         const result = results[i]!
         this.#retention.release(write)
         const isOnlyHere = applied.kind !== 'rejected' && answers[i]!.result !== result
-        if (isOnlyHere && pending.has(write)) pending.completeWith(write, index, result)
-        else this.#onApplied(write, applied, retry)
-        if (result.length > KEPT_RESULT_BYTES_MAX) this.#resumeStream(write, database)
+        const isLarge = result.length > KEPT_RESULT_BYTES_MAX
+        const onSent = (): void => {
+          if (!isLarge) return
+          discard()
+          this.#resumeStream(write, database)
+        }
+        if (isOnlyHere && pending.has(write))
+          return pending.completeWith(write, index, result, onSent)
+        onSent()
+        this.#onApplied(write, applied, retry)
       })
     }
     // Commits of a database build on each other: they keep their order.
@@ -104,7 +114,14 @@ export class CommitProposer {
       execution,
       onAppended,
       onApplied,
+      onLost: discard,
     })
+  }
+
+  /** Lets the SQL worker produce other large results in place of this one. Such a result never shares its commit. */
+  releaseResult({ requestId: request, result }: Executed): void {
+    if (result.length > RESULT_PART_BYTES)
+      this.#options.sql.send({ kind: 'releaseResult', request })
   }
 
   /** Proposes an operation on the replicated tables, for which no SQL is run. */

@@ -13,8 +13,14 @@ import type { WriteOperation } from './write-operation.ts'
 
 /** What the sender of a request receives. */
 export type WriteOutcome =
-  /** From the log: an encoded RecordedResult, or for coalesced writes an encoded ResultList. */
-  | { readonly kind: 'recorded'; readonly index: number; readonly result: Uint8Array }
+  | {
+      readonly kind: 'recorded'
+      readonly index: number
+      /** An encoded RecordedResult, or for coalesced writes an encoded ResultList. */
+      readonly result: Uint8Array
+      /** If given, it has to be called when `result` is sent, or its client is gone. */
+      readonly onSent?: () => void
+    }
   | { readonly kind: 'failure'; readonly error: QuorumliteError }
 
 /**
@@ -165,12 +171,21 @@ export class PendingWrites {
     }
   }
 
-  /** The entry at `index` has recorded the outcome without the result, which only this leader has. */
-  completeWith(write: PendingWrite, index: number, result: Uint8Array): void {
+  /** The entry at `index` has recorded the outcome without the result, which only this leader has. Calls `onAllSent` when no sender needs it any more. */
+  completeWith(
+    write: PendingWrite,
+    index: number,
+    result: Uint8Array,
+    onAllSent: () => void,
+  ): void {
     this.#remove(write)
+    let unsent = write.waiters.length
+    const onSent = (): void => {
+      if (--unsent === 0) onAllSent()
+    }
     for (const { respond, position } of write.waiters) {
       const own = position === undefined ? result : decodeResultList(result, write.count)[position]!
-      respond({ kind: 'recorded', index, result: own })
+      respond({ kind: 'recorded', index, result: own, onSent })
     }
   }
 

@@ -1,6 +1,6 @@
 import {
   KEPT_RESULT_BYTES_MAX,
-  decodeRecordedResult,
+  decodeRecordedFailure,
   decodeResultList,
   encodeRecordedResult,
   encodeResultList,
@@ -84,8 +84,8 @@ export class ResultRetention {
 /** A failure stays a failure, with the beginning of its message. */
 function outcomeOnly(result: Uint8Array, limit: string): Uint8Array {
   if (result.length <= SMALL_RESULT_BYTES) return result
-  const recorded = decodeRecordedResult(result)
-  if (recorded.kind !== 'failure') return encodeRecordedResult({ kind: 'resultNotKept', limit })
-  const message = recorded.value.message.slice(0, SMALL_RESULT_BYTES)
-  return encodeRecordedResult({ kind: 'failure', value: { ...recorded.value, message } })
+  const failure = decodeRecordedFailure(result)
+  if (!failure) return encodeRecordedResult({ kind: 'resultNotKept', limit })
+  const message = failure.message.slice(0, SMALL_RESULT_BYTES)
+  return encodeRecordedResult({ kind: 'failure', value: { ...failure, message } })
 }

@@ -300,7 +300,10 @@ export class WriteService {
     const { pending, commits, sql } = this.#options
     const first = writes[0]!
     // The writes have failed when their term ended.
-    if (!pending.has(first)) return
+    if (!pending.has(first)) {
+      if (report.kind === 'executed') commits.releaseResult(report)
+      return
+    }
     if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
     else if (report.kind === 'refused') this.#onRefused(first, failureToError(report.failure))
     else sql.expectEach(report, pending.split(first), this.#onReport)

@@ -184,8 +184,9 @@ function outcomeOf(response: ClientResponseBody): Outcome {
   }
   if (response.kind === 'cancelOutcome' && response.value.outcome !== 'cancelled')
     return { outcome: response.value.outcome === 'finished' ? 'failed' : 'unknown' }
-  const result =
-    response.kind === 'writeResult' ? decodeRecordedResult(response.value.result) : undefined
+  // It is empty after the parts of a large result, which is never a failure.
+  const encoded = response.kind === 'writeResult' ? response.value.result : undefined
+  const result = encoded?.length ? decodeRecordedResult(encoded) : undefined
   if (result?.kind === 'failure') return { outcome: 'failed', code: result.value.code }
   if (result?.kind === 'notExecuted') return { outcome: 'failed', code: 'NOT_EXECUTED' }
   return { outcome: 'succeeded' }

@@ -42,9 +42,8 @@ export class Authenticator {
     this.#connections = connections
   }
 
-  /** Resolves with undefined if the stream was refused and closed. */
-  async admit(channel: Channel): Promise<Login | undefined> {
-    const { remotePeer: peer, remoteAddress: address } = channel
+  /** Resolves with the negotiated version as well; with undefined if the stream was refused and closed. */
+  async admit(channel: Channel): Promise<{ login: Login; protocol: number } | undefined> {
     let failure: LoginFailure = { reason: 'wrong_secret' }
     const findToken: FindToken = async (id, isProven) => {
       // A spare does not learn of revocations.
@@ -64,16 +63,22 @@ export class Authenticator {
       return result
     }
     try {
-      const { tokenId } = await this.#network.admit(channel, findToken)
-      if (tokenId === undefined) return { peer, address, principal: SECRET_HOLDER, hasEnded: false }
-      if (channel.protocol === JOIN_PROTOCOL)
-        return { peer, address, tokenId, principal: JOINING_NODE, hasEnded: false }
-      return this.#logins.open(channel, tokenId, this.#replica.state.access)
+      const { tokenId, version } = await this.#network.admit(channel, findToken)
+      const login = this.#logIn(channel, tokenId)
+      return login && { login, protocol: version }
     } catch (error) {
       const isRefused = (error as QuorumliteError).code === 'AUTHENTICATION_FAILED'
       this.#audit.recordLoginFailure(channel, isRefused ? failure : { reason: 'incomplete' })
       return undefined
     }
+  }
+
+  #logIn(channel: Channel, tokenId: string | undefined): Login | undefined {
+    const { remotePeer: peer, remoteAddress: address } = channel
+    if (tokenId === undefined) return { peer, address, principal: SECRET_HOLDER, hasEnded: false }
+    if (channel.protocol === JOIN_PROTOCOL)
+      return { peer, address, tokenId, principal: JOINING_NODE, hasEnded: false }
+    return this.#logins.open(channel, tokenId, this.#replica.state.access)
   }
 
   /** Within the handshake, so that the client gets the error. @throws QuorumliteError TOO_MANY_REQUESTS */

@@ -1,0 +1,23 @@
+import { type ClientResponseBody, malformed, RESULT_BYTES_MAX } from '@quorumlite/wire'
+
+/** Joins the parts in which a node sends a large result of a write or a step. */
+export class ResultParts {
+  readonly #parts: Uint8Array[] = []
+  #bytes = 0
+
+  /** @throws QuorumliteError MALFORMED */
+  add(part: Uint8Array): void {
+    this.#bytes += part.length
+    if (this.#bytes > RESULT_BYTES_MAX)
+      throw malformed(`a result of more than ${RESULT_BYTES_MAX} bytes`)
+    this.#parts.push(part)
+  }
+
+  /** Returns the answer that follows the parts, with the result in it. @throws QuorumliteError MALFORMED */
+  complete({ kind, value }: ClientResponseBody): ClientResponseBody {
+    const result = Buffer.concat(this.#parts, this.#bytes)
+    if (kind === 'stepResult') return { kind, value: result }
+    if (kind === 'writeResult') return { kind, value: { ...value, result } }
+    throw malformed(`'${kind}' follows the parts of a result`)
+  }
+}
