@@ -214,6 +214,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     cancelOutcome: fc.record({ outcome: text }),
     tokenUses: fc.record({ uses: list(fc.record({ id: text, atMs: natural, address: text })) }),
     stepResult: bytes,
+    resultPart: bytes,
     databases: fc.record({
       databases: list(databaseState),
       databasePagesMax: natural,
