@@ -32,10 +32,14 @@ export function isRepeatable(name: string): boolean {
   return /(^|\/)R__[^/]*$/.test(name)
 }
 
-/** Whether the file undoes a migration. `003_scale_down.sql` does so only beside `003_scale_up.sql` of the same number. */
+/**
+ * Whether the file undoes a migration. `003_scale_down.sql` does so only beside `003_scale_up.sql`
+ * or `003_scale.sql`.
+ */
 export function isDownFile(name: string, siblings: readonly string[]): boolean {
-  if (/(^|\.)(down|undo|rollback)\.(.*\.)?sql$/i.test(name) || /^U\d[\d._]*?__/.test(name))
+  if (/(^|\.)(down|undo|rollback|revert)\.(.*\.)?sql$/i.test(name) || /^U\d[\d._]*?__/.test(name))
     return true
-  const up = name.replace(/([-_])down(\.sql)$/i, '$1up$2')
-  return up !== name && siblings.includes(up)
+  const word = /([-_])(down|undo|rollback|revert)(?=[-_.])/i
+  const ups = ['', '$1up', '$1UP'].map((up) => name.replace(word, up))
+  return word.test(name) && ups.some((up) => siblings.includes(up))
 }
