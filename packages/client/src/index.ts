@@ -80,6 +80,7 @@ export { fromDriverRows, toDriverParameters } from './scripts/adapter-values.ts'
 export { parseSettingChange } from './scripts/handle-settings.ts'
 export { applyMigration, type Migration } from './scripts/apply-migration.ts'
 export {
+  endsTransaction,
   type SplitStatement,
   splitStatements,
   StatementSplitter,

@@ -145,6 +145,7 @@ export class QuorumliteConnection implements DatabaseConnection {
     if (this.#migrator) await this.#migrator.beforeCommit(this.#transaction!)
     await this.#transaction!.commit()
     this.#transaction = undefined
+    if (this.#migrator) await this.#migrator.afterCommit()
   }
 
   async #rollback(): Promise<void> {

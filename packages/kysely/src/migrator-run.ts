@@ -1,7 +1,14 @@
-import type { Database, OperationOptions } from '@quorumlite/client'
+import {
+  type AdapterOptions,
+  type Database,
+  endsTransaction,
+  type OpenTransaction,
+  type OperationOptions,
+  splitStatements,
+} from '@quorumlite/client'
 import {
   findNewFault,
-  firstWord,
+  firstWords,
   type ForeignKeyFaults,
   parsePragma,
   QuorumliteError,
@@ -12,36 +19,52 @@ type Target = Pick<Database, 'execute' | 'query'>
 
 const ON = /^(on|yes|true|1)$/
 const OFF = /^(off|no|false|0)$/
+const NO_RESULT = { rows: [], columns: [], changes: 0, lastInsertRowid: undefined }
+/** What stands for a migration's own transaction within that of the Migrator. */
+const SAVEPOINT_COMMANDS = {
+  begin: 'SAVEPOINT quorumlite_migration',
+  commit: 'RELEASE quorumlite_migration',
+  rollback: 'ROLLBACK TO quorumlite_migration; RELEASE quorumlite_migration',
+}
+
+type Control = keyof typeof SAVEPOINT_COMMANDS
 
 /**
  * Gives the statements of Kysely's Migrator the rules of docs/migrations.md for foreign keys. They
  * are off at first, DROP TABLE never changes child rows, and new violations are an error. A run
- * that writes nothing checks nothing.
+ * that writes nothing checks nothing. A migration may send BEGIN, COMMIT, ROLLBACK and VACUUM.
  */
 export class MigratorRun {
   readonly #database: Database
   readonly #options: OperationOptions
+  readonly #beginOptions: AdapterOptions
   readonly #beforeTransaction = new WeakMap<Target, ForeignKeyFaults>()
   /** The faults before the first write outside of a transaction, as with `disableTransactions`. */
   #beforeLoneWrites: ForeignKeyFaults | undefined
+  /** Opened by the BEGIN of a migration, if the Migrator has no transaction. */
+  #ownTransaction: OpenTransaction | undefined
+  #needsVacuum = false
   #hasFailed = false
   #hasEnded = false
   /** Outside of transactions, and at their start. */
   #hasForeignKeys = false
 
-  constructor(database: Database, { timeoutMs, signal }: OperationOptions) {
+  constructor(database: Database, options: AdapterOptions) {
+    const { timeoutMs, signal } = options
+    this.#beginOptions = options
     this.#database = database
     this.#options = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) }
   }
 
   /** Runs statements in the transaction, or without one on the database. */
   on(transaction: Target | undefined): Target {
-    const target = transaction ?? this.#database
+    const target = transaction ?? this.#ownTransaction ?? this.#database
     if (this.#hasEnded) return target
     const execute = async (...[sql, params, options]: Parameters<Target['execute']>) => {
-      if (!transaction) return this.#executeAlone(sql as string, params, options)
-      if (!this.#beforeTransaction.has(transaction)) await this.#prepare(transaction)
-      return transaction.execute(sql, params, options)
+      this.#hasFailed = true
+      const result = await this.#execute(transaction, sql as string, params, options)
+      this.#hasFailed = false
+      return result
     }
     return { execute: execute as Target['execute'], query: target.query.bind(target) }
   }
@@ -55,12 +78,29 @@ export class MigratorRun {
     if (fault) throw fault
   }
 
+  /** VACUUM cannot run in the transaction. */
+  async afterCommit(): Promise<void> {
+    if (!this.#needsVacuum) return
+    this.#needsVacuum = false
+    await this.#database.execute('VACUUM', [], this.#options).catch((cause: QuorumliteError) => {
+      const message = `the migrations were applied, but their VACUUM failed: ${cause.message}`
+      throw new QuorumliteError(cause.code, message, { cause, hint: cause.hint })
+    })
+  }
+
   /**
    * `transaction` is still open if the Migrator was given one, and with older versions of Kysely.
-   * @throws QuorumliteError for a violation that writes outside of transactions have caused
+   * @throws QuorumliteError for a violation that writes outside of transactions have caused, and
+   * for a BEGIN without COMMIT
    */
   async end(transaction: Target | undefined): Promise<void> {
     this.#hasEnded = true
+    if (this.#ownTransaction) {
+      await this.#ownTransaction.rollback().catch(() => undefined)
+      if (this.#hasFailed) return
+      const message = 'a migration has ended after its BEGIN without a COMMIT, and was rolled back'
+      throw new QuorumliteError('INVALID_MIGRATIONS', message)
+    }
     if (transaction && this.#beforeTransaction.has(transaction)) {
       // This fails only if the transaction has ended, which its commit reports.
       await transaction.execute('PRAGMA foreign_keys = ON').catch(() => undefined)
@@ -72,6 +112,42 @@ export class MigratorRun {
     const message = `the migrations were committed without a transaction, but ${fault.message}`
     const hint = 'Repair the rows: `PRAGMA foreign_key_check` lists them.'
     throw new QuorumliteError(fault.code, message, { hint, details: fault.details })
+  }
+
+  async #execute(
+    ofMigrator: Target | undefined,
+    sql: string,
+    params: Parameters<Target['execute']>[1],
+    options: Parameters<Target['execute']>[2],
+  ): Promise<unknown> {
+    const control = parseControl(sql)
+    const transaction = ofMigrator ?? this.#ownTransaction
+    if (!transaction) {
+      if (control !== 'begin') return this.#executeAlone(sql, params, options)
+      this.#ownTransaction = await this.#database.begin(this.#beginOptions)
+      return NO_RESULT
+    }
+    if (!ofMigrator && (control === 'commit' || control === 'rollback')) {
+      await this.#endOwnTransaction(this.#ownTransaction!, control)
+      return NO_RESULT
+    }
+    if (ofMigrator && /^vacuum( main)?$/.test(firstWords(sql, 3))) {
+      this.#needsVacuum = true
+      return NO_RESULT
+    }
+    if (!this.#beforeTransaction.has(transaction)) await this.#prepare(transaction)
+    const text = ofMigrator && control ? SAVEPOINT_COMMANDS[control] : sql
+    return transaction.execute(text, params, options)
+  }
+
+  /** As in SQLite, the transaction stays open if a violation fails its COMMIT. */
+  async #endOwnTransaction(
+    transaction: OpenTransaction,
+    how: 'commit' | 'rollback',
+  ): Promise<void> {
+    if (how === 'commit') await this.beforeCommit(transaction)
+    await transaction[how]()
+    this.#ownTransaction = undefined
   }
 
   /** As for a batch with the option `migration`. After an OFF, the node keeps DROP TABLE from changing child rows. */
@@ -90,14 +166,18 @@ export class MigratorRun {
     const { name, value = '' } = parsePragma(sql) ?? {}
     if (name === 'foreign_keys' && (ON.test(value) || OFF.test(value))) {
       this.#hasForeignKeys = ON.test(value)
-      return { rows: [], columns: [], changes: 0, lastInsertRowid: undefined }
+      return NO_RESULT
     }
     this.#beforeLoneWrites ??= await this.#readFaults(this.#database)
-    const foreignKeysOff = !this.#hasForeignKeys || firstWord(sql) === 'drop'
-    this.#hasFailed = true
-    const result = await this.#database.execute(sql, params, { ...options, foreignKeysOff })
-    this.#hasFailed = false
-    return result
+    const hasDrop = splitStatements(sql).some(({ verb }) => verb === 'drop')
+    if (!this.#hasForeignKeys || !hasDrop) {
+      return this.#database.execute(sql, params, {
+        ...options,
+        foreignKeysOff: !this.#hasForeignKeys,
+      })
+    }
+    const statements = ['PRAGMA foreign_keys = ON', { sql, params: params ?? [] }]
+    return (await this.#database.batch(statements, { ...options, foreignKeysOff: true }))[1]
   }
 
   async #readFaults(target: Target): Promise<ForeignKeyFaults> {
@@ -112,4 +192,12 @@ export class MigratorRun {
     }
     return step.value
   }
+}
+
+function parseControl(sql: string): Control | undefined {
+  const [only, other] = splitStatements(sql)
+  if (!only || other) return undefined
+  if (only.verb === 'begin') return 'begin'
+  if (!endsTransaction(only.text, only.verb)) return undefined
+  return only.verb === 'rollback' ? 'rollback' : 'commit'
 }

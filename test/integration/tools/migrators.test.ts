@@ -38,10 +38,16 @@ function folderWith(files: Record<string, string>): string {
   return folder
 }
 
-async function migrateKysely(database: Database, script: string, disableTransactions = false) {
+/** Each statement of a script is a query. */
+async function migrateKysely(
+  database: Database,
+  script: string | string[],
+  disableTransactions = false,
+) {
   const db = new Kysely({ dialect: new QuorumliteDialect({ database }) })
   async function up(target: Kysely<unknown>): Promise<void> {
-    for (const { text } of splitStatements(script)) await sql.raw(text).execute(target)
+    const queries = Array.isArray(script) ? script : splitStatements(script).map(({ text }) => text)
+    for (const text of queries) await sql.raw(text).execute(target)
   }
   const provider = { getMigrations: async () => ({ step: { up } }) }
   const { error } = await new Migrator({ db, provider, disableTransactions }).migrateToLatest()
@@ -94,6 +100,15 @@ describe.each([
     },
   )
 
+  test('runs the BEGIN, COMMIT, ROLLBACK and VACUUM of a migration', async () => {
+    const db = await databaseWith(`${FAMILY} create table big as select zeroblob(99999)`)
+    const undone = 'begin; delete from child; rollback;'
+    await run(db, `${undone} begin immediate; ${REBUILD_PARENT} drop table big; end; vacuum`)
+    expect(await keysOf(db, 'child')).toEqual([1, 2])
+    await expect(db.query('select * from big')).rejects.toThrow('no such table')
+    expect(await db.query('pragma freelist_count')).toEqual([{ freelist_count: 0 }])
+  })
+
   test('runs the actions of foreign keys that were turned on', async () => {
     const db = await databaseWith(FAMILY)
     await run(db, `${ON} delete from parent where id = 1`)
@@ -108,6 +123,28 @@ describe.each([
         'row 2 of child, which has no parent in parent (parent = 2)',
       ),
     })
+  })
+})
+
+describe('Kysely without transactions', () => {
+  test.each([
+    ['', 'without a COMMIT'],
+    ['nonsense', 'syntax error'],
+    ['delete from parent; commit', 'FOREIGN KEY'],
+  ])('keeps nothing of a BEGIN that ends with %j', async (end, message) => {
+    const db = await databaseWith(FAMILY)
+    await expect(migrateKysely(db, `begin; delete from child; ${end}`, true)).rejects.toThrow(
+      message,
+    )
+    await db.execute('delete from pet')
+    expect(await keysOf(db, 'child')).toEqual([1, 2])
+    expect(await db.query('select * from kysely_migration')).toEqual([])
+  })
+
+  test('keeps the children of a table that one query rebuilds', async () => {
+    const db = await databaseWith(FAMILY)
+    await migrateKysely(db, [ON, `delete from parent where id = 1; ${REBUILD_PARENT}`], true)
+    expect(await keysOf(db, 'child')).toEqual([2])
   })
 })
 
@@ -362,6 +399,17 @@ describe('the files of other tools', () => {
     const db = await databaseWith(LOG)
     await migrate(db, folderWith({ '1.sql': `${up}\n${ONE}\n${down}\n${DOWN}` }))
     expect(await keysOf(db, 'log')).toEqual([1])
+  })
+
+  test.each([
+    ['1_a.sql', '1_a_down.sql'],
+    ['1_a.sql', '1_a-rollback.sql'],
+    ['1_a.sql', '1_a.revert.sql'],
+    ['1_up_a.sql', '1_down_a.sql'],
+    ['1_a/deploy.sql', '1_a/revert.sql'],
+  ])('beside %s, %s does not run', async (up, down) => {
+    const db = await databaseWith(LOG)
+    expect((await migrate(db, folderWith({ [up]: ONE, [down]: DOWN }))).applied).toEqual([up])
   })
 
   test('a baseline file does not run on a database that has migrations', async () => {
