@@ -165,6 +165,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
     'packages/node/src/host/worker-node.ts': ['node:worker_threads', 'systemClock'],
   },
   '@quorumlite/sql': {
+    'packages/sql/src/execution/function-module.ts': ['node:fs/promises'],
     'packages/sql/src/reader/open-reader.ts': ['systemClock', 'systemRandom'],
     'packages/sql/src/reader/reader-thread-entry.ts': ['node:worker_threads', 'systemClock'],
     'packages/sql/src/reader/start-reader-thread.ts': ['node:worker_threads', 'systemClock'],

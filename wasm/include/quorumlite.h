@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 9                    /* changes when a signature or a layout below does */
+#define QL_ABI 10                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 20) - 1) /* 4 GiB: no store can be larger than the memory it lives in */
 
@@ -335,9 +335,19 @@ int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 **   44 u32 1 if settings of an FTS5 table were changed, which ql_conn_reset cannot undo */
 void QL_EXPORT(ql_conn_state)(sqlite3 *conn, uint8_t *out);
 
-/* Registers a scalar SQL function that the host implements, as sqlite3_create_function_v2. SQLite calls
-** env.call_function(id, context, argc, argv), which sets the result or an error on `context`, and must not throw. */
-int QL_EXPORT(ql_create_function)(sqlite3 *conn, const char *name, int argc, int flags, uint32_t id);
+enum { QL_FUNCTION_SCALAR, QL_FUNCTION_AGGREGATE, QL_FUNCTION_WINDOW };
+
+/* Registers an SQL function that the host implements, as sqlite3_create_function_v2. SQLite calls
+** env.call_function(id, context, argc, argv), which sets the result or an error on `context`, and must not throw.
+** An aggregate or window function has four ids from `id` on: for xStep, xFinal, xInverse and xValue. */
+int QL_EXPORT(ql_create_function)(sqlite3 *conn, const char *name, int argc, int flags, uint32_t id, int kind);
+
+/* Within env.call_function: memory for a result, as from sqlite3_malloc, but ql_abandon frees it, too. Returns 0 and sets the
+** error on `context` if there is none. */
+void *QL_EXPORT(ql_function_allocate)(sqlite3_context *context, uint32_t bytes);
+
+/* The stack was unwound from within env.call_function, which has used no connection. Call ql_unwound next. */
+void QL_EXPORT(ql_function_stopped)(void);
 
 /* ---- Statements -------------------------------------------------------------------------------- */
 

@@ -215,10 +215,12 @@ static void a_poll_interrupts(sqlite3 *conn) {
 }
 
 static void the_host_implements_functions(sqlite3 *conn) {
-  CHECK_EQUAL(ql_create_function(conn, "of_host", -1, SQLITE_UTF8, 7), SQLITE_OK);
+  CHECK_EQUAL(ql_create_function(conn, "of_host", -1, SQLITE_UTF8, 7, QL_FUNCTION_SCALAR), SQLITE_OK);
   CHECK_EQUAL(query_int(conn, "SELECT of_host(1, 2, 3)"), 73);
-  CHECK_EQUAL(ql_create_function(conn, "of_host", -1, SQLITE_UTF8, 8), SQLITE_OK);
+  CHECK_EQUAL(ql_create_function(conn, "of_host", -1, SQLITE_UTF8, 8, QL_FUNCTION_SCALAR), SQLITE_OK);
   CHECK_EQUAL(query_int(conn, "SELECT of_host()"), 80);
+  CHECK_EQUAL(ql_create_function(conn, "of_group", 1, SQLITE_UTF8, 3, QL_FUNCTION_AGGREGATE), SQLITE_OK);
+  CHECK_EQUAL(query_int(conn, "SELECT of_group(1) WHERE 0"), 40);
 }
 
 void test_binding(void) {

@@ -83,6 +83,7 @@ export function summarize(answers: readonly Answer[]): ClusterStatus {
       ...joining(nodes, leader),
       ...outOfService(statuses),
       ...differentSecrets(statuses),
+      ...differentFunctions(statuses),
       ...shortOfSpace(statuses),
       ...shortOfMemory(statuses),
       ...upgradeProblems(nodes, leader),
@@ -212,6 +213,22 @@ function differentSecrets(statuses: readonly NodeStatus[]): string[] {
           `node ${nodeId} lacks the secret ${each}, which other nodes have: a rotation is incomplete`,
       ),
   )
+}
+
+/** A node of a release without the option `functions` reports none, and has none. */
+function differentFunctions(statuses: readonly NodeStatus[]): string[] {
+  const all = new Set(statuses.flatMap(({ functions = [] }) => functions))
+  const lacking = statuses.flatMap(({ nodeId, functions = [] }) => {
+    const names = [...all].filter((name) => !functions.includes(name)).join(', ')
+    if (names === '') return []
+    return `node ${nodeId} lacks SQL functions that other nodes have (${names}): give all the same option functions`
+  })
+  const digests = new Set(statuses.map(({ functionsDigest }) => functionsDigest))
+  if (lacking.length > 0 || digests.size < 2) return lacking
+  const files = statuses.map(({ nodeId, functionsDigest }) => `node ${nodeId}: ${functionsDigest}`)
+  return [
+    `the nodes have different files of SQL functions (${files.join(', ')}): results may differ`,
+  ]
 }
 
 function shortOfSpace(statuses: readonly NodeStatus[]): string[] {

@@ -44,6 +44,7 @@ export {
   openInlineNode,
   openNode,
   verifyDirectory,
+  withFunctions,
 } from './open-node.ts'
 export { inlineCompression, type Compression } from './replica/snapshot/compression.ts'
 export type { Platform } from './lifecycle/platform.ts'
@@ -52,7 +53,13 @@ export type {
   VerifiedDatabase,
   VerifyOptions,
 } from './lifecycle/verify-directory.ts'
-export { readError } from '@quorumlite/sql'
+export {
+  importFunctions,
+  inspectFunctions,
+  readError,
+  type SqlAggregate,
+  type SqlFunction,
+} from '@quorumlite/sql'
 export type { RecoverOptions, RecoverResult } from './offline/recover.ts'
 export type { RecoveryPlan, Survivor } from './offline/recovery-plan.ts'
 export type { NodeKeyFiles } from './keys/key-rotation.ts'

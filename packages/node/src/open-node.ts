@@ -1,5 +1,6 @@
 import { availableParallelism, hostname } from 'node:os'
 import { systemClock, type Clock, type Random } from '@quorumlite/runtime'
+import { inspectFunctions } from '@quorumlite/sql'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
 import { QuorumliteError, toPrometheusText } from '@quorumlite/wire'
 import { isKeyFile, loadSecrets } from '@quorumlite/transport'
@@ -33,7 +34,8 @@ const BLOCKED = {
  * console.log(node.info.addresses)
  */
 export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
-  const resolved = resolveNodeOptions(options, hostname(), availableParallelism())
+  const checked = resolveNodeOptions(options, hostname(), availableParallelism())
+  const resolved = await withFunctions(checked, options)
   // Refuses a wrong secret before the directory is created. A file need not exist yet.
   if (resolved.secret !== undefined && !isKeyFile(resolved.secret))
     await loadSecrets(resolved.secret)
@@ -86,6 +88,15 @@ export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
     announceStop: () => monitor.beginStop(),
     stop: async (stopOptions?: StopOptions) => (stopping ??= stop(resolveStopOptions(stopOptions))),
   })
+}
+
+/** Imports and checks the module of the option `functions`. @throws OptionError */
+export async function withFunctions(
+  resolved: ResolvedNodeOptions,
+  { functions }: Pick<NodeOptions, 'functions'>,
+): Promise<ResolvedNodeOptions> {
+  if (functions === undefined) return resolved
+  return { ...resolved, functions: await inspectFunctions(functions) }
 }
 
 async function startNode(

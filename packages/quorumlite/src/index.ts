@@ -79,6 +79,8 @@ export type {
   NodeHealth,
   NodeInfo,
   NodeOptions,
+  SqlAggregate,
+  SqlFunction,
   StopOptions,
 } from '@quorumlite/node'
 export { addSecret, generateSecret, retireSecret } from '@quorumlite/transport'

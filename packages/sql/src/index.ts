@@ -9,6 +9,12 @@ export {
   type WriteReport,
 } from './client/sql-client.ts'
 export { readError } from './execution/errors.ts'
+export type { SqlAggregate, SqlFunction } from './execution/function-exports.ts'
+export {
+  type FunctionModule,
+  importFunctions,
+  inspectFunctions,
+} from './execution/function-module.ts'
 export type {
   AddressCommand,
   AddressReport,

@@ -14,6 +14,7 @@ export type {
   StoreInfo,
 } from './page-store/page-store.ts'
 export type { ChangedPage, PinnedVersion } from './page-store/pinned-version.ts'
+export type { FunctionDefinition } from './functions/function-definition.ts'
 export { exportDatabase } from './page-store/export-database.ts'
 export { convertDatabaseFile } from './conversion/convert-database-file.ts'
 export {

@@ -1,5 +1,5 @@
 // SQL functions in JavaScript, as wa-sqlite's `create_function` registers them.
-import { type Pointer, SQLITE_OK } from './module/abi.ts'
+import { type Pointer, FUNCTION_SCALAR, SQLITE_OK } from './module/abi.ts'
 import type { WasmConnection } from './connection/connection.ts'
 import type { Runtime } from './module/runtime.ts'
 
@@ -15,7 +15,6 @@ interface Definition {
 
 const RETURNED =
   'an SQL function sets its result with result(context, value), at once: it must return nothing, and no promise'
-let lastId = 0
 
 export class SqlFunctions implements Disposable {
   /** What a function threw last, for the `cause` of the error that SQLite makes of it. */
@@ -38,7 +37,8 @@ export class SqlFunctions implements Disposable {
     userData: unknown,
   ): number {
     const key = `${description.name.toLowerCase()}/${description.argumentCount}`
-    const definition = { ...description, id: this.#definitions.get(key)?.id ?? ++lastId }
+    const id = this.#definitions.get(key)?.id ?? ++this.#runtime.lastFunctionId
+    const definition = { ...description, id }
     const code = this.#register(connection, definition)
     if (code !== SQLITE_OK) return code
     this.#definitions.set(key, definition)
@@ -60,7 +60,14 @@ export class SqlFunctions implements Disposable {
   #register(connection: WasmConnection, { id, name, argumentCount, flags }: Definition): number {
     const { exports, heap } = this.#runtime
     const text = heap.writeText(name).address
-    return exports.ql_create_function(connection.usePointer(), text, argumentCount, flags, id)
+    return exports.ql_create_function(
+      connection.usePointer(),
+      text,
+      argumentCount,
+      flags,
+      id,
+      FUNCTION_SCALAR,
+    )
   }
 
   #call(

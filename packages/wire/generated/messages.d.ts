@@ -827,6 +827,9 @@ export interface NodeStatus {
   readonly limits: readonly LimitUsage[]
   /** One text for each node with other data that this node has met, with the way out. */
   readonly conflicts?: readonly string[] | undefined
+  /** The names of its SQL functions in JavaScript, and a hash of the file that exports them. */
+  readonly functions?: readonly string[] | undefined
+  readonly functionsDigest?: string | undefined
 }
 
 export declare const NodeStatus: MessageCodec<NodeStatus>

@@ -5874,6 +5874,11 @@ export const NodeStatus = {
       for (var i = 0; i < m.conflicts.length; ++i) w.uint32(810).string(m.conflicts[i])
     }
     if (m.stall != null && m.stall !== '') w.uint32(882).string(m.stall)
+    if (m.functions != null && m.functions.length) {
+      for (var i = 0; i < m.functions.length; ++i) w.uint32(1362).string(m.functions[i])
+    }
+    if (m.functionsDigest != null && m.functionsDigest !== '')
+      w.uint32(1370).string(m.functionsDigest)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6102,6 +6107,18 @@ export const NodeStatus = {
           if (u !== 2) break
           if (!(m.conflicts && m.conflicts.length)) m.conflicts = []
           m.conflicts.push(r.stringVerify())
+          continue
+        }
+        case 170: {
+          if (u !== 2) break
+          if (!(m.functions && m.functions.length)) m.functions = []
+          m.functions.push(r.stringVerify())
+          continue
+        }
+        case 171: {
+          if (u !== 2) break
+          if ((v = r.stringVerify()).length) m.functionsDigest = v
+          else delete m.functionsDigest
           continue
         }
       }

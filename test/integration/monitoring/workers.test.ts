@@ -22,7 +22,8 @@ test('a slow query of a reader thread reaches the log and top, but not /metrics'
   const [listen = '', health = ''] = await freeAddresses(2)
   const dataDir = join(directory, 'process')
   const args = ['-d', dataDir, '-b', '-l', listen, '--health', health, '--slow-ms', '5', '--json']
-  const child = spawn(process.execPath, [CLI, 'start', ...args])
+  const functions = join(import.meta.dirname, '../../support/sql-functions.js')
+  const child = spawn(process.execPath, [CLI, 'start', ...args, '--functions', functions])
   onTestFinished(() => void child.kill('SIGKILL'))
   const exited = once(child, 'exit')
   let log = ''
@@ -37,6 +38,7 @@ test('a slow query of a reader thread reaches the log and top, but not /metrics'
 
   const file = join(dataDir, 'cluster.secret')
   await using client = await connect({ addresses: [listen], secret: { file }, timeoutMs: timeout })
+  expect(await client.query('select twice(2) as v')).toEqual([{ v: 4 }])
   await client.createDatabase('tenant')
   const sql =
     'with n(i) as (select 1 union all select i + 1 from n limit 300000) select max(i), ? from n'

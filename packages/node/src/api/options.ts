@@ -1,3 +1,4 @@
+import type { FunctionModule } from '@quorumlite/sql'
 import { type KeySource, ADDRESS_RULE, KEY_SOURCE_RULE } from '@quorumlite/transport'
 import {
   type FixedRole,
@@ -73,6 +74,16 @@ export interface NodeOptions extends AddressOptions {
    * queries run in time slices between the writes, under `limits.statementTimeLimitMs`.
    */
   readonly readerThreads?: number
+  /**
+   * The path or file URL of a module whose exports become SQL functions: plain functions,
+   * `SqlFunction` and `SqlAggregate`. Each thread that runs SQL imports it. Use the same on all
+   * nodes. They must be synchronous and free of side effects, and a schema cannot use them.
+   *
+   * @example
+   * // functions.js: export const regexp = (pattern, text) => new RegExp(pattern).test(text)
+   * await open({ dataDir, bootstrap: true, functions: new URL('./functions.js', import.meta.url) })
+   */
+  readonly functions?: string | URL
   readonly timing?: Partial<RaftTiming>
   /** Use the same on all nodes. */
   readonly limits?: LimitOptions
@@ -111,6 +122,8 @@ export interface ResolvedNodeOptions extends ResolvedAddressOptions {
   readonly joinToken: KeySource | undefined
   readonly keyGeneration: number
   readonly readerThreads: number
+  /** Added by `withFunctions`. */
+  readonly functions?: FunctionModule
   readonly timing: RaftTiming
   readonly limits: NodeLimits
   readonly metrics: boolean
@@ -147,6 +160,9 @@ export const NODE_RULES: OptionRules<NodeOptions> = {
   keyGeneration: rule.integer(FIRST_KEY_GENERATION),
   threads: rule.oneOf('workers', 'inline'),
   readerThreads: rule.integer(0, READER_THREADS_MAX),
+  functions: rule.where('the path or file URL of a module', (it) =>
+    typeof it === 'string' ? it !== '' : Object(it).protocol === 'file:',
+  ),
   timing: rule.object<RaftTiming>({
     tickMs: INTERVAL_RULE,
     heartbeatMs: INTERVAL_RULE,

@@ -1,6 +1,6 @@
 import type { Engine } from '@quorumlite/sqlite'
 import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
-import type { SqlCommand, SqlReport } from '@quorumlite/sql'
+import { importFunctions, type SqlCommand, type SqlReport } from '@quorumlite/sql'
 import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
@@ -30,8 +30,9 @@ export async function openInlineNode(
   const { clock, random, portDelayMs, portClock = clock } = platform
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
+  const functions = options.functions ? await importFunctions(options.functions) : []
   const databases: InlineDatabases = new InlineDatabases((id) => sql.loadDatabase(id))
-  const sqlOptions = { port: sqlPort, options, clock, random, storeListener: databases }
+  const sqlOptions = { port: sqlPort, options, functions, clock, random, storeListener: databases }
   const sql: SqlSupervisor = new SqlSupervisor(sqlOptions, engine)
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))

@@ -2,6 +2,7 @@ import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 import {
   ClosedError,
   type Connection,
+  type FunctionDefinition,
   type ReaderEngine,
   type ReaderStore,
   type StoreAddress,
@@ -35,8 +36,9 @@ export async function openSharedMemoryDatabases(
   port: MessagePort,
   { timeLimitMs = TIME_LIMIT_MS }: LocalDatabasesOptions,
   applied: AppliedPosition = new AppliedPosition(),
+  functions: readonly FunctionDefinition[] = [],
 ): Promise<LocalDatabases> {
-  const databases = new AttachedDatabases(port, applied, timeLimitMs)
+  const databases = new AttachedDatabases(port, applied, timeLimitMs, functions)
   try {
     await databases.attach()
   } finally {
@@ -51,6 +53,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
   readonly #port: MessagePort
   readonly #applied: AppliedPosition
   readonly #timeLimitMs: number
+  readonly #functions: readonly FunctionDefinition[]
   readonly #directory = new StoreDirectory()
   #current: SharedMemoryDatabases | undefined
   /** The request id of the last `attach`, which supersedes earlier ones. */
@@ -58,7 +61,13 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
   #onAnswer: (answer: AddressReport | undefined) => void = () => undefined
   #closed = false
 
-  constructor(port: MessagePort, applied: AppliedPosition, timeLimitMs: number) {
+  constructor(
+    port: MessagePort,
+    applied: AppliedPosition,
+    timeLimitMs: number,
+    functions: readonly FunctionDefinition[],
+  ) {
+    this.#functions = functions
     this.#port = port
     this.#applied = applied
     this.#timeLimitMs = timeLimitMs
@@ -81,6 +90,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     }
     const engine = await openReader(answer)
     if (this.#closed || requestId !== this.#attempt) return engine[Symbol.dispose]()
+    engine.defineFunctions(this.#functions)
     engine.setTimeLimit(this.#timeLimitMs, 'local.timeLimitMs')
     this.#current = new SharedMemoryDatabases(
       engine,
@@ -208,6 +218,9 @@ class SharedMemoryDatabases implements LocalDatabases {
   }
 
   connect(database: string): Connection {
+    // A report could close the connection that runs the function.
+    if (this.#engine.isInFunction)
+      throw new QuorumliteError('SQL_ERROR', 'an SQL function cannot use the database')
     const endMs = systemClock.nowMs() + this.#timeLimitMs
     let isRequested = false
     for (;;) {
@@ -225,7 +238,8 @@ class SharedMemoryDatabases implements LocalDatabases {
   }
 
   pointRead(database: string, statement: Statement): LocalPointRows | undefined {
-    if (this.#engine.closed || !this.#isRepeated(statement.sql)) return undefined
+    if (this.#engine.closed || this.#engine.isInFunction) return undefined
+    if (!this.#isRepeated(statement.sql)) return undefined
     const address = this.#directory.find(database)
     if (!address) {
       this.#points.forget(database)

@@ -1,6 +1,6 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import { createThreadPort, systemClock, workerEntry } from '@quorumlite/runtime'
-import { startSqlWorker } from '@quorumlite/sql'
+import { type FunctionModule, importFunctions, startSqlWorker } from '@quorumlite/sql'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import { QuorumliteError, failureToError, type NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, LocalDatabasesOptions, Node, NodeInfo } from '../api/node.ts'
@@ -48,6 +48,7 @@ class WorkerNode implements Node {
   readonly ready: Promise<void>
   readonly failed: Promise<Error>
   readonly #listeners: Listeners
+  readonly #functions: FunctionModule | undefined
   #info: NodeInfo | undefined
   readonly #hostPort: MessagePort
   /** To the SQL worker, for reads in this thread. */
@@ -65,6 +66,7 @@ class WorkerNode implements Node {
 
   constructor(options: ResolvedNodeOptions, listeners: Listeners) {
     this.#listeners = listeners
+    this.#functions = options.functions
     const sql = new MessageChannel()
     const host = new MessageChannel()
     const local = new MessageChannel()
@@ -114,8 +116,9 @@ class WorkerNode implements Node {
     return createThreadChannel(port, this.info.peerId, CLIENT_PROTOCOL)
   }
 
-  openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
-    return openSharedMemoryDatabases(this.#localPort, options, this.#applied)
+  async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
+    const functions = await importFunctions(this.#functions)
+    return openSharedMemoryDatabases(this.#localPort, options, this.#applied, functions)
   }
 
   collectMetrics(): Promise<NodeMetrics> {

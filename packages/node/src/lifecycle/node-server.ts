@@ -164,7 +164,11 @@ export class NodeServer implements AsyncDisposable {
         size,
         knownMembers: identity.members,
         wasRemoved: wasRemoved(identity),
-        conflicts: () => timelines?.conflicts ?? [],
+        nodeStatus: () => ({
+          conflicts: timelines?.conflicts ?? [],
+          functions: options.functions?.signatures.map(({ name }) => name) ?? [],
+          functionsDigest: options.functions?.digest ?? '',
+        }),
         compression: platform.compression,
         openReader: platform.openReader,
         readFreeBytes:

@@ -11,6 +11,7 @@ import {
   resolveNodeOptions,
   resolveTiming,
   type StopOptions,
+  withFunctions,
 } from '@quorumlite/node'
 import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
@@ -23,7 +24,7 @@ import { type MemoryNetwork, nodePeerId } from './memory-network.ts'
 /** These options of `open()` also apply in tests. */
 export type MemoryMachineOptions = Pick<
   OpenOptions,
-  'client' | 'limits' | 'timing' | 'onEvent' | 'logger'
+  'client' | 'functions' | 'limits' | 'timing' | 'onEvent' | 'logger'
 >
 
 /** Shorter than in production: there is no disk or network to wait for. */
@@ -115,7 +116,7 @@ export class MemoryMachine {
     life.signal.addEventListener('abort', () => monitor.end(killedError(peerId)))
     const log = new NodeLog(clock, this.#options.logger)
     const { client: _client, ...nodeOptions } = this.#options
-    const options = resolveNodeOptions(nodeOptions, peerId)
+    const options = await withFunctions(resolveNodeOptions(nodeOptions, peerId), nodeOptions)
     const node = await openInlineNode(options, this.#platform(clock, life.signal), {
       onHealth: (health) => monitor.update(health),
       onEvent: (event) => {

@@ -13,6 +13,7 @@ export interface TestDatabaseOptions extends MemoryMachineOptions {
 
 export const TEST_DATABASE_RULES: OptionRules<TestDatabaseOptions> = {
   client: OPEN_RULES.client,
+  functions: OPEN_RULES.functions,
   limits: OPEN_RULES.limits,
   timing: OPEN_RULES.timing,
   onEvent: OPEN_RULES.onEvent,

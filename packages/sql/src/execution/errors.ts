@@ -55,6 +55,13 @@ const SCHEMA_WRITE_HINT =
   'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
 const QUERY_MEMORY_HINT = `Sort or group fewer rows, add an index, run fewer large queries at a time, or give queries more memory (${describeLimit('readerMemoryBytesMax')}).`
 const ROW_SIZE_HINT = `One row takes at most ${ROW_BYTES_MAX} bytes (${describeLimit('rowBytesMax')}).`
+export const UNSAFE_FUNCTION: RegExp = /unsafe use of \S+\(\)/
+const UNSAFE_FUNCTION_HINT =
+  'A schema cannot use this function. Call it in the statements that read or write the table: see docs/functions.md.'
+const FAILED_FUNCTION = /^function \S+\(\) /
+const FAILED_FUNCTION_HINT = 'The function is from the module of the option `functions`.'
+const UNKNOWN_FUNCTION_HINT =
+  'Correct its name, or define it on every node, with the option `functions`: see docs/functions.md.'
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 
@@ -210,6 +217,11 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
       return because(source.capacity?.noMemoryError()) ?? refuse('SQL_ERROR')
     default:
       if (error.message === SCHEMA_WRITE) return refuse('STATEMENT_REFUSED', SCHEMA_WRITE_HINT)
+      if (FAILED_FUNCTION.test(error.message)) return refuse('SQL_ERROR', FAILED_FUNCTION_HINT)
+      if (error.message.startsWith('no such function'))
+        return refuse('SQL_ERROR', UNKNOWN_FUNCTION_HINT)
+      if (UNSAFE_FUNCTION.test(error.message))
+        return refuse('STATEMENT_REFUSED', UNSAFE_FUNCTION_HINT)
       return refuse('SQL_ERROR')
   }
 }

@@ -7,6 +7,7 @@ import {
 } from '@quorumlite/wire'
 import { RowError, isOrdinarySqlError } from './errors.ts'
 import { EMPTY_RESULT, rowidCell, type ResultBudget } from './result-encoding.ts'
+import { mayStoreCall, refusingStoredCalls } from './schema-functions.ts'
 
 const ROWS_MAX = 0x7fff_ffff
 /** The engine counts the header of its output as output. */
@@ -97,7 +98,12 @@ export function runWithoutRows(
 ): StatementResult {
   if (parameters.many) return runMany(connection, statement, parameters)
   bindParameters(statement, parameters)
-  statement.run()
+  return runToEnd(connection, statement)
+}
+
+function runToEnd(connection: Connection, statement: Statement): StatementResult {
+  if (mayStoreCall(statement)) refusingStoredCalls(connection, () => statement.run())
+  else statement.run()
   return resultOf(connection, statement)
 }
 
@@ -111,10 +117,7 @@ export function bindParameters(
 }
 
 function run(connection: Connection, statement: Statement, room: ResultBudget): StatementResult {
-  if (statement.columns.length === 0) {
-    statement.run()
-    return resultOf(connection, statement)
-  }
+  if (statement.columns.length === 0) return runToEnd(connection, statement)
   const { rowCount, cells, done } = statement.stepCells(
     ROWS_MAX,
     room.bytesLeft + OUTPUT_SLACK_BYTES,

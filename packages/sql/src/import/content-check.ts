@@ -1,6 +1,7 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
 import { QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
+import { UNSAFE_FUNCTION } from '../execution/errors.ts'
 import { unsupported } from './sqlite-file.ts'
 
 type Limit = 'importCheckMs' | 'importCompileMs'
@@ -14,7 +15,7 @@ const SIMPLIFY =
  * that was dropped, are the same everywhere, and must not prevent the restore of a backup.
  */
 const NOT_AVAILABLE =
-  /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)/
+  /string literal in single-quotes|no such (module|tokenizer|function|collation)|unknown (function|tokenizer)|unsafe use of \S+\(\)/
 
 /**
  * Checks that a database is intact, and that its schema works here. Changes the time limit of the
@@ -102,6 +103,8 @@ function quote(name: unknown): string {
 }
 
 function toRefusal(error: SqliteError, what: string): QuorumliteError {
+  if (UNSAFE_FUNCTION.test(error.message))
+    return unsupported(`its schema calls a function in JavaScript (${error.message})`)
   if (error.primaryCode !== SQLITE_NOMEM) return unsupported(`it is damaged (${error.message})`)
   return new QuorumliteError(
     'MEMORY_LOW',

@@ -3,6 +3,7 @@
 import assert from 'node:assert'
 import { parentPort, workerData } from 'node:worker_threads'
 import { systemClock, createThreadPort, startBufferCollector } from '@quorumlite/runtime'
+import { importFunctionsLater } from '../execution/function-module.ts'
 import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { openReader } from './open-reader.ts'
 import { ReaderService } from './reader-service.ts'
@@ -20,6 +21,7 @@ const memory = new ReaderMemory(limits.readerMemoryBytesMax, setup.memory)
 const engine = await openReader(setup, {
   mayGrow: (bytes) => memory.tryGrow(reader, bytes),
 })
+engine.defineFunctions(await importFunctionsLater(setup.functions))
 new ReaderService({
   port: createThreadPort<ReaderReport, ReaderCommand>(parentPort, systemClock),
   engine,

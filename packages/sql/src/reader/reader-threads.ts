@@ -3,6 +3,7 @@ import type { Clock, Port } from '@quorumlite/runtime'
 import type { Failure, Statement, NodeLimits } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
 import { failure } from '../execution/errors.ts'
+import type { FunctionModule } from '../execution/function-module.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { NO_REQUEST, threadOfReader } from '../execution/thread-signals.ts'
@@ -28,6 +29,7 @@ export interface ReaderSetup {
   readonly signals: SharedArrayBuffer
   /** The buffer of the `ReaderMemory` of all threads. */
   readonly memory: SharedArrayBuffer
+  readonly functions?: FunctionModule | undefined
 }
 
 /** Other reads avoid a thread whose statement has run for this time. */

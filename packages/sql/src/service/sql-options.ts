@@ -2,6 +2,7 @@ import type { Engine } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
 import type { Failure, NodeLimits } from '@quorumlite/wire'
 import type { StoreListener } from '../databases/page-addresses.ts'
+import type { FunctionModule } from '../execution/function-module.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReaderThreadsOptions } from '../reader/reader-threads.ts'
 
@@ -12,6 +13,7 @@ export interface SqlOptions {
   /** Threads for long queries. 0: they run in the SQL worker, in time slices. */
   readonly readerThreads: number
   readonly limits: NodeLimits
+  readonly functions?: FunctionModule | undefined
 }
 
 export interface SqlServiceOptions {

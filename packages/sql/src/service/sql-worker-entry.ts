@@ -8,6 +8,7 @@ import {
   startBufferCollector,
   createThreadPort,
 } from '@quorumlite/runtime'
+import { importFunctions } from '../execution/function-module.ts'
 import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
 import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
@@ -20,7 +21,9 @@ const data = workerData as SqlWorkerData
 startBufferCollector(systemClock)
 
 // An uncaught error ends this worker. The host thread then stops the node.
+const functions = await importFunctions(data.options.functions)
 await startSqlService({
+  functions,
   port: createThreadPort<SqlReport, SqlCommand>(data.port, systemClock, {
     out: SQL_REPORT_PACKING,
     in: SQL_COMMAND_PACKING,
@@ -29,7 +32,7 @@ await startSqlService({
   clock: systemClock,
   random: systemRandom,
   createMemory: sharedMemory,
-  startReader: startReaderThread,
+  startReader: (setup) => startReaderThread({ ...setup, functions: data.options.functions }),
   steps: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
 })

@@ -1,4 +1,9 @@
-import { createEngine, type Engine, type WebAssemblyMemory } from '@quorumlite/sqlite'
+import {
+  createEngine,
+  type Engine,
+  type FunctionDefinition,
+  type WebAssemblyMemory,
+} from '@quorumlite/sqlite'
 import type { Clock, Random, Port } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
 import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
@@ -16,6 +21,8 @@ export interface StartSqlOptions {
   /** To the replica. */
   readonly port: Port<SqlReport, SqlCommand>
   readonly options: SqlOptions
+  /** The exports of `options.functions`. */
+  readonly functions?: readonly FunctionDefinition[]
   readonly clock: Clock
   readonly random: Random
   /** Creates shared memory, from which other threads can read pages. */
@@ -85,6 +92,7 @@ export class SqlSupervisor {
     const { options, clock, startReader, storeListener, steps } = this.#options
     const { pipeline, limits, readerThreads: threadsMax } = options
     const { memoryBytesMax, readerThreadsReserve: reserve } = limits
+    engine.defineFunctions(this.#options.functions ?? [])
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
       port: this.#port,

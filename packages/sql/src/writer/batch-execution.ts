@@ -174,12 +174,17 @@ function runEach(
 ): StatementResult[] {
   const results: StatementResult[] = []
   const timer = new RequestTimer(rules, rules.running, limit, rules[limit])
-  for (let index = 0; index < statements.length; index++) {
-    progress.statementIndex = index
-    results.push(runner.run(statements[index]!, rules.budget, timer))
+  const runNext = (): boolean => {
+    progress.statementIndex = results.length
+    results.push(runner.run(statements[results.length]!, rules.budget, timer))
     if (writer.autocommit) throw endedTransaction()
     timer.check()
+    return results.length < statements.length
   }
+  // A text without parameters may be a script.
+  const isSeries = statements.length > 1 && statements.every((it) => it.parameters.cells.length > 0)
+  if (isSeries) writer.repeat(statements, runNext)
+  else while (results.length < statements.length) runNext()
   runner.endBatch()
   return results
 }

@@ -61,19 +61,21 @@ export function executeShared(
     let next = schemaMayShare(writer) ? prepareNext() : undefined
     if (!next) return { results }
     writer.begin()
-    while (next) {
-      const budget = new ResultBudget(resultBytes, next.text.rowsBytesMax)
-      const result = runPrepared(writer, next.statement, next.text, budget)
+    writer.repeat(requests, () => {
+      const { statement, text } = next!
+      const budget = new ResultBudget(resultBytes, text.rowsBytesMax)
+      const result = runPrepared(writer, statement, text, budget)
       writer.nextRequest()
       const encoded = encodeOk([result], budget)
       resultBytes -= encoded.length
       results.push(encoded)
-      parameterBytes += next.text.parameters.cells.length
+      parameterBytes += text.parameters.cells.length
       // Stops before a request exceeds the limit: its error would roll back the others.
       const isFull =
         parameterBytes > SHARED_PARAMETER_BYTES_MAX || resultBytes < SHARED_RESULT_BYTES_MAX / 2
       next = isFull || isOver() ? undefined : prepareNext()
-    }
+      return next !== undefined
+    })
     isComplete = true
     protect()
     writer.commit()

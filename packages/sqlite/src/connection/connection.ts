@@ -92,6 +92,11 @@ export interface Connection extends Disposable {
   statements(sql: string, options?: { readonly hostControl?: boolean }): IterableIterator<Statement>
   /** Runs all statements of `sql`, and discards rows. */
   exec(sql: string): void
+  /**
+   * Calls `step`, which runs one single statement of `texts`, until it returns false. Those that call
+   * functions in JavaScript then share a timer. If that stops one, no `finally` of `step` runs.
+   */
+  repeat(texts: readonly ({ readonly sql: string } | undefined)[], step: () => boolean): void
   lastInsertRowid(): number | bigint
 
   /** Begins a transaction, also if the profile refuses BEGIN in SQL text. Default: immediate. */
@@ -257,6 +262,13 @@ export class WasmConnection implements Connection, StatementConnection {
 
   exec(sql: string): void {
     for (const statement of this.statements(sql)) statement.run()
+  }
+
+  repeat(texts: readonly ({ readonly sql: string } | undefined)[], step: () => boolean): void {
+    const functions = this.runtime.engineFunctions
+    const mayCall = functions && texts.some((text) => text && functions.mayBeCalledBy(text.sql))
+    if (mayCall) functions.repeatWithTimeLimit(step)
+    else while (step());
   }
 
   begin(mode: 'deferred' | 'immediate' = 'immediate'): void {

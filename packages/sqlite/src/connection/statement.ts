@@ -57,6 +57,8 @@ export interface Statement extends Disposable {
   /** The SQL text without other statements. */
   readonly sql: string
   readonly kind: StatementKind
+  /** Its text may call a function of `defineFunctions`. */
+  readonly mayCallFunction: boolean
   /** Column names; empty if the statement returns no rows. After a schema change, updated by the next step. */
   readonly columns: readonly string[]
   /** The declared type of each column; empty if it has none, like an expression. As current as `columns`. */
@@ -129,6 +131,7 @@ export class WasmStatement implements Statement {
   readonly #connection: StatementConnection
   readonly #runtime: Runtime
   readonly #timer: StatementTimer
+  readonly mayCallFunction: boolean
   #pointer: Pointer
   #closed: ClosedReason | undefined
   #running = false
@@ -150,6 +153,7 @@ export class WasmStatement implements Statement {
     this.#pointer = pointer
     this.sql = sql
     this.kind = kind
+    this.mayCallFunction = this.#runtime.engineFunctions?.notePrepared(connection, sql) ?? false
     const parameterCount = this.#runtime.exports.sqlite3_bind_parameter_count(pointer)
     this.parameterCount = parameterCount
     const timed = { store: connection.storeName, sql, parameterCount }
@@ -430,7 +434,8 @@ export class WasmStatement implements Statement {
   #timed<T>(call: () => T): T {
     this.#runtime.interrupts.begin()
     try {
-      return call()
+      const functions = this.#runtime.engineFunctions
+      return functions ? functions.run(this.#connection, this.mayCallFunction, call) : call()
     } finally {
       this.#timer.afterCall(this.#running)
     }

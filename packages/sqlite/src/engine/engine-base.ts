@@ -2,6 +2,8 @@
 import assert from 'node:assert'
 import { ROW_BYTES_MAX } from '../connection/connection.ts'
 import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
+import { DefinedFunctions } from '../functions/defined-functions.ts'
+import type { FunctionDefinition } from '../functions/function-definition.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
 import type { TimedStatement } from '../module/interrupts.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
@@ -33,6 +35,14 @@ export interface EngineBase extends Disposable {
    * closes the engine.
    */
   readonly traps: number
+  /** True within a function of `defineFunctions`, which cannot use the engine. */
+  readonly isInFunction: boolean
+  /**
+   * Gives all later connections these functions, which a schema cannot use. An exception fails the
+   * statement. In `run`, `runMany` and `stepCells`, a function that is still running a second
+   * after the time limit is stopped, which closes the connection.
+   */
+  defineFunctions(definitions: readonly FunctionDefinition[]): void
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
@@ -71,6 +81,16 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
 
   get traps(): number {
     return this.#runtime.traps
+  }
+
+  get isInFunction(): boolean {
+    return this.#runtime.engineFunctions?.isCalling === true
+  }
+
+  defineFunctions(definitions: readonly FunctionDefinition[]): void {
+    if (definitions.length === 0) return
+    assert(!this.#runtime.engineFunctions, 'functions are defined once')
+    this.#runtime.engineFunctions = new DefinedFunctions(this.#runtime, definitions)
   }
 
   memoryUsage(): MemoryUsage {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 9
+export const ABI_VERSION = 10
 export const PAGE_BYTES = 4096
 
 export const SQLITE_OK = 0
@@ -60,6 +60,10 @@ export const OPEN_SPECULATIVE = 2
 export const PROFILE_INTERNAL = 0
 export const PROFILE_READER = 1
 export const PROFILE_WRITER = 2
+
+export const FUNCTION_SCALAR = 0
+export const FUNCTION_AGGREGATE = 1
+export const FUNCTION_WINDOW = 2
 
 export const OUTPUT_HEADER_BYTES = 32
 export const OUTPUT_AUTOCOMMIT = 1
@@ -160,7 +164,10 @@ export interface Exports {
     argumentCount: number,
     flags: number,
     id: number,
+    kind: number,
   ): number
+  ql_function_allocate(context: Pointer, bytes: number): Pointer
+  ql_function_stopped(): void
 
   ql_prepare(connection: Pointer, sql: Pointer, length: number, flags: number, out: Pointer): number
   ql_bind(statement: Pointer, parameters: Pointer, length: number): number
@@ -196,6 +203,20 @@ export interface Exports {
   sqlite3_reset(statement: Pointer): number
   sqlite3_finalize(statement: Pointer): number
   sqlite3_limit(connection: Pointer, limit: number, value: number): number
+  sqlite3_value_type(value: Pointer): number
+  sqlite3_value_int64(value: Pointer): bigint
+  sqlite3_value_double(value: Pointer): number
+  sqlite3_value_blob(value: Pointer): Pointer
+  sqlite3_value_bytes(value: Pointer): number
+  sqlite3_context_db_handle(context: Pointer): Pointer
+  sqlite3_aggregate_context(context: Pointer, bytes: number): Pointer
+  sqlite3_result_null(context: Pointer): void
+  sqlite3_result_int(context: Pointer, value: number): void
+  sqlite3_result_int64(context: Pointer, value: bigint): void
+  sqlite3_result_double(context: Pointer, value: number): void
+  sqlite3_result_text(context: Pointer, text: Pointer, bytes: number, free: Pointer): void
+  sqlite3_result_blob(context: Pointer, blob: Pointer, bytes: number, free: Pointer): void
+  sqlite3_result_error_code(context: Pointer, code: number): void
   sqlite3_result_error(context: Pointer, text: Pointer, bytes: number): void
   sqlite3_malloc(bytes: number): Pointer
   sqlite3_free(address: Pointer): void

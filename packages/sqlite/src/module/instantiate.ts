@@ -37,6 +37,8 @@ export type HostFunctionCall = (
 export interface Instance {
   readonly exports: Exports
   readonly memory: WebAssemblyMemory
+  /** For an end of a call that cannot be caught at its export: see `onUnwound`. */
+  readonly unwind: (cause: unknown) => Error
 }
 
 export interface ModuleOptions {
@@ -102,14 +104,15 @@ export function instantiate(options: InstantiateOptions): Instance {
   const stack = instance.exports['__stack_pointer'] as { value: number }
   const emptyStack = stack.value
   const unwound = instance.exports['ql_unwound'] as () => Pointer
-  const exports = guardExports(instance.exports, (cause) => {
+  const unwind = (cause: unknown): Error => {
     const connection = unwound() >>> 0
     if (connection !== 0) stack.value = emptyStack
     return options.onUnwound(cause, connection)
-  })
+  }
+  const exports = guardExports(instance.exports, unwind)
   assert(exports.ql_abi() === ABI_VERSION, 'module and package have the same ABI version')
   assert(exports.sqlite3_initialize() === SQLITE_OK, 'SQLite initialises')
-  return { exports, memory }
+  return { exports, memory, unwind }
 }
 
 /** Only reader engines have remote stores. */

@@ -73,6 +73,14 @@ export class Interrupts {
     return new SqliteError(message, { code: SQLITE_INTERRUPT, interruptedBy })
   }
 
+  /** The error of a run that was ended within a function in JavaScript. */
+  stoppedFunction(name: string): SqliteError {
+    this.#reason = 'time-limit'
+    const error = this.error()
+    error.message += `, and function ${name}() was stopped`
+    return error
+  }
+
   /** True if the last run had to be interrupted. Virtual tables report that with codes of their own. */
   get wasInterrupted(): boolean {
     return this.#reason !== undefined

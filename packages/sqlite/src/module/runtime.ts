@@ -1,6 +1,6 @@
 // A module instance with its memory and interrupts. All stores, connections and statements of an
 // engine use it.
-import type { Exports, Pointer } from './abi.ts'
+import { type Exports, type Pointer, SQLITE_MISUSE } from './abi.ts'
 import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate } from './instantiate.ts'
@@ -16,12 +16,32 @@ export type RuntimeOptions = Omit<
 /** `values` is the address of `count` pointers to SQLite's values. It must not throw. */
 export type HostFunction = (context: Pointer, count: number, values: Pointer) => void
 
+/** The functions that all connections of an engine have. */
+export interface EngineFunctions {
+  /** True while one of them runs. */
+  readonly isCalling: boolean
+  /** Returns SQLite's code. */
+  register(connection: Pointer): number
+  /** Judges by the text, so it may also be true for a statement that calls none. */
+  mayBeCalledBy(sql: string): boolean
+  /** As `mayBeCalledBy`. Remembers a connection whose temporary views or triggers may call one. */
+  notePrepared(connection: object, sql: string): boolean
+  /** Runs a statement, and abandons its connection if a function does not return in time. */
+  run<T>(connection: object, mayCall: boolean, statement: () => T): T
+  /** The same for a series of statements: see `Connection.repeat`. */
+  repeatWithTimeLimit(step: () => boolean): void
+}
+
 export class Runtime {
   readonly exports: Exports
   readonly heap: Heap
   readonly interrupts: Interrupts
   /** SQL functions in JavaScript, by the id that `ql_create_function` was given. */
   readonly functions: Map<number, HostFunction> = new Map()
+  lastFunctionId = 0
+  engineFunctions: EngineFunctions | undefined = undefined
+  /** Recovers from a call of the module that was ended from outside. Returns the error to throw. */
+  readonly unwind: (cause: unknown) => Error
   /** The open connections, by address. */
   readonly connections: Map<Pointer, { abandon(): void }> = new Map()
   /** The number of traps so far. */
@@ -33,7 +53,7 @@ export class Runtime {
   constructor(options: RuntimeOptions) {
     this.interrupts = new Interrupts(options)
     this.#remote = options.remote
-    const { exports, memory } = instantiate({
+    const { exports, memory, unwind } = instantiate({
       ...options,
       poll: () => this.interrupts.poll(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
@@ -41,6 +61,7 @@ export class Runtime {
       onUnwound: (cause, connection) => this.#recover(cause, connection),
     })
     this.exports = exports
+    this.unwind = unwind
     this.heap = new Heap(memory, exports)
   }
 
@@ -53,11 +74,14 @@ export class Runtime {
     return this.#closed
   }
 
-  /** Throws ClosedError if the engine was disposed or has failed. */
+  /** Throws ClosedError if the engine was disposed or has failed, and SqliteError within a function of the engine. */
   assertOpen(): void {
     if (this.#closed !== undefined) {
       throw new ClosedError('engine', this.#closed, { cause: this.#cause })
     }
+    // The calling statement uses the buffers for parameters and rows.
+    if (this.engineFunctions?.isCalling)
+      throw new SqliteError('an SQL function cannot use the database', { code: SQLITE_MISUSE })
   }
 
   close(): void {

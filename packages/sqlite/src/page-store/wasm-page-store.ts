@@ -137,6 +137,11 @@ export class WasmPageStore implements StoreHandle {
     if (code !== SQLITE_OK) throw pageStoreError(code, `connect to ${this.name}`)
     heap.refresh()
     const pointer = heap.u32(heap.out)
+    const registered = this.runtime.engineFunctions?.register(pointer) ?? SQLITE_OK
+    if (registered !== SQLITE_OK) {
+      exports.ql_close(pointer)
+      throw pageStoreError(registered, `connect to ${this.name}`)
+    }
     const connection = new WasmConnection(this.runtime, pointer, this.name, options, (closed) =>
       this.#connections.delete(closed),
     )

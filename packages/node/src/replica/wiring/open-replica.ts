@@ -440,7 +440,7 @@ function createReplica(parts: Parts): Replica {
     },
     status: ({ withoutDatabases = false } = {}) => ({
       ...describeStatus(sources, withoutDatabases),
-      conflicts: options.conflicts(),
+      ...options.nodeStatus(),
     }),
     currentMetrics,
     collectMetrics: () =>

@@ -1,6 +1,7 @@
 import type { Port } from '@quorumlite/runtime'
 import type { OpenReader, SqlCommand, SqlReport } from '@quorumlite/sql'
 import type { DiskQueue, GroupStorage, KnownMember } from '@quorumlite/storage'
+import type { NodeStatus } from '@quorumlite/wire'
 import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
@@ -26,8 +27,8 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly knownMembers: readonly KnownMember[]
   /** An earlier run of this node has learned of its removal. */
   readonly wasRemoved: boolean
-  /** For the status: the nodes with other data that this one has met. */
-  readonly conflicts: () => readonly string[]
+  /** The parts of the status that the replica does not know. */
+  readonly nodeStatus: () => Pick<NodeStatus, 'conflicts' | 'functions' | 'functionsDigest'>
   /** Undefined if this thread shares no memory with the SQL worker. */
   readonly openReader: OpenReader | undefined
   readonly readFreeBytes: ReadFreeBytes | undefined

@@ -1,4 +1,5 @@
 import { type Client, splitStatements } from '@quorumlite/client'
+import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { createEngine, exportDatabase, isDatabaseFile } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command.ts'
@@ -20,9 +21,10 @@ An empty file is refused.`)
     .argument('<FILE>')
     .option('--db <NAME>', 'the database (required)', databaseName)
     .option('--replace', 'deletes existing content')
-    .action(async (file, { db: database, ...options }) => {
+    .option('--functions <FILE>', 'a JavaScript module with the SQL functions that a script calls')
+    .action(async (file, { db: database, functions, ...options }) => {
       if (database === undefined) throw usage('--db NAME is missing')
-      const image = await readImage(file)
+      const image = await readImage(file, functions)
       await using client = await connectBy(options, { database })
       await loadImage(client, database, image, options.replace === true)
       const tables = await countTables(client, database)
@@ -52,14 +54,18 @@ export async function loadImage(
 }
 
 /** The bytes of a database file, or of the database that a script creates. */
-export async function readImage(file: string): Promise<Uint8Array> {
+export async function readImage(file: string, functions?: string): Promise<Uint8Array> {
   const bytes = readCommitted(file)
-  return isDatabaseFile(bytes) ? toImportable(bytes) : runScript(decodeLines(bytes, file))
+  return isDatabaseFile(bytes)
+    ? toImportable(bytes)
+    : runScript(decodeLines(bytes, file), functions)
 }
 
 /** Runs a script on an empty database in this process. Returns its file. */
-export async function runScript(script: string): Promise<Uint8Array> {
+export async function runScript(script: string, functions?: string): Promise<Uint8Array> {
   using engine = await createEngine()
+  if (functions !== undefined)
+    engine.defineFunctions(await importFunctions(await inspectFunctions(functions)))
   using store = engine.createStore('script')
   const restore = store.restore()
   restore.put(1, engine.blankPage1())

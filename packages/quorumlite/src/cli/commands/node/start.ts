@@ -30,7 +30,7 @@ export const define: DefineCommand = (command, io) => {
       name,
     } = options
     if (dataDir === undefined) throw usage('--data DIR is missing')
-    const { joinToken: file, drainMs, fixedRole } = options
+    const { joinToken: file, drainMs, fixedRole, functions } = options
     const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
     const node = await openNode({
       dataDir,
@@ -40,6 +40,7 @@ export const define: DefineCommand = (command, io) => {
       ...(size !== undefined && { size }),
       ...(health !== undefined && { health }),
       ...(fixedRole && { fixedRole }),
+      ...(functions !== undefined && { functions }),
       ...(listen && { listen }),
       ...(secret !== undefined && { secret: { file: secret } }),
       ...(name !== undefined && { name }),
@@ -102,6 +103,7 @@ once. The exit code is 1 if the node has failed.`)
       '--health <ADDRESS>',
       'answers /live, /ready and /leader over HTTP with 200 or 503, from the beginning; and /metrics',
     )
+    .option('--functions <FILE>', 'a JavaScript module whose exports become SQL functions')
     .option('--failure-domain <NAME>', 'the zone, rack or host; voters are spread over them')
     .option(
       '--fixed-role <ROLE>',

@@ -1,0 +1,103 @@
+// The module of the option `functions`. Each thread that runs SQL imports it for itself.
+import { createHash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { createEngine, type FunctionDefinition } from '@quorumlite/sqlite'
+import { OptionError } from '@quorumlite/wire'
+import { toDefinitions } from './function-exports.ts'
+
+interface FunctionSignature {
+  readonly name: string
+  /** -1: any number. */
+  readonly argumentCount: number
+  readonly isAggregate: boolean
+}
+
+/** The module as it was when the node started. It can be posted to other threads. */
+export interface FunctionModule {
+  readonly url: string
+  /** Of its file, without the files that it imports. */
+  readonly digest: string
+  readonly signatures: readonly FunctionSignature[]
+}
+
+const DIGEST_LENGTH = 12
+
+/** Imports a module by its path or file URL, and checks its exports. @throws OptionError */
+export async function inspectFunctions(source: string | URL): Promise<FunctionModule> {
+  const text = String(source)
+  const url = text.startsWith('file:') ? text : pathToFileURL(text).href
+  const digest = await digestOf(url)
+  const signatures = (await importDefinitions(url)).map((definition) => ({
+    name: definition.name,
+    argumentCount: definition.argumentCount,
+    isAggregate: 'step' in definition,
+  }))
+  await refuseBuiltIns(signatures)
+  return { url, digest, signatures }
+}
+
+/** @throws OptionError, also if the file has changed */
+export async function importFunctions(
+  module: FunctionModule | undefined,
+): Promise<readonly FunctionDefinition[]> {
+  if (!module) return []
+  if ((await digestOf(module.url)) === module.digest) return importDefinitions(module.url)
+  throw new OptionError('functions', 'names a file that has changed since the node started')
+}
+
+/** For a thread that starts later. If the import fails, only statements that call a function fail. */
+export function importFunctionsLater(
+  module: FunctionModule | undefined,
+): Promise<readonly FunctionDefinition[]> {
+  return importFunctions(module).catch((error: unknown) => {
+    const fail = (): never => {
+      throw error
+    }
+    const parts = { start: fail, step: fail, inverse: fail, result: fail }
+    return module!.signatures.map((signature) =>
+      signature.isAggregate ? { ...signature, ...parts } : { ...signature, call: fail },
+    )
+  })
+}
+
+async function digestOf(url: string): Promise<string> {
+  try {
+    const bytes = await readFile(fileURLToPath(url))
+    return createHash('sha256').update(bytes).digest('hex').slice(0, DIGEST_LENGTH)
+  } catch (cause) {
+    throw failed('names a file that cannot be read', cause)
+  }
+}
+
+async function importDefinitions(url: string): Promise<FunctionDefinition[]> {
+  let exports: object
+  try {
+    exports = (await import(/* webpackIgnore: true */ /* @vite-ignore */ url)) as object
+  } catch (cause) {
+    throw failed('names a module that cannot be imported', cause)
+  }
+  return toDefinitions(exports)
+}
+
+/** Schemas use built-in functions, and would be unreadable on a node that has replaced one. */
+async function refuseBuiltIns(signatures: readonly FunctionSignature[]): Promise<void> {
+  using engine = await createEngine()
+  const store = engine.createStore('functions')
+  const restore = store.restore()
+  restore.put(1, engine.blankPage1())
+  restore.finish(1)
+  const builtIn = store
+    .connect({ view: 'committed', profile: 'reader' })
+    .cached(
+      'SELECT 1 FROM pragma_function_list WHERE name = lower(?1) AND (narg = ?2 OR min(narg, ?2) < 0)',
+    )
+  const taken = signatures.find(({ name, argumentCount }) => builtIn.get([name, argumentCount]))
+  if (!taken) return
+  const problem = 'would replace a function of SQLite, which schemas may use: give it another name'
+  throw new OptionError(`functions.${taken.name}`, problem)
+}
+
+function failed(problem: string, cause: unknown): OptionError {
+  return Object.assign(new OptionError('functions', `${problem}: ${String(cause)}`), { cause })
+}

@@ -1,0 +1,100 @@
+// Converts the arguments and results of SQL functions. https://sqlite.org/c3ref/value_blob.html
+import { isNumberObject, isPromise, isUint8Array } from 'node:util/types'
+import type { Pointer } from '../module/abi.ts'
+import type { Runtime } from '../module/runtime.ts'
+
+const SQLITE_INTEGER = 1
+const SQLITE_FLOAT = 2
+const SQLITE_TEXT = 3
+const SQLITE_BLOB = 4
+/** SQLite checks its own limit, but takes lengths of 31 bits. */
+const RESULT_BYTES_MAX = 2 ** 30
+
+/** Fails the statement that has called a function. The message follows the name of the function. */
+export class CallFailure extends Error {}
+
+/** @throws CallFailure */
+export function readArgument(
+  { exports, heap }: Runtime,
+  value: Pointer,
+  safeIntegers: boolean | undefined,
+): unknown {
+  const type = exports.sqlite3_value_type(value)
+  if (type === SQLITE_FLOAT) return exports.sqlite3_value_double(value)
+  if (type === SQLITE_INTEGER) {
+    if (safeIntegers) return exports.sqlite3_value_int64(value)
+    const number = exports.sqlite3_value_double(value)
+    if (Number.isSafeInteger(number)) return number
+    throw new CallFailure('got an integer that a number cannot hold exactly: set safeIntegers')
+  }
+  if (type !== SQLITE_TEXT && type !== SQLITE_BLOB) return null
+  const start = exports.sqlite3_value_blob(value) >>> 0
+  const end = start + exports.sqlite3_value_bytes(value)
+  if (start === 0 && end > 0) throw new CallFailure('got a value for which there is no memory')
+  heap.refreshUpTo(end)
+  if (type === SQLITE_TEXT) return heap.text.toString('utf8', start, end)
+  return Buffer.from(heap.u8.subarray(start, end))
+}
+
+/** Converts as for parameters. Undefined is NULL. @throws CallFailure */
+export function writeResult(runtime: Runtime, context: Pointer, value: unknown): void {
+  const { exports } = runtime
+  if (value === null || value === undefined) return exports.sqlite3_result_null(context)
+  if (typeof value === 'boolean') return exports.sqlite3_result_int(context, Number(value))
+  if (typeof value === 'number') {
+    if ((value | 0) === value) return exports.sqlite3_result_int(context, value)
+    if (Number.isSafeInteger(value)) return exports.sqlite3_result_int64(context, BigInt(value))
+    return exports.sqlite3_result_double(context, value)
+  }
+  if (typeof value === 'bigint') {
+    if (BigInt.asIntN(64, value) === value) return exports.sqlite3_result_int64(context, value)
+    throw new CallFailure("returned a bigint beyond SQLite's 64-bit integers")
+  }
+  if (isNumberObject(value))
+    return exports.sqlite3_result_double(context, Number.prototype.valueOf.call(value))
+  if (typeof value !== 'string' && !isUint8Array(value)) {
+    const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
+    throw new CallFailure(
+      `returned a value of type ${type}: SQLite takes null, number, bigint, string, boolean and Uint8Array`,
+    )
+  }
+  const { address, bytes } = copyIn(runtime, context, value)
+  if (address === 0) return
+  const free = exports.getSqliteFree()
+  if (typeof value === 'string') exports.sqlite3_result_text(context, address, bytes, free)
+  else exports.sqlite3_result_blob(context, address, bytes, free)
+}
+
+export function writeError(runtime: Runtime, context: Pointer, message: string): void {
+  const { address, bytes } = copyIn(runtime, context, message)
+  if (address === 0) return
+  runtime.exports.sqlite3_result_error(context, address, bytes)
+  runtime.exports.sqlite3_free(address)
+}
+
+/** @throws CallFailure */
+export function refusePromise(value: unknown): void {
+  if (!isPromise(value)) return
+  // An unhandled rejection would end the thread.
+  value.catch(() => undefined)
+  throw new CallFailure('returned a promise: SQL functions must be synchronous')
+}
+
+/**
+ * Does not use the scratch buffer, which holds the parameters of the running statement. The address
+ * is 0 if there is no memory; the context has that error then.
+ */
+function copyIn(
+  { exports, heap }: Runtime,
+  context: Pointer,
+  value: string | Uint8Array,
+): { address: Pointer; bytes: number } {
+  const bytes = Buffer.byteLength(value)
+  if (bytes > RESULT_BYTES_MAX) throw new CallFailure(`returned ${bytes} bytes, which is too much`)
+  const address = exports.ql_function_allocate(context, bytes) >>> 0
+  if (address === 0 || bytes === 0) return { address, bytes }
+  heap.refreshUpTo(address + bytes)
+  if (typeof value === 'string') heap.text.write(value, address, bytes, 'utf8')
+  else heap.u8.set(value, address)
+  return { address, bytes }
+}
