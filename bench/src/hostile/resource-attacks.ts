@@ -87,20 +87,21 @@ export const RESOURCE_ATTACKS: readonly Attack[] = [
   },
   {
     name: 'unread results of writes',
-    run: (target) =>
-      concurrently(20, async () => {
+    async run(target) {
+      const statements = [{ ...statementOf('SELECT zeroblob(50000000)'), rowsBytesMax: 1 << 30 }]
+      const value = encodeWrite({ database: 'main', statements, foreignKeysOff: false })
+      const operation = { kind: 'execute', value } as const
+      for (let client = 0; client < 12; client++) {
         const raw = await target.connectRaw()
         const session = await raw.openSession()
         raw.channel.pause()
-        const statements = [{ ...statementOf('SELECT zeroblob(50000000)'), rowsBytesMax: 1 << 30 }]
-        const value = encodeWrite({ database: 'main', statements, foreignKeysOff: false })
-        const operation = { kind: 'execute', value } as const
         let sequenceNumber = 0
         void concurrently(20, () => {
           const request = { session, sequenceNumber: ++sequenceNumber, lowWatermark: 0 }
           return target.count(raw.request({ kind: 'write', value: { request, operation } }))
         })
-      }),
+      }
+    },
   },
   {
     name: 'query memory',
