@@ -9,6 +9,7 @@ export const joined = { varargs: true, call: (...parts) => parts.join('/') }
 export const base64 = (bytes) => bytes.toString('base64')
 export const repeated = (text, count) => text.repeat(count)
 export const thread = () => threadId
+// oxlint-disable-next-line no-eval -- each test passes the body of its function
 export const evaluate = (code) => (0, eval)(code)
 export const fixed = { deterministic: true, call: (value) => value }
 
