@@ -48,7 +48,7 @@ const KEY_CHARS_MAX = 200
 const SQLITE_CONSTRAINT_FOREIGNKEY = 787
 const SQLITE_ERROR = 1
 
-/** Reads all tables that have foreign keys. */
+/** Reads all tables that have foreign keys. Each query names the schema, because a temporary table may hide one. */
 export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
   const names = yield "SELECT lower(name) FROM sqlite_schema WHERE type = 'table'"
   const tables = new Set(names.map(([name]) => String(name)))
@@ -57,12 +57,13 @@ export function* readForeignKeyFaults(): Queries<ForeignKeyFaults> {
   for (const [table, foreignKeys] of yield* readForeignKeys()) {
     let suspects = foreignKeys
     try {
-      const ids = yield `SELECT DISTINCT fkid FROM pragma_foreign_key_check(${literal(table)})`
+      const ids =
+        yield `SELECT DISTINCT fkid FROM pragma_foreign_key_check(${literal(table)}, 'main')`
       suspects = foreignKeys.filter(({ id }) => ids.some(([found]) => Number(found) === id))
     } catch (error) {
       const { message } = error as Error
       if (!message.startsWith('foreign key mismatch')) throw error
-      const rows = yield `SELECT 1 FROM ${quote(table)} LIMIT 1`
+      const rows = yield `SELECT 1 FROM main.${quote(table)} LIMIT 1`
       mismatches.push({ table, message, hasRows: rows.length > 0 })
     }
     for (const foreignKey of suspects) orphans.push(...(yield* readOrphans(foreignKey, tables)))
@@ -135,9 +136,9 @@ function violation({ foreignKey, key, rowid }: Orphans): QuorumliteError {
 function* readForeignKeys(): Queries<Map<string, ForeignKey[]>> {
   // Only the primary key of a table WITHOUT ROWID is an index that has no rowid (-1) as a column.
   const rows = yield `SELECT t.name, f.id, f."table", f."from", f."to", EXISTS (
-      SELECT 1 FROM pragma_index_list(t.name) i WHERE i.origin = 'pk'
-        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(i.name) WHERE cid = -1))
-    FROM sqlite_schema t, pragma_foreign_key_list(t.name) f
+      SELECT 1 FROM pragma_index_list(t.name, 'main') i WHERE i.origin = 'pk'
+        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(i.name, 'main') WHERE cid = -1))
+    FROM sqlite_schema t, pragma_foreign_key_list(t.name, 'main') f
     WHERE t.type = 'table' ORDER BY t.name, f.id, f.seq`
   const byTable = new Map<string, ForeignKey[]>()
   for (const row of rows) {
@@ -164,7 +165,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
     if (to.length !== from.length) return []
     // With +, the affinity and collation are those of the parent, as for a foreign key.
     const equalities = to.map((column, i) => `${column} = +${from[i]}`)
-    join = `LEFT JOIN ${quote(parent)} p ON ${equalities.join(' AND ')}`
+    join = `LEFT JOIN main.${quote(parent)} p ON ${equalities.join(' AND ')}`
     conditions.push(`${to[0]} IS NULL`)
   }
   const text = from
@@ -173,7 +174,7 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
   const groups =
     yield `SELECT substr(${text}, 1, ${KEY_CHARS_MAX}), count(*), sum(count(*)) OVER (),
       ${hasRowid ? 'CAST(max(c._rowid_) AS TEXT)' : 'NULL'}
-    FROM ${quote(table)} c ${join} WHERE ${conditions.join(' AND ')}
+    FROM main.${quote(table)} c ${join} WHERE ${conditions.join(' AND ')}
     GROUP BY 1 ORDER BY 1 LIMIT ${KEYS_MAX}`
   const orphans: Orphans[] = groups.map(([key, rows, , rowid]) => ({
     foreignKey,
@@ -188,7 +189,8 @@ function* readOrphans(foreignKey: ForeignKey, tables: ReadonlySet<string>): Quer
 
 /** Those of the columns that the parent has. */
 function* readParentColumns({ parent, to }: ForeignKey): Queries<string[]> {
-  const rows = yield `SELECT name, pk FROM pragma_table_xinfo(${literal(parent)}) ORDER BY pk`
+  const rows =
+    yield `SELECT name, pk FROM pragma_table_xinfo(${literal(parent)}, 'main') ORDER BY pk`
   if (to.length === 0) return rows.filter(([, pk]) => pk).map(([name]) => String(name))
   return to.filter((column) => rows.some(([name]) => lower(String(name)) === lower(column)))
 }
