@@ -297,6 +297,13 @@ int QL_EXPORT(ql_conn_profile)(sqlite3 *conn, int profile);
 ** and COMMIT, because SQLite may recompile a statement when it runs. */
 void QL_EXPORT(ql_conn_allow_transactions)(sqlite3 *conn, int allow);
 
+/* Allows temporary objects of up to `pages_max` pages, until ql_conn_reset. That does not remove them: a connection that has
+** compiled a statement which creates one must be closed (ql_conn_state). */
+void QL_EXPORT(ql_conn_allow_temp)(sqlite3 *conn, uint32_t pages_max);
+
+/* `pages_max` if the connection uses temporary objects, otherwise 0. Exceeding it is SQLITE_FULL. */
+uint32_t QL_EXPORT(ql_conn_temp_limit)(sqlite3 *conn);
+
 /* The reason why the authoriser refused the last ql_prepare, for example "PRAGMA locking_mode is not allowed"; 0 if it did
 ** not. Valid until the next ql_prepare. */
 const char *QL_EXPORT(ql_denied_reason)(sqlite3 *conn);
@@ -332,7 +339,7 @@ int QL_EXPORT(ql_conn_next_request)(sqlite3 *conn);
 **    4 u32 sqlite3_txn_state            24 i64 changes of the last statement (0 if none since ql_conn_reset)
 **    8 u32 1 if doomed                  32 f64 pinned version, -1 if none
 **   12 u32 extended error code          40 u32 frames in the open write transaction
-**   44 u32 1 if settings of an FTS5 table were changed, which ql_conn_reset cannot undo */
+**   44 u32 1 if there may be temporary objects or changed settings of an FTS5 table, which ql_conn_reset cannot undo */
 void QL_EXPORT(ql_conn_state)(sqlite3 *conn, uint8_t *out);
 
 enum { QL_FUNCTION_SCALAR, QL_FUNCTION_AGGREGATE, QL_FUNCTION_WINDOW };

@@ -69,18 +69,19 @@ static const struct {
     {"PRAGMA case_sensitive_like = 1", "PRAGMA case_sensitive_like is not allowed"},
     {"PRAGMA ignore_check_constraints = 1", "PRAGMA ignore_check_constraints is not allowed"},
     {"PRAGMA query_only = 1", "PRAGMA query_only is not allowed"},
-    {"PRAGMA temp.user_version = 1", "PRAGMA temp.user_version is not allowed"},
+    {"PRAGMA temp.user_version = 1", "TEMP objects cannot be created here"},
     {"PRAGMA max_page_count = 10", "PRAGMA max_page_count cannot be set"},
     {"ATTACH 'other' AS o", "ATTACH is not allowed"},
     {"ATTACH '' AS o", "ATTACH is not allowed"},
     {"ATTACH ? AS o", "ATTACH is not allowed"},
     {"DETACH main", "DETACH is not allowed"},
     {"VACUUM INTO 'copy'", 0},
-    {"CREATE TEMP TABLE x(a)", "TEMP objects are not allowed"},
-    {"CREATE TABLE temp.x(a)", "TEMP objects are not allowed"},
-    {"CREATE TEMP VIEW x AS SELECT 1", "TEMP objects are not allowed"},
-    {"CREATE TEMP TRIGGER x AFTER INSERT ON t BEGIN SELECT 1; END", "TEMP objects are not allowed"},
-    {"CREATE VIRTUAL TABLE temp.x USING fts5(a)", "TEMP objects are not allowed"},
+    {"CREATE TEMP TABLE x(a)", "TEMP objects cannot be created here"},
+    {"CREATE TABLE temp.x(a)", "TEMP objects cannot be created here"},
+    {"CREATE TEMP VIEW x AS SELECT 1", "TEMP objects cannot be created here"},
+    {"CREATE TEMP TRIGGER x AFTER INSERT ON t BEGIN SELECT 1; END", "TEMP objects cannot be created here"},
+    {"CREATE TRIGGER temp.x AFTER INSERT ON t BEGIN SELECT 1; END", "TEMP objects cannot be created here"},
+    {"CREATE VIRTUAL TABLE temp.x USING fts5(a)", "TEMP objects cannot be created here"},
     {"SELECT total_changes()", "total_changes() is not allowed"},
     {"SELECT sqlite_log(1, 'x')", "sqlite_log() is not allowed"},
     {"BEGIN", "BEGIN is not allowed here"},
@@ -144,6 +145,11 @@ void test_authorizer(void) {
   ql_conn_allow_transactions(reader, 0);
   check_refused(reader, "BEGIN", "BEGIN is not allowed here");
   check_integrity(writer);
+  ql_conn_allow_temp(writer, 8);
+  CHECK_EQUAL(ql_conn_temp_limit(writer), 0);
+  CHECK_EQUAL(run(writer, "CREATE TEMP TABLE x AS SELECT zeroblob(10000)"), SQLITE_OK);
+  CHECK_EQUAL(run(writer, "INSERT INTO x VALUES (zeroblob(30000))"), SQLITE_FULL);
+  CHECK_EQUAL(ql_conn_temp_limit(writer), 8);
   conn_close(writer);
   conn_close(reader);
   ql_store_drop(store);

@@ -13,8 +13,10 @@ export interface SqliteErrorDetails {
   readonly deniedReason?: string | undefined
   /** Set with SQLITE_INTERRUPT. */
   readonly interruptedBy?: InterruptReason | undefined
-  /** With SQLITE_FULL: a size limit of the page store was exceeded. Otherwise SQLite has run out of rowids. */
+  /** With SQLITE_FULL: a size limit of the page store was exceeded. */
   readonly isSizeLimit?: boolean
+  /** With SQLITE_FULL: the limit of temporary objects, if there are any. Without either, SQLite has run out of rowids. */
+  readonly temporaryPagesMax?: number | undefined
 }
 
 /** `name` is the symbol of the extended result code, for example `SQLITE_CONSTRAINT_UNIQUE`. */
@@ -24,6 +26,7 @@ export class SqliteError extends Error {
   readonly deniedReason: string | undefined
   readonly interruptedBy: InterruptReason | undefined
   readonly isSizeLimit: boolean
+  readonly temporaryPagesMax: number | undefined
 
   constructor(message: string, details: SqliteErrorDetails) {
     super(message)
@@ -33,6 +36,7 @@ export class SqliteError extends Error {
     this.deniedReason = details.deniedReason
     this.interruptedBy = details.interruptedBy
     this.isSizeLimit = details.isSizeLimit ?? false
+    this.temporaryPagesMax = details.temporaryPagesMax
   }
 
   /** The primary result code: the low byte of `code`. */

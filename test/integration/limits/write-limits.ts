@@ -101,6 +101,11 @@ export const WRITE_LIMITS: LimitCases = {
   },
 
   transactionBytesMax: { value: TRANSACTION_BYTES_MAX, exceed: (scene) => insertMib(scene, 257) },
+  temporaryBytesMax: {
+    ...lowered('temporaryBytesMax', 1 << 20),
+    exceed: ({ cluster, client }) =>
+      cluster.run(client.execute('create temp table big as select zeroblob(1 << 20); select 1')),
+  },
   memoryBytesMax: {
     ...lowered('memoryBytesMax', 48 << 20),
     async exceed(scene) {

@@ -11,6 +11,7 @@ import { Kysely, Migrator, sql } from 'kysely'
 import { migrate } from 'quorumlite'
 import { createTestDatabase } from 'quorumlite/testing'
 import { afterAll, describe, expect, test } from 'vitest'
+import * as temporary from '../../support/temporary-script.ts'
 
 const node = await createTestDatabase()
 const { client } = node
@@ -475,4 +476,33 @@ describe('the files of other tools', () => {
     })
     expect(await keysOf(db, 'log')).toEqual([])
   })
+})
+
+describe.each(MIGRATORS)('temporary objects in a migration of %s', (_, run) => {
+  test('work as in SQLite, and end with it', async () => {
+    const db = await databaseWith('select 1')
+    await run(db, temporary.SCRIPT)
+    expect([...(await db.query(temporary.STATE, [], { values: true }))]).toEqual([
+      [temporary.EXPECTED],
+    ])
+    await expect(db.execute('delete from kept')).rejects.toThrow('no such table')
+  })
+
+  test.each(['parent', 'child'])('hide no violation under the name %s', async (table) => {
+    const script = `create temp table ${table} as select 9 as id; insert into main.child values (9)`
+    await expect(run(await databaseWith(FAMILY), script)).rejects.toMatchObject({
+      code: 'CONSTRAINT_FOREIGNKEY',
+    })
+  })
+})
+
+test('temporary objects outlive the COMMIT of a file, but not its migration', async () => {
+  const db = await databaseWith('select 1')
+  await migrate(db, [
+    { name: '1', sql: temporary.IN_BLOCKS },
+    { name: '2', sql: 'create temp table kept (again)' },
+  ])
+  expect([...(await db.query(temporary.STATE, [], { values: true }))]).toEqual([
+    [temporary.EXPECTED],
+  ])
 })

@@ -89,7 +89,7 @@ describe.each([
 
   test.each([
     ["INSERT INTO t VALUES (1, 'x')", 'STATEMENT_REFUSED', 'execute()'],
-    ['CREATE TEMP TABLE x (y)', 'STATEMENT_REFUSED', 'shared connection'],
+    ['CREATE TEMP TABLE x (y)', 'STATEMENT_REFUSED', 'transaction()'],
     ['BEGIN IMMEDIATE', 'STATEMENT_REFUSED', 'execute()'],
     ['SELECT * FROM missing', 'SQL_ERROR', ''],
   ])('refuses %j with %s', async (sql, code, hint) => {

@@ -60,8 +60,6 @@ static const char *const denied_functions[] = {"total_changes", "load_extension"
 static const char *const allowed_modules[] = {"dbstat", "fts3",      "fts3tokenize", "fts4",  "fts4aux",
                                               "fts5",   "fts5vocab", "geopoly",      "rtree", "rtree_i32"};
 
-static const char *const temp_schema_tables[] = {"sqlite_temp_master", "sqlite_temp_schema"};
-
 static int deny(ql_conn *conn, const char *format, const char *a, const char *b) {
   conn->denied = 1;
   sqlite3_snprintf(sizeof conn->denied_reason, conn->denied_reason, format, a ? a : "", b ? b : "");
@@ -76,6 +74,13 @@ static int is_one_of(const char *name, const char *const *names, size_t count) {
 }
 
 static int is_temp(const char *schema) { return schema && sqlite3_stricmp(schema, "temp") == 0; }
+
+/* For a statement that adds something to the temporary database. */
+static int authorize_temp(ql_conn *conn) {
+  if (conn->temp_pages_max == 0) return deny(conn, "TEMP objects cannot be created here", 0, 0);
+  conn->has_temp = 1;
+  return SQLITE_OK;
+}
 
 /* Makes SQLite compile an empty program, and reports the statement to the host. */
 static int leave_to_host(ql_conn *conn, uint32_t kind) {
@@ -98,9 +103,10 @@ static int authorize_setting(ql_conn *conn, uint32_t setting, const char *argume
 }
 
 static int authorize_pragma(ql_conn *conn, const char *name, const char *argument, const char *schema) {
-  if (is_temp(schema)) return deny(conn, "PRAGMA temp.%s is not allowed", name, 0);
   for (uint32_t i = 0; i < QL_SETTING_COUNT; i++) {
-    if (sqlite3_stricmp(name, ql_settings[i].name) == 0) return argument ? authorize_setting(conn, i, argument) : SQLITE_OK;
+    if (sqlite3_stricmp(name, ql_settings[i].name) != 0) continue;
+    if (is_temp(schema)) return deny(conn, "PRAGMA temp.%s is not allowed", name, 0);
+    return argument ? authorize_setting(conn, i, argument) : SQLITE_OK;
   }
   for (const pragma_rule *rule = pragma_rules; rule < pragma_rules + COUNT(pragma_rules); rule++) {
     if (sqlite3_stricmp(name, rule->name) != 0) continue;
@@ -111,7 +117,7 @@ static int authorize_pragma(ql_conn *conn, const char *name, const char *argumen
       return deny(conn, "PRAGMA %s writes, and this is a read", name, 0);
     }
     if (rule->use == DESCRIBE) conn->statement_kind = QL_STATEMENT_DESCRIBES_SCHEMA;
-    return SQLITE_OK;
+    return rule->use == WRITE && argument && is_temp(schema) ? authorize_temp(conn) : SQLITE_OK;
   }
   return deny(conn, "PRAGMA %s is not allowed", name, 0);
 }
@@ -128,8 +134,7 @@ static int authorize_function(ql_conn *conn, const char *name) {
   return SQLITE_OK;
 }
 
-static int authorize_module(ql_conn *conn, const char *module, const char *schema) {
-  if (is_temp(schema)) return deny(conn, "TEMP objects are not allowed", 0, 0);
+static int authorize_module(ql_conn *conn, const char *module) {
   if (is_one_of(module, allowed_modules, COUNT(allowed_modules))) return SQLITE_OK;
   return deny(conn, "virtual tables of module %s are not allowed", module, 0);
 }
@@ -152,38 +157,34 @@ int ql_authorize(void *context, int action, const char *a, const char *b, const 
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
       if (!conn->preparing && sqlite3_strglob("*_config", a) == 0) conn->has_fts_settings = 1;
-      /* ALTER and DROP also search the temporary schema, which is empty. */
-      if (is_one_of(a, temp_schema_tables, COUNT(temp_schema_tables))) return SQLITE_OK;
-      return is_temp(schema) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;
+      /* Each new object is an INSERT into its schema table. The actions below do not identify all temporary ones: SQLite reports
+      ** `CREATE TRIGGER temp.x ... ON t` with the schema of t. */
+      return action == SQLITE_INSERT && is_temp(schema) ? authorize_temp(conn) : SQLITE_OK;
 
     case SQLITE_CREATE_INDEX:
     case SQLITE_CREATE_TABLE:
     case SQLITE_CREATE_TRIGGER:
     case SQLITE_CREATE_VIEW:
-    case SQLITE_DROP_INDEX:
-    case SQLITE_DROP_TABLE:
-    case SQLITE_DROP_TRIGGER:
-    case SQLITE_DROP_VIEW:
-    case SQLITE_DROP_VTABLE:
-    case SQLITE_REINDEX:
-    case SQLITE_ANALYZE:
-      return is_temp(schema) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;
-
-    case SQLITE_ALTER_TABLE: /* the schema is the first argument here */
-      return is_temp(a) ? deny(conn, "TEMP objects are not allowed", 0, 0) : SQLITE_OK;
-
-    case SQLITE_CREATE_VTABLE:
-      return authorize_module(conn, b, schema);
-
     case SQLITE_CREATE_TEMP_INDEX:
     case SQLITE_CREATE_TEMP_TABLE:
     case SQLITE_CREATE_TEMP_TRIGGER:
     case SQLITE_CREATE_TEMP_VIEW:
+    case SQLITE_DROP_INDEX:
+    case SQLITE_DROP_TABLE:
+    case SQLITE_DROP_TRIGGER:
+    case SQLITE_DROP_VIEW:
     case SQLITE_DROP_TEMP_INDEX:
     case SQLITE_DROP_TEMP_TABLE:
     case SQLITE_DROP_TEMP_TRIGGER:
     case SQLITE_DROP_TEMP_VIEW:
-      return deny(conn, "TEMP objects are not allowed", 0, 0);
+    case SQLITE_DROP_VTABLE:
+    case SQLITE_ALTER_TABLE:
+    case SQLITE_REINDEX:
+    case SQLITE_ANALYZE:
+      return SQLITE_OK;
+
+    case SQLITE_CREATE_VTABLE:
+      return authorize_module(conn, b);
 
     case SQLITE_FUNCTION:
       return authorize_function(conn, b);

@@ -111,6 +111,33 @@ void ql_conn_allow_transactions(sqlite3 *db, int allow) {
   if (conn) conn->allow_transactions = allow != 0;
 }
 
+void ql_conn_allow_temp(sqlite3 *db, uint32_t pages_max) {
+  ql_conn *conn = ql_conn_of(db);
+  if (conn) conn->temp_pages_max = pages_max;
+}
+
+int ql_conn_limit_temp(ql_conn *conn) {
+  if (!conn->has_temp || conn->is_temp_limited) return SQLITE_OK;
+  char sql[48];
+  sqlite3_snprintf(sizeof sql, sql, "PRAGMA temp.max_page_count=%u", conn->temp_pages_max);
+  int code = ql_conn_exec(conn, sql);
+  conn->is_temp_limited = code == SQLITE_OK;
+  return code;
+}
+
+uint32_t ql_conn_temp_limit(sqlite3 *db) {
+  const ql_conn *conn = ql_conn_of(db);
+  return conn && conn->is_temp_limited ? conn->temp_pages_max : 0;
+}
+
+int ql_conn_exec(ql_conn *conn, const char *sql) {
+  int profile = conn->profile;
+  conn->profile = QL_PROFILE_INTERNAL;
+  int code = sqlite3_exec(conn->db, sql, 0, 0, 0);
+  conn->profile = profile;
+  return code;
+}
+
 const char *ql_denied_reason(sqlite3 *db) {
   const ql_conn *conn = ql_conn_of(db);
   return conn && conn->denied ? conn->denied_reason : 0;
@@ -154,6 +181,7 @@ int ql_conn_reset(sqlite3 *db) {
   if (!conn) return SQLITE_MISUSE;
   if (!sqlite3_get_autocommit(db)) return SQLITE_BUSY;
   conn->denied = 0;
+  conn->temp_pages_max = 0;
   if (conn->settings_changed) {
     int code = ql_settings_restore(conn);
     if (code != SQLITE_OK) return code;
@@ -183,5 +211,5 @@ void ql_conn_state(sqlite3 *db, uint8_t *out) {
   ql_put_u64(out + 24, (uint64_t)ql_conn_changes(conn, db));
   ql_put_f64(out + 32, file && file->pin ? (double)file->pin->mark.version : -1);
   ql_put_u32(out + 40, file && ql_file_writes(file) ? file->store->transaction.frame_count : 0);
-  ql_put_u32(out + 44, conn && conn->has_fts_settings ? 1 : 0);
+  ql_put_u32(out + 44, conn && (conn->has_fts_settings || conn->has_temp) ? 1 : 0);
 }

@@ -17,6 +17,9 @@ typedef struct {
   sqlite3_int64 earlier_rowid;  /* last_insert_rowid() at the last ql_conn_next_statement */
   sqlite3_int64 changes_before; /* sqlite3_total_changes64 at the last ql_conn_reset */
   int has_fts_settings; /* FTS5 has changed its settings, which it keeps in the connection also after a rollback */
+  uint32_t temp_pages_max; /* 0: temporary objects are refused */
+  int has_temp;            /* a statement that creates a temporary object was compiled */
+  int is_temp_limited;     /* the temporary database has temp_pages_max as its limit */
   int denied;
   char denied_reason[200];
 } ql_conn;
@@ -31,6 +34,12 @@ sqlite3_int64 ql_conn_changes(const ql_conn *conn, sqlite3 *db);
 
 /* The last rowid that was inserted since ql_conn_next_statement or ql_conn_reset; 0 if there is none. */
 sqlite3_int64 ql_conn_inserted_rowid(sqlite3 *db);
+
+/* Runs SQL without the restrictions of the profile. */
+int ql_conn_exec(ql_conn *conn, const char *sql);
+
+/* Applies temp_pages_max if the temporary database is in use. Not earlier, because it opens that database. */
+int ql_conn_limit_temp(ql_conn *conn);
 
 /* settings.c */
 #define QL_SETTING_COUNT 5u

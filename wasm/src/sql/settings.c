@@ -22,11 +22,7 @@ int ql_conn_set(sqlite3 *db, uint32_t setting, int on) {
   if (setting == FOREIGN_KEYS) return sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, on != 0, (int *)0);
   char sql[48];
   sqlite3_snprintf(sizeof sql, sql, "PRAGMA %s=%d", ql_settings[setting].name, on != 0);
-  int profile = conn->profile;
-  conn->profile = QL_PROFILE_INTERNAL;
-  int code = sqlite3_exec(db, sql, 0, 0, 0);
-  conn->profile = profile;
-  return code;
+  return ql_conn_exec(conn, sql);
 }
 
 int ql_settings_restore(ql_conn *conn) {

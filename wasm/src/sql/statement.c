@@ -64,9 +64,10 @@ int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t
   QL_RUN(ql_allocations_of(conn));
   int code = compile(db, sql, length, flags, stmt, tail_offset);
   if (code == SQLITE_ERROR && (*tail_offset = sequence_table_length(sql)) > 0) return SQLITE_OK;
-  if (code != SQLITE_OK || !conn || conn->statement_kind != QL_STATEMENT_DESCRIBES_SCHEMA) return code;
+  if (code != SQLITE_OK || !conn) return code;
   int changed = 0;
-  code = refresh_schema(db, &changed);
+  code = ql_conn_limit_temp(conn);
+  if (code == SQLITE_OK && conn->statement_kind == QL_STATEMENT_DESCRIBES_SCHEMA) code = refresh_schema(db, &changed);
   if (code == SQLITE_OK && !changed) return SQLITE_OK;
   sqlite3_finalize(*stmt);
   *stmt = 0;

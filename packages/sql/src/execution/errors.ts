@@ -8,6 +8,7 @@ import {
   type Failure,
   describeLimit,
   limitExceeded,
+  sizeOf,
 } from '@quorumlite/wire'
 import { READ_ONLY_HINT, refusalHint } from './refusal-hints.ts'
 
@@ -50,6 +51,10 @@ const SQLITE_TOOBIG = 18
 const SQLITE_CONSTRAINT = 19
 const ROWIDS_HINT =
   'The table has used the largest rowid, which AUTOINCREMENT cannot exceed. Renumber its rows, and lower its entry in sqlite_sequence.'
+const TEMPORARY_SIZE_HINT =
+  'Keep fewer rows in temporary tables, or use an ordinary table. SQLite reports the same error if AUTOINCREMENT has used the largest rowid.'
+const NO_TABLE_HINT =
+  'Check the name, and that the migrations have run. A temporary table or view ends with its script, batch, transaction or migration.'
 const SCHEMA_WRITE = 'table sqlite_master may not be modified'
 const SCHEMA_WRITE_HINT =
   'PRAGMA writable_schema does not allow this here. Use ALTER TABLE, or restore a dump that has virtual tables with `quorumlite load`.'
@@ -207,11 +212,17 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     case SQLITE_CONSTRAINT:
       return refuse(constraintCode(error.code, error.message))
     case SQLITE_FULL:
-      if (!error.isSizeLimit) {
-        const options = { cause: error, details, hint: ROWIDS_HINT }
-        return new QuorumliteError('SQL_ERROR', 'no rowid is left for a new row', options)
+      if (error.isSizeLimit) return because(source.capacity?.fullError()) ?? refuse('DATABASE_FULL')
+      if (error.temporaryPagesMax) {
+        const message = `temporary tables would take more than ${sizeOf(error.temporaryPagesMax)}`
+        const options = { cause: error, details, hint: TEMPORARY_SIZE_HINT }
+        return limitExceeded('TRANSACTION_TOO_LARGE', 'temporaryBytesMax', message, options)
       }
-      return because(source.capacity?.fullError()) ?? refuse('DATABASE_FULL')
+      return new QuorumliteError('SQL_ERROR', 'no rowid is left for a new row', {
+        cause: error,
+        details,
+        hint: ROWIDS_HINT,
+      })
     case SQLITE_NOMEM:
       if (source.readOnly) return refuse('SQL_ERROR', QUERY_MEMORY_HINT)
       return because(source.capacity?.noMemoryError()) ?? refuse('SQL_ERROR')
@@ -222,6 +233,7 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
         return refuse('SQL_ERROR', UNKNOWN_FUNCTION_HINT)
       if (UNSAFE_FUNCTION.test(error.message))
         return refuse('STATEMENT_REFUSED', UNSAFE_FUNCTION_HINT)
+      if (/^no such (table|view)/.test(error.message)) return refuse('SQL_ERROR', NO_TABLE_HINT)
       return refuse('SQL_ERROR')
   }
 }

@@ -6,11 +6,14 @@ export const TRANSACTION_HINT =
 export const READ_ONLY_HINT = 'Queries only read: use execute() for statements that write.'
 export const SETTING_HINT =
   'Send the PRAGMA with execute(), batch() or transaction(). Drivers of release 0.2 have to send it together with the statements that need it.'
+export const TEMPORARY_HINT =
+  'Create and use it in one script, batch(), transaction() or migration, at whose end it is dropped. In the shell, enter BEGIN first.'
 
 /** `reason`: from the authorizer (wasm/src/sql/authorizer.c). Undefined if the hint of STATEMENT_REFUSED is enough. */
 export function refusalHint(reason: string): string | undefined {
   const [verb = '', name = ''] = reason.toLowerCase().split(' ')
   if (['begin', 'commit', 'rollback', 'savepoint'].includes(verb)) return TRANSACTION_HINT
+  if (verb === 'temp') return TEMPORARY_HINT
   if (verb !== 'pragma') return undefined
   const hint = PRAGMA_HINTS.find(([names]) => names.includes(name))?.[1]
   return hint ?? 'docs/pragmas.md lists the pragmas that can be used, and how.'

@@ -6,13 +6,14 @@ import {
   type Statement,
 } from '@quorumlite/sqlite'
 import {
+  createsTemporaryObject,
   firstWord,
   QuorumliteError,
   type Statement as StatementText,
   type StatementResult,
 } from '@quorumlite/wire'
 import { describeStatement } from './describe-statement.ts'
-import { SETTING_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
+import { SETTING_HINT, TEMPORARY_HINT, TRANSACTION_HINT } from './refusal-hints.ts'
 import type { RequestTimer } from './request-timer.ts'
 import { EMPTY_RESULT, type ResultBudget } from './result-encoding.ts'
 import { prepareOrdinary, runPrepared } from './statement-execution.ts'
@@ -26,6 +27,7 @@ const BLOCK = 'quorumlite_block'
  * - A setting holds from its PRAGMA to the end of the transaction.
  * - BEGIN opens a block, which COMMIT or ROLLBACK closes in the same request. It is a savepoint, so
  *   it commits nothing.
+ * - A batch does not end with the creation of a temporary object, which nothing could use.
  * - SAVEPOINT, RELEASE and ROLLBACK TO are allowed in a block and in an interactive transaction.
  *
  * All methods throw errors that `toStatementFailure` converts.
@@ -35,7 +37,8 @@ export class StatementRunner {
   readonly #isInteractive: boolean
   readonly #isRemembered: boolean
   #isInBlock = false
-  #hasRun = false
+  /** The text of the last ordinary statement. */
+  #lastSql: string | undefined
   #foreignKeys: 'on' | 'off' | 'on again' = 'on'
   /** Settings that left their default after the last other statement. */
   #unusedSettings: readonly Setting[] = NO_SETTINGS
@@ -61,6 +64,11 @@ export class StatementRunner {
   /** Refuses a batch that expects later requests to continue it. */
   endBatch(): void {
     this.#checkBlockClosed()
+    if (createsTemporaryObject(this.#lastSql ?? '')) {
+      const message =
+        'the TEMP object would have no effect: it ends with its request, and no statement follows it'
+      throw new QuorumliteError('STATEMENT_REFUSED', message, { hint: TEMPORARY_HINT })
+    }
     const setting = this.#unusedSettings[0]
     if (setting === undefined || this.#isRemembered) return
     const message = `PRAGMA ${setting} would have no effect: it ends with its request, and no statement follows it`
@@ -128,8 +136,8 @@ export class StatementRunner {
 
   #runOrdinary(statement: Statement, text: StatementText, budget: ResultBudget): StatementResult {
     const connection = this.#connection
-    if (this.#hasRun) connection.nextStatement()
-    this.#hasRun = true
+    if (this.#lastSql !== undefined) connection.nextStatement()
+    this.#lastSql = statement.sql
     this.#unusedSettings = NO_SETTINGS
     if (this.#foreignKeys !== 'on again' || firstWord(statement.sql) !== 'drop') {
       return runPrepared(connection, statement, text, budget)

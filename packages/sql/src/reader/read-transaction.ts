@@ -57,6 +57,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
       this.#connection.begin('deferred')
       // A deferred transaction opens its snapshot with its first read.
       this.#connection.cached('SELECT 1 FROM sqlite_schema LIMIT 1').get()
+      this.#connection.allowTemporaryObjects(services.limits.temporaryBytesMax)
     } catch (error) {
       pool.release(this.#connection)
       throw error
@@ -103,7 +104,9 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   rollback(): void {
     this.#services.transactions.remove(this)
     this.#services.snapshots.remove(this)
-    this.#pool.release(this.#connection)
+    const connection = this.#connection
+    if (connection.closed || connection.isResettable) this.#pool.release(connection)
+    else this.#pool.discard(connection)
   }
 
   evict(why: QuorumliteError): void {

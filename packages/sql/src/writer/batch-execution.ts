@@ -53,6 +53,7 @@ export function failedOutcome(failure: Failure): WriteOutcome {
 
 export interface WriteRules {
   readonly budget: ResultBudget
+  readonly temporaryBytesMax: number
   readonly batchTimeLimitMs: number
   readonly maintenanceTimeLimitMs: number
   /** Runs a statement that reads the whole database, with a longer time limit. */
@@ -174,6 +175,7 @@ function runEach(
 ): StatementResult[] {
   const results: StatementResult[] = []
   const timer = new RequestTimer(rules, rules.running, limit, rules[limit])
+  writer.allowTemporaryObjects(rules.temporaryBytesMax)
   const runNext = (): boolean => {
     progress.statementIndex = results.length
     results.push(runner.run(statements[results.length]!, rules.budget, timer))

@@ -398,6 +398,7 @@ export class DatabaseWriter implements TransactionHost {
         const batch = task.writes[0]!
         const outcome = executeBatch(connection, batch, {
           budget: unsentResults.budgetFor(task, batch.statements[0]),
+          temporaryBytesMax: limits.temporaryBytesMax,
           batchTimeLimitMs: limits.batchTimeLimitMs,
           maintenanceTimeLimitMs: limits.maintenanceTimeLimitMs,
           maintain: this.#maintain,

@@ -53,6 +53,7 @@ export class WriteTransaction implements OpenTransaction {
     this.#writer = writer
     this.#runner = new StatementRunner(writer, 'interactive')
     writer.begin()
+    writer.allowTemporaryObjects(host.services.limits.temporaryBytesMax)
     const { scheduler, limits, transactions } = host.services
     this.#deadline = new TransactionDeadline(
       scheduler,

@@ -28,7 +28,7 @@ export class WriterConnection {
     return this.#connection
   }
 
-  /** Resets the settings and the temporary state of the connection. */
+  /** Resets the connection. Closes it if that is not enough, as after temporary objects. */
   endRequest(): void {
     const connection = this.#connection
     if (!connection || connection.closed) return

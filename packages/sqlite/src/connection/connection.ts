@@ -4,6 +4,7 @@ import { type ClosedReason, ClosedError, SqliteError } from '../errors.ts'
 import {
   type Pointer,
   OUTPUT_AUTOCOMMIT,
+  PAGE_BYTES,
   PROFILE_INTERNAL,
   PROFILE_READER,
   PROFILE_WRITER,
@@ -70,7 +71,7 @@ export interface Connection extends Disposable {
   readonly autocommit: boolean
   /** Number of rows that the last completed INSERT, UPDATE or DELETE changed. */
   readonly changes: number
-  /** False once SQL has changed state that `resetRequestState` cannot restore: the settings of an FTS5 table. */
+  /** False once SQL has changed state that `resetRequestState` cannot restore: temporary objects, or the settings of an FTS5 table. */
   readonly isResettable: boolean
 
   /** Prepares the first statement of `sql` from `fromOffset` on. Throws SqliteError. */
@@ -110,6 +111,8 @@ export interface Connection extends Disposable {
   set(setting: Setting, on: boolean): void
   /** Whether SQL text may contain BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE. Default: false; `unrestricted`: true. */
   setAllowTransactions(allowed: boolean): void
+  /** Lets SQL create temporary objects of this total size, until `resetRequestState`. See `isResettable`. */
+  allowTemporaryObjects(bytesMax: number): void
   /**
    * Restores the initial state for the next request: rolls back an open transaction, closes running
    * statements, restores the settings, refuses transaction control in SQL text, sets
@@ -152,6 +155,7 @@ export class WasmConnection implements Connection, StatementConnection {
   #pointer: Pointer
   #closed: ClosedReason | undefined
   #allowTransactions: boolean
+  #hasTemporaryObjects = false
   /** False after a run without output. The fields below are outdated then. */
   #isStateCurrent = false
   #autocommit = true
@@ -199,6 +203,10 @@ export class WasmConnection implements Connection, StatementConnection {
   get changes(): number {
     this.#refreshState()
     return this.#changes
+  }
+
+  get generation(): number | undefined {
+    return this.#hasTemporaryObjects ? undefined : this.runtime.generation
   }
 
   get isResettable(): boolean {
@@ -309,6 +317,10 @@ export class WasmConnection implements Connection, StatementConnection {
     this.#allowTransactions = allowed
   }
 
+  allowTemporaryObjects(bytesMax: number): void {
+    this.runtime.exports.ql_conn_allow_temp(this.usePointer(), bytesMax / PAGE_BYTES)
+  }
+
   resetRequestState(): void {
     const pointer = this.usePointer()
     for (const statement of this.#statements) if (statement.running) statement[Symbol.dispose]()
@@ -401,6 +413,7 @@ export class WasmConnection implements Connection, StatementConnection {
       const pointer = heap.u32(heap.out)
       const sql = text.read(heap.u32(heap.out + 4))
       if (pointer === 0) continue
+      this.#hasTemporaryObjects = exports.ql_conn_temp_limit(connection) !== 0
       const statement = new WasmStatement(
         this,
         pointer,

@@ -35,6 +35,8 @@ export function sqliteError(
     offset: byteOffset < 0 ? undefined : preparing?.offsetAt(byteOffset),
     deniedReason,
     isSizeLimit: code === SQLITE_FULL && exports.ql_conn_take_limit_reached(connection) !== 0,
+    temporaryPagesMax:
+      (code === SQLITE_FULL && exports.ql_conn_temp_limit(connection)) || undefined,
   })
 }
 

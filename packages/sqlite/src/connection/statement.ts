@@ -108,6 +108,8 @@ export interface StatementConnection {
   readonly runtime: Runtime
   readonly storeName: string
   readonly integers: IntegerMode
+  /** `Runtime.generation`; undefined if the schema can change without it. */
+  readonly generation: number | undefined
   /** Reads autocommit state, changes and rowid from the header of an output. */
   readState(output: Pointer): void
   /** Called after a run without output: the connection has to query its state again. */
@@ -171,16 +173,16 @@ export class WasmStatement implements Statement {
 
   get columns(): readonly string[] {
     const pointer = this.usePointer()
-    const { exports, heap, generation } = this.#runtime
+    const { runtime, generation } = this.#connection
     // A schema change does not make a statement return rows.
     if (this.#columns?.length === 0) return this.#columns
     // SQLite recompiles a statement when it runs, so its columns are current if it has run on this
     // generation.
     const isCurrent = generation !== undefined && this.#lastRunGeneration === generation
     if (isCurrent && this.#columns && this.#columnsGeneration === generation) return this.#columns
-    const count = exports.sqlite3_column_count(pointer)
+    const count = runtime.exports.sqlite3_column_count(pointer)
     this.#columns = Array.from({ length: count }, (_, column) => {
-      return heap.readText(exports.sqlite3_column_name(pointer, column) >>> 0) ?? ''
+      return runtime.heap.readText(runtime.exports.sqlite3_column_name(pointer, column) >>> 0) ?? ''
     })
     this.#columnTypes = undefined
     this.#columnsGeneration = isCurrent ? generation : undefined

@@ -149,6 +149,8 @@ export interface Exports {
   ql_step(statement: Pointer): number
   ql_conn_profile(connection: Pointer, profile: number): number
   ql_conn_allow_transactions(connection: Pointer, allow: number): void
+  ql_conn_allow_temp(connection: Pointer, pagesMax: number): void
+  ql_conn_temp_limit(connection: Pointer): number
   ql_denied_reason(connection: Pointer): Pointer
   ql_conn_poll_every(connection: Pointer, operations: number): void
   ql_conn_set(connection: Pointer, setting: number, on: number): number

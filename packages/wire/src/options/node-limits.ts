@@ -71,6 +71,8 @@ export const EXPERIMENTAL_LIMITS = {
   snapshotBytesMax: [512 * MIB, MIB, 4 * GIB] as Setting,
   /** Memory of all reader threads together, for sorting and caches. */
   readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
+  /** Temporary tables and indexes of one script, batch, transaction or migration. */
+  temporaryBytesMax: [times(1 / 16, 'memoryBytesMax'), 64 * KIB, 4 * GIB] as Setting,
   // The page store has room for 32 readers.
   /** Threads beyond `readerThreads` for other clients. A node may start three times as many. */
   readerThreadsReserve: [1, 0, 4] as Setting,

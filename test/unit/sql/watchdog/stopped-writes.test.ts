@@ -44,6 +44,15 @@ test.each(SLOW)('%s ends its transaction', async (_, slow) => {
   expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
 })
 
+test.each(SLOW)('%s leaves no temporary object', async (_, slow) => {
+  using worker = await open()
+  const stopped = await worker.error([sql('CREATE TEMP TABLE t (v)'), sql(slow)])
+  expect(stopped.code).toBe('INTERRUPTED')
+  await worker.clock.advance(250)
+  await worker.result('INSERT INTO t VALUES (2)')
+  expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
+})
+
 test('another client waits for one slow write of a session, not for all of them', async () => {
   using worker = await open()
   const write = (session: number, text: string): number => {
