@@ -34,6 +34,11 @@ export async function runStatement(statement: SplitStatement, options: RunOption
 export const READING_VERBS: ReadonlySet<string> = new Set(['select', 'values', 'explain', 'pragma'])
 const ROLLBACK_TO = /^rollback (transaction )?to\b/
 
+/** False for ROLLBACK TO. */
+export function isRollback({ text, verb }: SplitStatement): boolean {
+  return verb === 'rollback' && !ROLLBACK_TO.test(firstWords(text, 3))
+}
+
 function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
   const { text, verb } = statement
   switch (verb) {
@@ -42,9 +47,8 @@ function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
     case 'commit':
     case 'end':
       return commit(options)
-    case 'rollback':
-      if (!ROLLBACK_TO.test(firstWords(text, 3))) return rollback(options)
   }
+  if (isRollback(statement)) return rollback(options)
   const { transaction } = options.session
   const setting = parseSettingChange(text)
   if (setting) return runSetting(text, setting, options)
@@ -56,20 +60,19 @@ function run(statement: SplitStatement, options: RunOptions): Promise<Summary> {
 
 async function runSetting(
   text: string,
-  { name, on }: { readonly name: string; readonly on: boolean },
+  setting: { readonly name: string; readonly on: boolean },
   options: RunOptions,
 ): Promise<Summary> {
   const { session, signal } = options
   const { transaction } = session
-  const db = await session.db(signal)
+  const { name } = setting
   if (transaction) {
     const summary = await runInTransaction({ text, verb: 'pragma' }, transaction, options)
     // In SQLite, the settings of foreign keys are the same after a transaction as before.
-    if (!name.endsWith('foreign_keys')) await db.execute(text, [], { signal })
+    if (!name.endsWith('foreign_keys')) await session.remember(text, setting, signal)
     return summary
   }
-  await db.execute(text, [], { signal })
-  if (name === 'foreign_keys' && !on) session.hadForeignKeysOff = true
+  await session.remember(text, setting, signal)
   return { effect: `${name} set`, source: 'in this shell' }
 }
 

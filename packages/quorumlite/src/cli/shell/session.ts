@@ -77,6 +77,16 @@ export class Session {
     return this.#handle
   }
 
+  /** Applies the PRAGMA `text` to later statements, except those of the open transaction. */
+  async remember(
+    text: string,
+    { name, on }: { readonly name: string; readonly on: boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
+    await (await this.db(signal)).execute(text, [], { signal })
+    if (name === 'foreign_keys' && !on) this.hadForeignKeysOff = true
+  }
+
   get database(): string {
     return this.#database
   }

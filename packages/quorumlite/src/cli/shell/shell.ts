@@ -5,6 +5,7 @@ import { describeError } from './describe-error.ts'
 import { runDotCommand } from './dot-commands.ts'
 import { History } from './history.ts'
 import { runStatement } from './run-statement.ts'
+import { ScriptRunner } from './script-runner.ts'
 import { Session, type SessionOptions } from './session.ts'
 import { ScriptInput, type ShellInput, TerminalInput } from './shell-input.ts'
 import { ShellOutput } from './shell-output.ts'
@@ -38,6 +39,7 @@ const CONTINUATION_PROMPT = '   ...> '
 class Shell {
   readonly #options: ShellOptions
   readonly #session: Session
+  readonly #script: ScriptRunner
   readonly #output: ShellOutput
   readonly #input: ShellInput
   readonly #history: History
@@ -51,6 +53,7 @@ class Shell {
     const { streams, signal } = options
     this.#options = options
     this.#session = new Session(options)
+    this.#script = new ScriptRunner(this.#session)
     this.#output = new ShellOutput(streams.output)
     this.#history = new History(options.historyFile)
     this.#input = streams.input.isTTY
@@ -77,7 +80,7 @@ class Shell {
           return (await this.#runEnd()) ? 0 : 1
       }
     }
-    return this.#options.signal.aborted ? 1 : 0
+    return this.#options.signal.aborted || !(await this.#attempt(() => this.#script.end())) ? 1 : 0
   }
 
   async close(): Promise<void> {
@@ -133,21 +136,21 @@ class Shell {
       return false
     }
     if (last && !(await this.#runStatement(last))) return false
+    if (!(await this.#attempt(() => this.#script.end()))) return false
     return this.#session.transactionState === 'none'
   }
 
   #runStatement(statement: SplitStatement): Promise<boolean> {
     const { isInteractive } = this.#input
-    return this.#attempt(
-      (signal) =>
-        runStatement(statement, {
-          session: this.#session,
-          output: this.#output,
-          signal,
-          printsSummary: isInteractive,
-        }),
-      statement.text,
-    )
+    return this.#attempt((signal) => {
+      const options = {
+        session: this.#session,
+        output: this.#output,
+        signal,
+        printsSummary: isInteractive,
+      }
+      return isInteractive ? runStatement(statement, options) : this.#script.run(statement, options)
+    }, statement.text)
   }
 
   /** Runs a statement or dot command, which Ctrl-C can abort, and prints its error. */
