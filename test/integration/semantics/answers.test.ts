@@ -34,6 +34,15 @@ test('last_insert_rowid() and changes() are refused where they would ask about a
   ).rejects.toThrow('last_insert_rowid() would be 0')
   expect(await on.rows("select v, w, 'changes()' from t")).toEqual([[1, 1, 'changes()']])
 
+  const inTransaction = on.db.transaction(async (tx) => {
+    const rowid = 'select last_insert_rowid() as id'
+    await expect(tx.query(rowid)).rejects.toThrow('would be 0')
+    await tx.transaction((nested) => nested.executeMany('insert into t values (?, 0)', [[7]]))
+    expect(await tx.query(rowid)).toEqual([{ id: 2 }])
+    await tx.rollback()
+  })
+  await on.run(inTransaction)
+
   await on.execute('create table changes (n default (changes()))')
   await on.execute('insert into changes (n) values (5); insert into changes values (changes())')
   const { rows } = await on.execute(

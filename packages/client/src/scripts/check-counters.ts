@@ -10,6 +10,7 @@ const COUNTERS: ReadonlyMap<string, readonly string[]> = new Map([
   ['changes', ['insert', 'replace', 'update', 'delete']],
 ])
 const MENTIONS_COUNTER = /last_insert_rowid|changes\s*\(/i
+const MENTIONS_WRITE = /\b(insert|replace|update|delete)\b/i
 /** A call in a trigger, a view or a default runs later. */
 const CALLS_NOTHING: ReadonlySet<string> = new Set(['create', 'alter', 'explain'])
 
@@ -29,6 +30,17 @@ export function checkCounters(statements: readonly Pick<Statement, 'sql'>[]): vo
       for (const [counter, verbs] of unset) if (verbs.includes(verb)) unset.delete(counter)
       if (unset.size === 0) return
     }
+  }
+}
+
+/** `checkCounters` for the statements of a transaction, in their order, until one may have changed rows. */
+export class CounterCheck {
+  #mayBeSet = false
+
+  check(sql: string): void {
+    if (this.#mayBeSet) return
+    checkCounters([{ sql }])
+    this.#mayBeSet = MENTIONS_WRITE.test(sql)
   }
 }
 

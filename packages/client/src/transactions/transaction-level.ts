@@ -29,6 +29,7 @@ import {
   toRows,
 } from '../encoding/decode-result.ts'
 import { encodeStatement, withRowsLimit } from '../encoding/encode-statement.ts'
+import { CounterCheck } from '../scripts/check-counters.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { type CallTracer, traced } from '../tracing/call-tracer.ts'
 import { executeMany } from '../writes/execute-many.ts'
@@ -51,9 +52,11 @@ export interface LevelContext {
 export abstract class TransactionLevel implements Transaction {
   protected readonly queue: StatementQueue = new StatementQueue()
   readonly #context: LevelContext
+  readonly #counters: CounterCheck
 
-  constructor(context: LevelContext) {
+  constructor(context: LevelContext, outer?: TransactionLevel) {
     this.#context = context
+    this.#counters = outer ? outer.#counters : new CounterCheck()
   }
 
   get position(): LogPosition {
@@ -83,6 +86,7 @@ export abstract class TransactionLevel implements Transaction {
     options?: Pick<ExecuteManyOptions, 'chunkRows'>,
   ): Promise<Omit<ExecuteManyResult, 'position'>> {
     const executeChunk = async ([chunk]: Statement[]): Promise<ExecuteResult[]> => {
+      this.#counters.check(sql)
       const encoded = encodeForWire(chunk!)
       const result = await traced(this.#context.tracer.startStatement(sql), this.send(encoded))
       return [decodeStatementResult(result, this.position, this.#format())]
@@ -166,6 +170,7 @@ export abstract class TransactionLevel implements Transaction {
     }
     return this.enqueue(async () => {
       try {
+        this.#counters.check(typeof input === 'string' ? input : input.sql)
         const span = this.#context.tracer.startStatement(input)
         return decode(await traced(span, this.send(statement)))
       } catch (error) {
@@ -188,7 +193,7 @@ class NestedTransaction extends TransactionLevel {
   #isRolledBack = false
 
   constructor(context: LevelContext, outer: TransactionLevel) {
-    super(context)
+    super(context, outer)
     this.#outer = outer
   }
 
