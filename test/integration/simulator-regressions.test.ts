@@ -17,6 +17,8 @@ test.each([
   ['recovery', [500_542, 500_772, 500_829, 501_136]],
   // A recovered node without writes gave way to one old node, and ended another that knew no leader.
   ['recovery', [501_444]],
+  // Of two recoveries without writes, the one with the worse log continued, until an old node ended it.
+  ['recovery', [500_394]],
 ] as const)('the %s layer is clean with the seeds %j', async (name, seeds) => {
   const layer = await loadLayer(name)
   for (const seed of seeds) expect((await layer.run(seed)).failure, `seed ${seed}`).toBeUndefined()

@@ -22,7 +22,7 @@ export function mustYield(own: Contender, other: Contender): boolean {
   const lead = leadOf(own, other)
   if (lead > 0) return isNeedless(own, other)
   if (lead < 0) return !isNeedless(other, own)
-  const rank = RANKS[own.state.stage] - RANKS[other.state.stage]
+  const rank = RANKS[own.state.stage] - RANKS[other.state.stage] || compareOrigins(own, other)
   return rank < 0 || (rank === 0 && own.timeline! < other.timeline!)
 }
 
@@ -106,6 +106,12 @@ export function nameOf({ self }: Pick<Contender, 'self'>): string {
  */
 function isNeedless(later: Contender, earlier: Contender): boolean {
   return later.state.stage === 'unused' && mayHaveMore(earlier, later)
+}
+
+/** Positive if `own` was recovered from the more up-to-date log. An old node may end the other one. */
+function compareOrigins(own: Contender, other: Contender): number {
+  const [a, b] = [own.forks?.at(-1), other.forks?.at(-1)]
+  return (a?.term ?? 0) - (b?.term ?? 0) || (a?.index ?? 0) - (b?.index ?? 0)
 }
 
 function leadOf(own: Contender, other: Contender): number {
