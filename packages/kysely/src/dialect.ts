@@ -18,6 +18,7 @@ import {
 } from 'kysely'
 import { BEGIN_MIGRATIONS, END_MIGRATIONS } from './connection.ts'
 import { QuorumliteDriver } from './driver.ts'
+import { allowNestedTransactions } from './nested-transactions.ts'
 
 export interface QuorumliteDialectConfig extends AdapterOptions {
   /** `db` of `open()`, the client of `connect()`, or one of their databases. Kysely's `destroy()` does not close it. */
@@ -71,6 +72,7 @@ class QuorumliteAdapter extends SqliteAdapter {
 
   /** Takes no lock. It tells the connection that Kysely's Migrator uses it. */
   override async acquireMigrationLock(db: Kysely<unknown>): Promise<void> {
+    allowNestedTransactions(db)
     await db.executeQuery(BEGIN_MIGRATIONS)
   }
 

@@ -238,6 +238,36 @@ test.each<[string, (db: Database, folder: string) => Promise<unknown>, string]>(
   },
 )
 
+test.each([false, true])(
+  'a migration of Kysely may have transactions of its own (disableTransactions: %s)',
+  async (disableTransactions) => {
+    const database = await databaseWith(FAMILY)
+    const steps = [
+      'create table copy (id integer primary key)',
+      'insert into copy select id from parent',
+      'drop table parent',
+      'alter table copy rename to parent',
+    ]
+    async function up(db: Kysely<unknown>): Promise<void> {
+      await sql`pragma foreign_keys = off`.execute(db)
+      await db.transaction().execute(async (tx) => {
+        for (const step of steps) await sql.raw(step).execute(tx)
+      })
+      const undone = db.transaction().execute(async (tx) => {
+        await sql`delete from child`.execute(tx)
+        throw new Error('undo')
+      })
+      await expect(undone).rejects.toThrow('undo')
+      await sql`pragma foreign_keys = on`.execute(db)
+    }
+    const db = new Kysely<unknown>({ dialect: new QuorumliteDialect({ database }) })
+    const provider = { getMigrations: async () => ({ step: { up } }) }
+    const { error } = await new Migrator({ db, provider, disableTransactions }).migrateToLatest()
+    expect(error).toBeUndefined()
+    expect(await keysOf(database, 'child')).toEqual([1, 2])
+  },
+)
+
 test("a connection has foreign keys again after Kysely's Migrator", async () => {
   const database = await databaseWith(FAMILY)
   const up = async (db: Kysely<unknown>) => void (await sql`create table other (n)`.execute(db))

@@ -1,0 +1,48 @@
+// With Kysely's SqliteDialect the Migrator opens no transaction, so migrations for SQLite call
+// `db.transaction()` themselves. Here their `db` is a Transaction, for which Kysely refuses that.
+// A dialect cannot change the class, so the method is replaced on the objects of one Migrator run.
+
+import { CompiledQuery, type Kysely, type Transaction, type TransactionBuilder } from 'kysely'
+
+type Work<T> = (trx: Transaction<unknown>) => Promise<T>
+
+/** SQLite takes the innermost savepoint that has this name. */
+const SAVEPOINT = 'quorumlite_migration'
+
+/** `db` is the Migrator's transaction, or the connection on which it is about to open one. */
+export function allowNestedTransactions(db: Kysely<unknown>): void {
+  if (db.isTransaction) return void withNesting(db as Transaction<unknown>)
+  const createBuilder = db.transaction.bind(db)
+  db.transaction = () => {
+    const builder = createBuilder()
+    const execute = builder.execute.bind(builder)
+    builder.execute = <T>(work: Work<T>) => execute((trx) => work(withNesting(trx)))
+    return builder
+  }
+}
+
+function withNesting(trx: Transaction<unknown>): Transaction<unknown> {
+  const builder = {
+    setAccessMode: () => builder,
+    setIsolationLevel: () => builder,
+    execute: <T>(work: Work<T>) => runNested(trx, work),
+  } as unknown as TransactionBuilder<unknown>
+  return Object.assign(trx, { transaction: () => builder })
+}
+
+async function runNested<T>(trx: Transaction<unknown>, work: Work<T>): Promise<T> {
+  const send = (command: string): Promise<unknown> =>
+    trx.executeQuery(CompiledQuery.raw(`${command} ${SAVEPOINT}`))
+  await send('savepoint')
+  try {
+    const result = await work(trx)
+    await send('release')
+    return result
+  } catch (error) {
+    // These fail only if the whole transaction has ended, which its next statement reports.
+    await send('rollback to')
+      .then(() => send('release'))
+      .catch(() => undefined)
+    throw error
+  }
+}
