@@ -164,12 +164,15 @@ describe('transactions', () => {
     expect(counts[0]).toEqual(counts[1])
   })
 
-  test('are rolled back when they are idle, and the next writer continues', async () => {
-    const idle = client.transaction(async (tx) => {
-      await tx.execute('update account set balance = 0')
-      await new Promise<void>((resolve) => void cluster.clock.setTimer(10_000, resolve))
-      await tx.execute('update account set balance = 1')
-    })
+  test('are rolled back when their time is over, and the next writer continues', async () => {
+    const idle = client.transaction(
+      async (tx) => {
+        await tx.execute('update account set balance = 0')
+        await new Promise<void>((resolve) => void cluster.clock.setTimer(10_000, resolve))
+        await tx.execute('update account set balance = 1')
+      },
+      { timeoutMs: 5_000 },
+    )
     const waiting = client.execute('update account set balance = balance + 1 where id = 1')
     expect(await codeOf(idle)).toBe('TRANSACTION_TIMEOUT')
     expect((await run(waiting)).changes).toBe(1)

@@ -148,9 +148,9 @@ export class RawClient {
     return { session: this.#session, sequenceNumber: this.#nextNumber++, lowWatermark: 0 }
   }
 
-  async begin(database = 'main', readOnly = false): Promise<number> {
+  async begin(database = 'main', readOnly = false, durationMs = 0): Promise<number> {
     const consistency = 'linearizable' as const
-    const value = { database, readOnly, consistency, stalenessMaxMs: 0 }
+    const value = { database, readOnly, consistency, stalenessMaxMs: 0, durationMs }
     const answer = await this.ask({ kind: 'begin', value })
     if (answer.kind !== 'begun') throw new Error(`'${answer.kind}' to begin`)
     return answer.value.transaction

@@ -33,10 +33,10 @@ export class Target {
     this.#endsAtMs = performance.now() + seconds * 1000
   }
 
-  /** Connects the ordinary driver, as a new peer. */
-  connect(): Promise<Client> {
+  /** Connects the ordinary driver, as a new peer. Without a token it proves the secret. */
+  connect(token?: string): Promise<Client> {
     const { addresses, secretFile: file } = this
-    return connect({ addresses, secret: { file }, timeoutMs: 60_000 })
+    return connect({ addresses, ...(token ? { token } : { secret: { file } }), timeoutMs: 60_000 })
   }
 
   async leaderAddress(): Promise<string> {

@@ -1,6 +1,7 @@
 // Clients that take what all clients share: stored results, sessions, the writer, readers and memory.
 
 import { randomBytes } from 'node:crypto'
+import { clusterOf } from '@quorumlite/cluster'
 import {
   encodeParameters,
   encodeStatement,
@@ -42,7 +43,11 @@ export const RESOURCE_ATTACKS: readonly Attack[] = [
   {
     name: 'forgotten transactions',
     async run(target) {
-      const client = await target.connect()
+      // Holders of the secret get 30 s for a transaction, whoever waits.
+      await using owner = await target.connect()
+      const { access } = clusterOf(owner)
+      await access.grant('forgetful', 'write', 'main')
+      const client = await target.connect((await access.createToken('forgetful')).token)
       void concurrently(10, () => target.count(client.begin()))
     },
   },

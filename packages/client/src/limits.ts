@@ -44,6 +44,9 @@ export const PROBE_OVERDUE_MS = 300
 /** ... and after this much longer, it is aborted. TCP would take minutes to notice a machine without power. */
 export const PROBE_TIMEOUT_MS = 2300
 
+/** While a transaction holds a writer, its connection sends a probe at this interval. */
+export const KEEP_ALIVE_MS = 500
+
 /** How long a connection attempt may take before the next node is tried. */
 export const CONNECT_ATTEMPT_MS = 400
 /** The same for the addresses of one name. It is the delay that RFC 8305 recommends. */

@@ -136,7 +136,9 @@ export class QuorumliteConnection implements DatabaseConnection {
     if (this.#transaction) {
       throw new QuorumliteError('INVALID_ARGUMENT', 'this connection has an open transaction')
     }
-    this.#transaction = await this.#database.begin({ ...this.#options, readOnly })
+    // One transaction has all migrations of a run, and they may be slow.
+    const duration = this.#migrator && { durationMs: Infinity }
+    this.#transaction = await this.#database.begin({ ...this.#options, ...duration, readOnly })
   }
 
   /** After a failure the ended transaction stays until the rollback, and rejects all queries. */

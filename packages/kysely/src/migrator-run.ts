@@ -124,7 +124,10 @@ export class MigratorRun {
     const transaction = ofMigrator ?? this.#ownTransaction
     if (!transaction) {
       if (control !== 'begin') return this.#executeAlone(sql, params, options)
-      this.#ownTransaction = await this.#database.begin(this.#beginOptions)
+      this.#ownTransaction = await this.#database.begin({
+        ...this.#beginOptions,
+        durationMs: Infinity,
+      })
       return NO_RESULT
     }
     if (!ofMigrator && (control === 'commit' || control === 'rollback')) {

@@ -7,7 +7,7 @@ import { CompiledQuery, type Kysely, type Transaction, type TransactionBuilder }
 type Work<T> = (trx: Transaction<unknown>) => Promise<T>
 
 /** SQLite takes the innermost savepoint that has this name. */
-const SAVEPOINT = 'quorumlite_migration'
+const SAVEPOINT = 'quorumlite_nested_migration'
 
 /** `db` is the Migrator's transaction, or the connection on which it is about to open one. */
 export function allowNestedTransactions(db: Kysely<unknown>): void {

@@ -114,7 +114,9 @@ class Adapter extends Queryable<Database> implements SqlDriverAdapter {
     // Prisma starts the timer for its `timeout` in the context of this call, but not the function.
     guard.enter()
     try {
-      const transaction = await this.target.begin(this.settings.options)
+      // Prisma does not tell an adapter its `timeout`. It rolls the transaction back by itself.
+      const options = { ...this.settings.options, durationMs: Infinity }
+      const transaction = await this.target.begin(options)
       guard.watch(transaction)
       return new AdapterTransaction(transaction, this.settings, guard)
     } catch (error) {

@@ -46,6 +46,7 @@ export type {
   Execution,
   Refused,
   SlowStatementReport,
+  TransactionTime,
 } from './protocol/request-messages.ts'
 export { packPages } from './protocol/page-batch.ts'
 export { openReader } from './reader/open-reader.ts'

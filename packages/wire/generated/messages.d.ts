@@ -485,6 +485,13 @@ export interface BeginRequest {
   readonly consistency: number
   readonly minimum?: LogPosition | undefined
   readonly stalenessMaxMs: number
+  /**
+   * How long the transaction may stay open; 2^53-1: as long as the node allows. A client that
+   * states it sends a brief StatusRequest twice a second while the transaction holds the writer.
+   */
+  readonly durationMs: number
+  /** The caller has not asked for that duration: the node may grant less. */
+  readonly isDefaultDuration: boolean
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>

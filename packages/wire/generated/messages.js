@@ -3410,6 +3410,8 @@ export const BeginRequest = {
     consistency: 0,
     minimum: undefined,
     stalenessMaxMs: 0,
+    durationMs: 0,
+    isDefaultDuration: false,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -3426,6 +3428,15 @@ export const BeginRequest = {
         : m.stalenessMaxMs !== 0)
     )
       w.uint32(40).uint64(m.stalenessMaxMs)
+    if (
+      m.durationMs != null &&
+      (typeof m.durationMs === 'object'
+        ? m.durationMs.low || m.durationMs.high
+        : m.durationMs !== 0)
+    )
+      w.uint32(48).uint64(m.durationMs)
+    if (m.isDefaultDuration != null && m.isDefaultDuration !== false)
+      w.uint32(56).bool(m.isDefaultDuration)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3479,6 +3490,18 @@ export const BeginRequest = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.stalenessMaxMs = v
           else m.stalenessMaxMs = 0
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.durationMs = v
+          else m.durationMs = 0
+          continue
+        }
+        case 7: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isDefaultDuration = v
+          else m.isDefaultDuration = false
           continue
         }
       }

@@ -220,7 +220,7 @@ export const ERROR_CODES = {
   },
   TRANSACTION_TIMEOUT: {
     retryable: true,
-    hint: 'Make the transaction shorter. It was open for too long and was rolled back.',
+    hint: 'The transaction was rolled back. Make it shorter, or ask for more time with its option `timeoutMs`.',
   },
   NOT_EXECUTED: { retryable: true, hint: 'Send the request again. It had no effect.' },
   OUTCOME_UNKNOWN: {

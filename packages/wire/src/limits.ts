@@ -206,3 +206,8 @@ export const LIMIT_RELATIONS: readonly { readonly holds: boolean; readonly becau
 ]
 
 for (const { holds, because } of LIMIT_RELATIONS) assert(holds, `limits: ${because}`)
+
+/** The time of a write transaction whose caller asks for none. */
+export const TRANSACTION_DEFAULT_MS = 30_000
+/** As the duration in a BEGIN: as long as the node allows. */
+export const LONGEST_TRANSACTION: number = Number.MAX_SAFE_INTEGER

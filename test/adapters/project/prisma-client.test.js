@@ -222,6 +222,19 @@ await check(
   },
 )
 
+await check("a transaction gets Prisma's timeout while another process waits", async () => {
+  const waiting = []
+  await prismaOf(client, { timeoutMs: 2000 }).$transaction(async (tx) => {
+    await addPort(tx, 'Oslo')
+    waiting.push(addPort(embedded[0], 'Riga').then(() => undefined))
+    // The pause is what is tested: it ends when this write has timed out behind the transaction.
+    const impatient = nodes[1].db.execute('delete from Port', [], { timeoutMs: 2500 })
+    await assert.rejects(impatient, { code: 'NOT_EXECUTED' })
+  })
+  await Promise.all(waiting)
+  assert.deepEqual(await portNames(), ['Oslo', 'Riga'])
+})
+
 await check('the write of another caller succeeds after a transaction that throws', async () => {
   const others = []
   const failing = prisma.$transaction(async (tx) => {

@@ -20,7 +20,7 @@ async function start(): Promise<
     values: () => Promise<unknown[]>
   }
 > {
-  const limits = { contendedTransactionIdleMs: 60_000, transactionIdleMs: 60_000 }
+  const limits = { contendedTransactionIdleMs: 60_000 }
   const tenants = await startTenants({ node: { limits } })
   const { cluster, root, run } = tenants
   return {
@@ -99,9 +99,9 @@ test('lists a transaction and what waits for it, and cancelling it lets those ru
 })
 
 test('one of coalesced writes is cancelled alone', async () => {
-  const { root, run, work, cancel, values } = await start()
+  const { cluster, root, run, work, cancel, values } = await start()
   const shop = root.database('shop')
-  const tx = await run(shop.begin())
+  const tx = await run((await cluster.connect()).database('shop').begin())
   const texts = ['values (1)', 'select 2', 'values (3)'].map((end) => `insert into t ${end}`)
   const writes = Promise.all(texts.map((sql) => outcomeOf(shop.execute(sql))))
   const listed = await work()

@@ -4,7 +4,7 @@ import type { NodeLimits } from '@quorumlite/node'
 import { expect, onTestFinished, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
 import { ProcessCluster } from '../../../bench/src/cluster/process-cluster.ts'
-import { wait } from './scene-steps.ts'
+import { tokenOf, wait } from './scene-steps.ts'
 
 const ENDLESS =
   'with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n'
@@ -18,8 +18,6 @@ async function start(limits: Partial<NodeLimits>) {
 }
 
 test.each([
-  { name: 'transactionIdleMs', ms: 60_000, readOnly: false },
-  { name: 'transactionIdleMs', ms: 2_000, readOnly: false },
   { name: 'transactionTotalMs', ms: 2_000, readOnly: false },
   { name: 'snapshotAgeMaxMs', ms: 90_000, readOnly: true },
   { name: 'snapshotAgeMaxMs', ms: 2_000, readOnly: true },
@@ -35,11 +33,12 @@ test.each([
   await expect(pauseFor(ms + 500)).rejects.toThrow(`${ms} ms (limit ${name})`)
 })
 
-test('another client waits for contendedTransactionIdleMs', async () => {
+test('another principal waits for contendedTransactionIdleMs', async () => {
   const { cluster, client } = await start({ contendedTransactionIdleMs: 4_000 })
-  const other = await cluster.connect()
-  const transaction = await cluster.run(client.begin())
-  await cluster.run(other.execute('insert into t values (1)'))
+  const token = await tokenOf({ cluster, client }, 'tenant')
+  const tenant = await cluster.connect({ secret: undefined, token })
+  const transaction = await cluster.run(tenant.begin())
+  await cluster.run(client.execute('insert into t values (1)'))
   await expect(cluster.run(transaction.query('select 1'))).rejects.toThrow(
     '4000 ms (limit contendedTransactionIdleMs)',
   )
@@ -62,17 +61,36 @@ test('--limit reaches the SQL worker and the reader threads', async () => {
     statementTimeLimitMs: 50,
     maintenanceTimeLimitMs: 60,
     readerTimeLimitMs: 70,
-    transactionIdleMs: 80,
+    transactionTotalMs: 80,
   }
   const args = Object.entries(limits).flatMap(([name, ms]) => ['--limit', `${name}=${ms}`])
   await using cluster = await ProcessCluster.start(1, () => ({ args }))
   await using db = await cluster.connect({ timeoutMs: 120_000 })
-  const transaction = await db.begin()
+  await using other = await cluster.connect({ timeoutMs: 120_000 })
+  const transaction = await other.begin()
   // It runs when the transaction has been rolled back.
   await expect(db.execute(ENDLESS)).rejects.toThrow(/ 50 ms.*limit statementTimeLimitMs/)
-  await expect(transaction.query('select 1')).rejects.toThrow('80 ms (limit transactionIdleMs)')
+  await expect(transaction.query('select 1')).rejects.toThrow('80 ms (limit transactionTotalMs)')
   await expect(db.execute(ENDLESS, [], { migration: true })).rejects.toThrow(
     / 60 ms.*limit maintenanceTimeLimitMs/,
   )
   await expect(db.query(ENDLESS)).rejects.toThrow(/ 70 ms.*limit readerTimeLimitMs/)
+})
+
+test('a read-only transaction in a reader thread gets the time that it asks for', async () => {
+  const args = ['snapshotAgeMaxMs=1', 'transactionTotalMs=600000'].flatMap((it) => ['--limit', it])
+  await using cluster = await ProcessCluster.start(1, () => ({ args }))
+  await using db = await cluster.connect({ timeoutMs: 120_000 })
+  await db.execute('create table t(v)')
+  const patient = await db.begin({ readOnly: true, timeoutMs: 600_000 })
+  await db.execute('insert into t values (1)')
+  // Each of these ends in a later check of the ages of snapshots.
+  for (let i = 0; i < 4; i++) {
+    const brief = await db.begin({ readOnly: true })
+    const readUntilClosed = async (): Promise<never> => {
+      for (;;) await brief.query('select 1')
+    }
+    await expect(readUntilClosed()).rejects.toMatchObject({ code: 'SNAPSHOT_TOO_OLD' })
+  }
+  expect(await patient.query('select v from t')).toEqual([])
 })

@@ -1,3 +1,4 @@
+import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import {
   DATABASE_PAGES_DEFAULT,
@@ -9,7 +10,7 @@ import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limi
 import { STEPS_PER_TRANSACTION_MAX } from '../../../packages/node/src/server/transaction-handler.ts'
 import { write } from '../../support/raw-client.ts'
 import type { LimitCases, Scene } from './limit-case.ts'
-import { begin, chunk, expectProblem, flood, lowered, step, wait } from './scene-steps.ts'
+import { begin, chunk, expectProblem, flood, lowered, step, tokenOf, wait } from './scene-steps.ts'
 
 export const WRITE_LIMITS: LimitCases = {
   outstandingRequestsMax: {
@@ -46,21 +47,37 @@ export const WRITE_LIMITS: LimitCases = {
       await flood(scene, raw, 50, () => step(transaction, 'select 1'))
     },
   },
-  contendedTransactionIdleMs: {
-    value: NODE.contendedTransactionIdleMs,
-    async exceed({ cluster, client }) {
-      const forgotten = Array.from({ length: 10 }, () => client.begin({ timeoutMs: 60_000 }))
-      const [first] = await cluster.run(Promise.all(forgotten))
-      await cluster.run(first!.execute('select 1'))
-    },
-  },
-  transactionIdleMs: {
-    value: NODE.transactionIdleMs,
-    exceed: (scene) => holdOwnDatabase(scene, NODE.transactionIdleMs + 100),
-  },
   transactionTotalMs: {
     value: NODE.transactionTotalMs,
-    exceed: (scene) => holdOwnDatabase(scene, NODE.transactionIdleMs - 100),
+    exceed: ({ cluster, client }) =>
+      cluster.run(client.begin({ timeoutMs: NODE.transactionTotalMs + 1 })),
+  },
+  tokenTransactionTotalMs: {
+    value: NODE.tokenTransactionTotalMs,
+    async exceed(scene) {
+      const client = await connectWithToken(scene)
+      await scene.cluster.run(client.begin({ timeoutMs: NODE.tokenTransactionTotalMs + 1 }))
+    },
+  },
+  contendedTransactionIdleMs: {
+    value: NODE.contendedTransactionIdleMs,
+    async exceed(scene) {
+      const client = await connectWithToken(scene)
+      const forgotten = Array.from({ length: 10 }, () => client.begin())
+      const first = await scene.cluster.run(Promise.any(forgotten))
+      await wait(scene, 8_000)
+      await scene.cluster.run(first.execute('select 1'))
+    },
+  },
+  transactionSilenceMs: {
+    value: NODE.transactionSilenceMs,
+    async exceed({ cluster, client, openRaw }) {
+      await cluster.run(client.createDatabase('own'))
+      const raw = await openRaw()
+      const transaction = await raw.begin('own', false, 60_000)
+      await cluster.run(client.database('own').execute('create table t(v)'))
+      await raw.ask(step(transaction, 'select 1'))
+    },
   },
 
   uploadIdleMs: {
@@ -133,15 +150,8 @@ async function floodWrites(scene: Scene, count: number, bytes: number): Promise<
   }
 }
 
-/** Runs a statement after each pause, in a transaction for which no other client waits. */
-async function holdOwnDatabase(scene: Scene, pauseMs: number): Promise<void> {
-  await scene.cluster.run(scene.client.createDatabase('own'))
-  const raw = await scene.openRaw()
-  const transaction = await raw.begin('own')
-  for (let i = 0; i < 10; i++) {
-    await wait(scene, pauseMs)
-    await raw.ask(step(transaction, 'select 1'))
-  }
+async function connectWithToken(scene: Scene): Promise<Client> {
+  return scene.cluster.connect({ secret: undefined, token: await tokenOf(scene, 'tenant') })
 }
 
 function insertMib({ cluster, client }: Scene, mib: number): Promise<unknown> {

@@ -261,6 +261,14 @@ describe('transactions', () => {
     }))
 })
 
+test('a migration may take longer than other transactions', () =>
+  run(async (db, { cluster }) => {
+    const up = (): Promise<void> =>
+      new Promise((resolve) => cluster.clock.setTimer(40_000, resolve))
+    const provider = { getMigrations: async () => ({ slow: { up } }) }
+    expect((await new Migrator({ db, provider }).migrateToLatest()).error).toBeUndefined()
+  }))
+
 describe('a write through the outer object', () => {
   const WITHIN = { code: 'INVALID_ARGUMENT', message: expect.stringContaining('use `tx`') }
 
@@ -294,8 +302,8 @@ describe('a write through the outer object', () => {
     }))
 
   test('does not wait forever for a transaction that is never ended', () =>
-    run(async (db) => {
-      await db.startTransaction().execute()
+    run(async (db, { db: database }) => {
+      await kyselyOf(database, { timeoutMs: 2_000 }).startTransaction().execute()
       await expect(addPort(db, 'Hull')).rejects.toMatchObject({ code: 'NOT_EXECUTED' })
       // Answered after the question whether the transaction is still open.
       await addedPorts(db)

@@ -67,7 +67,7 @@ test.each<[keyof typeof CALLS, string, unknown]>([
   ['open', 'database', 'a b'],
   ['createTestCluster', 'nodes', 8],
   ['createTestCluster', 'timing.electionTimeoutMs', 100],
-  ['createTestDatabase', 'limits.transactionIdleMs', -1],
+  ['createTestDatabase', 'limits.transactionTotalMs', -1],
 ])('%s refuses %s: %o', async (call, option, value) => {
   const options = option.split('.').reduceRight((inner, name) => ({ [name]: inner }), value)
   expect(await refusal(call, options as object)).toMatchObject({ option, value })

@@ -57,20 +57,8 @@ test('a text names a limit without describeLimit only if that is a stable one', 
   ])
 })
 
-test('an idle time that the total time would cut short is refused', () => {
-  expect(() => resolve({ transactionIdleMs: 60_000, transactionTotalMs: 1_000 })).toThrow(
-    /transactionTotalMs.*transactionIdleMs/,
-  )
-})
-
-test('the contended idle time raises the times around it, unless they are set', () => {
-  const given = { contendedTransactionIdleMs: 20_000 }
-  expect(resolve(given)).toMatchObject({ transactionIdleMs: 20_000, transactionTotalMs: 120_000 })
-  for (const name of ['transactionIdleMs', 'transactionTotalMs']) {
-    expect(() => resolve({ ...given, [name]: 19_999 })).toThrow(
-      `${name} must be at least contended`,
-    )
-  }
+test('the error for transactionIdleMs says what replaces it', () => {
+  expect(() => parseLimit('transactionIdleMs=60000')).toThrow(/timeoutMs.*transactionTotalMs/)
 })
 
 test('the error for a full database, which the state machine records, is that of 0.2.0', () => {
@@ -117,7 +105,7 @@ test('--limit adds to the earlier ones', () => {
 })
 
 test.each([
-  ['transactionIdleMs', 'must be NAME=VALUE'],
+  ['transactionTotalMs', 'must be NAME=VALUE'],
   ['diskReserveBytes=', "must be an integer from 0, not ''"],
   ['diskReserveBytes=Infinity', 'must be an integer from 0, not Infinity'],
   ['experimental=1', 'must be a plain object'],

@@ -178,7 +178,7 @@ async function runPair(seed: number, pipeline: boolean): Promise<Pair> {
   const random = createSeededRandom(seed)
   const clock = createVirtualClock()
   const delayMs = (): number => Math.floor(random.next() * 4)
-  const limits = { sliceRowsMax: 20, transactionIdleMs: 15, transactionTotalMs: 30 }
+  const limits = { sliceRowsMax: 20, transactionTotalMs: 20 }
   const open = (): Promise<TestWorker> => openWorker({ clock, delayMs, limits, pipeline })
   const pair = new Pair(random, clock, [await open(), await open()])
   for (const worker of pair.workers) worker.createDatabase()

@@ -13,7 +13,11 @@ let worker: TestWorker
 
 beforeEach(async () => {
   worker = await openLeader({
-    limits: { transactionIdleMs: 1_000, transactionTotalMs: 5_000, resultBytesMax: 100_000 },
+    limits: {
+      contendedTransactionIdleMs: 1_000,
+      transactionTotalMs: 5_000,
+      resultBytesMax: 100_000,
+    },
   })
   await worker.result('CREATE TABLE t (v UNIQUE)')
   await worker.runPending()
@@ -189,8 +193,16 @@ describe('a write transaction', () => {
 })
 
 describe('a transaction that the client does not end', () => {
-  test('is rolled back when it is idle for too long', async () => {
-    begin(1)
+  test('is rolled back when it is silent for too long while another one waits', async () => {
+    const time = { durationMs: 5_000, silenceLimit: 'contendedTransactionIdleMs' } as const
+    worker.request({
+      kind: 'begin',
+      transaction: 1,
+      database: MAIN,
+      readOnly: false,
+      time,
+      stream: 7,
+    })
     step(1, 'INSERT INTO t VALUES (1)')
     await worker.clock.advance(900)
     step(1, 'INSERT INTO t VALUES (2)')

@@ -42,6 +42,7 @@ export const CONNECT_RULE: OptionRule = rule.object<ConnectOptions>({
 /** Every call accepts the options of all calls, so that one object can serve for several. */
 const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   timeoutMs: rule.number(0),
+  durationMs: rule.number(1),
   signal: rule.signal,
   integers: CLIENT_RULES.integers,
   rowsBytesMax: CLIENT_RULES.rowsBytesMax,

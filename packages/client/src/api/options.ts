@@ -151,8 +151,16 @@ export interface ExecuteManyOptions extends OperationOptions {
 export interface BeginOptions extends ReadOptions {
   /** Reads from one snapshot, on any node, and does not block writers. */
   readonly readOnly?: boolean
-  /** The time limit for BEGIN (which waits for the writer), for each statement and for COMMIT. */
+  /**
+   * How long the transaction may stay open, in milliseconds, however long it pauses. It is also the
+   * time limit for BEGIN (which waits for the writer), for each statement and for COMMIT. More than
+   * the node's limit `transactionTotalMs` (with a token: `tokenTransactionTotalMs`) is refused with
+   * INVALID_ARGUMENT; `Infinity` asks for that maximum. Default: it may stay open for 30 s, or for
+   * the client's `timeoutMs` if that is longer. A read-only one gets at least `snapshotAgeMaxMs`.
+   */
   readonly timeoutMs?: number
+  /** Only how long the transaction may stay open, if that differs from `timeoutMs`. */
+  readonly durationMs?: number
   /** Rolls back, with code ABORTED. */
   readonly signal?: AbortSignal
   readonly integers?: IntegerMode

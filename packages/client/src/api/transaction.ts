@@ -82,7 +82,8 @@ export interface Transaction {
 
 /**
  * A transaction that the caller ends. Prefer `transaction()`, which cannot leave it open: an open
- * transaction blocks other writers until the node's idle limit ends it.
+ * transaction blocks other writers until its time is over. Other writes of this client to the
+ * database are sent when it ends. If its time is over first, they fail with NOT_EXECUTED.
  *
  * @example
  * await using tx = await db.begin()

@@ -1,5 +1,5 @@
 import type { Channel } from '@quorumlite/transport'
-import type { Clock } from '@quorumlite/runtime'
+import type { Clock, Timer } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
   type ClientResponse,
@@ -21,6 +21,7 @@ import {
 import {
   CONNECTION_REQUESTS_MAX,
   GROUP,
+  KEEP_ALIVE_MS,
   PROBE_OVERDUE_MS,
   PROBE_TIMEOUT_MS,
   SILENCE_MS,
@@ -72,6 +73,8 @@ export type AnswerReader<Answer> = (chunk: ClientResponseBody) => Answer | undef
 export interface RecordedOutcome {
   readonly position: LogPosition
   readonly result: RecordedResult
+  /** Why the leader has recorded it as not executed, if it said so. */
+  readonly refusal?: QuorumliteError | undefined
 }
 
 interface PendingRequest {
@@ -111,6 +114,9 @@ export class NodeConnection {
   #capacityWaiters: (() => void)[] = []
 
   readonly #silence: SilenceTimer
+  /** One for each transaction that holds a writer. */
+  readonly #keptAlive = new Set<Disposable>()
+  #keepAliveTimer: Timer | undefined
 
   constructor({ channel, nodeId, address, protocol, clock, onSilent }: NodeConnectionOptions) {
     this.#channel = channel
@@ -182,6 +188,14 @@ export class NodeConnection {
     if (this.isOpen) this.#enqueue({ id: this.#nextId++, timeoutMs: 0, body })
   }
 
+  /** Shows the node that this client runs, until the result is disposed. */
+  keepAlive(): Disposable {
+    const hold = { [Symbol.dispose]: (): void => void this.#keptAlive.delete(hold) }
+    this.#keptAlive.add(hold)
+    this.#scheduleKeepAlive()
+    return hold
+  }
+
   /** Closes the connection at once. Pending requests fail with ConnectionLostError. */
   abort(reason: Error): void {
     this.#channel.abort(reason)
@@ -217,6 +231,16 @@ export class NodeConnection {
       const complete = resolve as PendingRequest['resolve']
       this.#pending.set(id, { read, resolve: complete, reject, unsubscribe, isLimited })
       this.#peakCount = Math.max(this.#peakCount, this.#pending.size)
+    })
+  }
+
+  #scheduleKeepAlive(): void {
+    if (!this.isOpen) return
+    this.#keepAliveTimer ??= this.#clock.setTimer(KEEP_ALIVE_MS, () => {
+      this.#keepAliveTimer = undefined
+      if (this.#keptAlive.size === 0) return
+      this.send(PROBE)
+      this.#scheduleKeepAlive()
     })
   }
 
@@ -366,6 +390,7 @@ export class NodeConnection {
     if (this.#closeError) return
     this.#closeError = new ConnectionLostError(`node ${this.nodeId} (${this.address})`, error)
     this.#silence.stop()
+    this.#keepAliveTimer?.cancel()
     for (const listener of this.#closedListeners) listener()
     for (const [id] of this.#pending.entries()) this.#remove(id)?.reject(this.#closeError)
     this.#wakeAll()

@@ -19,13 +19,15 @@ import { traced } from '../tracing/call-tracer.ts'
 import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requests.ts'
 import { toRereadable, withUpload } from '../writes/upload.ts'
 import { closed } from './statement-queue.ts'
-import type { Guardable } from './transaction-guard.ts'
+import type { Guardable, TransactionGuard } from './transaction-guard.ts'
 import { type LevelContext, TransactionLevel } from './transaction-level.ts'
 
 export interface TransactionContext extends LevelContext {
   readonly readOnly: boolean
   /** For each statement, and for COMMIT. */
   readonly timeoutMs: number
+  /** For how long the transaction may stay open. The node may have granted less. */
+  readonly durationMs: number
   readonly clock: Clock
   readonly commits: ExactlyOnceRequests
   readonly majority: MajorityWatch
@@ -37,19 +39,26 @@ export interface TransactionContext extends LevelContext {
  * sequence number, by which its outcome can be looked up on another node.
  */
 export class InteractiveTransaction extends TransactionLevel implements Guardable {
-  readonly addGuard: Guardable['addGuard']
+  protected readonly guards: TransactionGuard[] = []
   readonly #context: TransactionContext
   #isRolledBack = false
 
   constructor(context: TransactionContext) {
     super(context)
     this.#context = context
-    this.addGuard = context.addGuard
+    if (context.readOnly) return
+    const keptAlive = context.connection.keepAlive()
+    this.queue.onEnd(() => keptAlive[Symbol.dispose]())
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
   get ended(): QuorumliteError | undefined {
     return this.queue.ended
+  }
+
+  addGuard(guard: TransactionGuard): () => void {
+    this.guards.push(guard)
+    return this.#context.addGuard(guard)
   }
 
   rollback(): Promise<void> {

@@ -12,6 +12,7 @@ export class StatementQueue {
   #last: Promise<void> = Promise.resolve()
   #ended: QuorumliteError | undefined
   #isClosed = false
+  readonly #endListeners: (() => void)[] = []
   readonly #failures: FailedStatement[] = []
 
   /** Why no more statements run; undefined while the transaction is open. */
@@ -22,6 +23,11 @@ export class StatementQueue {
   /** Statements that have not started fail with `reason`. */
   end(reason: QuorumliteError): void {
     this.#ended = reason
+    for (const listener of this.#endListeners.splice(0)) listener()
+  }
+
+  onEnd(listener: () => void): void {
+    this.#endListeners.push(listener)
   }
 
   add<T>(run: () => Promise<T>): Promise<T> {

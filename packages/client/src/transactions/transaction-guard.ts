@@ -17,7 +17,7 @@ export interface Guardable extends Transaction {
 }
 
 /**
- * Keeps the other writes of a client from outlasting one transaction of an adapter:
+ * Keeps the other writes of a client from outlasting one transaction of an adapter or of `begin()`:
  * - A write from the async context of its function fails at once, and rolls the transaction back.
  * - Any other write may come from that function too, because not all tools pass their context on.
  *   It is not sent until `release` shows that the function does not wait for it.
@@ -68,6 +68,12 @@ export class TransactionGuard {
   expire(): void {
     this.#isExpired = true
     this.#settle('expired')
+  }
+
+  /** The transaction has ended. Its owner knows that, unless the probe has found it out. */
+  onEnded(): void {
+    if (this.#isProbing) this.expire()
+    this.release()
   }
 
   /** @throws QuorumliteError INVALID_ARGUMENT if the caller is the function */

@@ -1,5 +1,11 @@
 import type { Clock } from '@quorumlite/runtime'
-import { type Begun, type ClientRequestBody, QuorumliteError } from '@quorumlite/wire'
+import {
+  type Begun,
+  type ClientRequestBody,
+  LONGEST_TRANSACTION,
+  QuorumliteError,
+  TRANSACTION_DEFAULT_MS,
+} from '@quorumlite/wire'
 import { callError } from '../api/call-error.ts'
 import type { BeginOptions, TransactionOptions } from '../api/options.ts'
 import type { OpenTransaction, Transaction } from '../api/transaction.ts'
@@ -17,7 +23,10 @@ import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
 import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
 import { RunningFunction } from './running-function.ts'
-import { type TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
+import { TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
+
+/** No node grants more. */
+const DAY_MS = 24 * 3_600_000
 
 export interface TransactionRunnerOptions {
   readonly router: Router
@@ -45,7 +54,7 @@ export class TransactionRunner {
   readonly #options: TransactionRunnerOptions
   /** By database, while BEGINs wait for its writer. */
   readonly #begins = new Map<string, Semaphore>()
-  /** By database, while adapters have transactions on it. */
+  /** By database, while it has guarded transactions. */
   readonly #guards = new Map<string, Set<TransactionGuard>>()
 
   constructor(options: TransactionRunnerOptions) {
@@ -96,7 +105,7 @@ export class TransactionRunner {
     if (RunningFunction.holds(this, database)) throw writeWithinTransaction(database)
   }
 
-  /** Resolves when the open transactions of adapters let a write pass. Undefined if there are none. */
+  /** Resolves when the guarded transactions let a write pass. Undefined if there are none. */
   admit(database: string, deadline: Deadline): Promise<unknown> | undefined {
     const guards = this.#guards.get(database)
     return guards && Promise.all([...guards].map((guard) => guard.admit(deadline)))
@@ -159,7 +168,8 @@ export class TransactionRunner {
     // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
     // other writers.
     if (!readOnly) await commitSessions.prepare(deadline)
-    const value = { database, readOnly, ...reads.requirement(options) }
+    const duration = durationOf(options, defaults)
+    const value = { database, readOnly, ...duration, ...reads.requirement(options) }
     const span = defaults.tracer.startStatement('BEGIN')
     const beginning = traced(span, this.#sendBegin(value, options, deadline))
     const { connection, begun } = await beginning.catch((error: unknown) => {
@@ -173,6 +183,7 @@ export class TransactionRunner {
       begun,
       position,
       readOnly,
+      durationMs: duration.durationMs,
       clock,
       scope,
       commits,
@@ -212,6 +223,17 @@ export class TransactionRunner {
   }
 }
 
+function durationOf(
+  { timeoutMs, durationMs = timeoutMs, readOnly }: BeginOptions,
+  defaults: TransactionDefaults,
+): { durationMs: number; isDefaultDuration: boolean } {
+  const defaultMs = readOnly ? 1 : Math.max(TRANSACTION_DEFAULT_MS, defaults.timeoutMs)
+  return {
+    durationMs: Math.min(Math.max(1, Math.ceil(durationMs ?? defaultMs)), LONGEST_TRANSACTION),
+    isDefaultDuration: durationMs === undefined,
+  }
+}
+
 /** An async function, because `work` may throw before it returns a promise. */
 async function callWork<T>(work: (tx: Transaction) => Promise<T>, tx: Transaction): Promise<T> {
   return work(tx)
@@ -236,6 +258,7 @@ function toReason(error: unknown): QuorumliteError {
 /** A transaction that the caller commits or rolls back. It disposes its scope at the end. */
 class ExplicitTransaction extends InteractiveTransaction implements OpenTransaction {
   readonly #scope: Deadline
+  readonly #guard: TransactionGuard | undefined
   #isCommitted = false
   #committing: Promise<void> | undefined
 
@@ -243,7 +266,11 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
     super(context)
     const { scope } = context
     this.#scope = scope
-    const abandon = (): void => this.abandon(rolledBack(scope.reason as QuorumliteError))
+    this.#guard = context.readOnly ? undefined : this.#createGuard(context)
+    const abandon = (): void => {
+      this.#guard?.expire()
+      this.abandon(rolledBack(scope.reason as QuorumliteError))
+    }
     scope.onEnd(abandon)
     // The scope may have ended while BEGIN was being answered.
     if (scope.reason) abandon()
@@ -251,6 +278,7 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
 
   /** Repeated calls share one COMMIT, and its error: the outcome may be unknown, although the transaction has ended here. */
   override async commit(): Promise<void> {
+    this.#guard?.release()
     if (!this.#committing || this.#isCommitted) {
       if (this.ended) throw this.ended
       this.#committing = this.#commit()
@@ -262,6 +290,7 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
     if (this.#isCommitted) throw this.ended
     // Any other end was a rollback.
     if (this.ended) return
+    this.#guard?.release()
     try {
       await super.rollback()
     } finally {
@@ -272,6 +301,22 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.ended) await this.rollback()
     this.#scope[Symbol.dispose]()
+  }
+
+  /** The caller may be waiting for another write of the client, which must not be committed without this transaction. */
+  #createGuard({ clock, durationMs }: TransactionContext): TransactionGuard {
+    const guard = new TransactionGuard()
+    guard.watch(this)
+    const expire = (): void => {
+      for (const each of this.guards) each.expire()
+      guard.release()
+    }
+    const timer = durationMs > DAY_MS ? undefined : clock.setTimer(durationMs, expire)
+    this.queue.onEnd(() => {
+      timer?.cancel()
+      guard.onEnded()
+    })
+    return guard
   }
 
   async #commit(): Promise<void> {

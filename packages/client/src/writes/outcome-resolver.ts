@@ -73,7 +73,7 @@ export class OutcomeResolver {
   ): Promise<RecordedOutcome> {
     const outcome = await this.#resolveInGrace(sequenceNumber, reason, cause)
     const { kind } = outcome.result
-    if (kind === 'notExecuted') throw endedWrite(reason, 'not-executed', cause)
+    if (kind === 'notExecuted') throw endedWrite(reason, 'not-executed', outcome.refusal ?? cause)
     if (TIME_LIMIT_CODES.has(reason.code)) return outcome
     throw endedWrite(reason, kind === 'failure' ? 'not-executed' : 'executed', cause)
   }
@@ -145,6 +145,7 @@ export class OutcomeResolver {
   }
 
   async #ask(key: () => RequestKey, deadline: Deadline): Promise<RecordedOutcome> {
+    let refusal: QuorumliteError | undefined
     for (let attempt = 1; ; attempt++) {
       const connection = await this.#router.leader(deadline)
       using attemptDeadline = new Deadline({
@@ -154,20 +155,21 @@ export class OutcomeResolver {
       })
       try {
         const body = { kind: 'outcome' as const, value: { request: key() } }
-        return await connection.requestOutcome(body, attemptDeadline)
+        return { ...(await connection.requestOutcome(body, attemptDeadline)), refusal }
       } catch (error) {
         deadline.throwIfEnded(error)
         // Any other error ends the copy of the write that was still running. The next attempt
         // records an outcome.
         if (FORGOTTEN_CODES.has((error as QuorumliteError).code)) throw error
+        if ((error as QuorumliteError).code === 'NOT_EXECUTED') refusal = error as QuorumliteError
         this.#router.noteFailure(connection, error)
         await this.#router.pause(attempt, deadline, error)
       }
     }
   }
 
-  #observe({ position, result }: RecordedOutcome): RecordedOutcome {
-    return { position: this.#positions.observe(position), result }
+  #observe(outcome: RecordedOutcome): RecordedOutcome {
+    return { ...outcome, position: this.#positions.observe(outcome.position) }
   }
 }
 

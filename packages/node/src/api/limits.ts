@@ -36,12 +36,6 @@ export function resolveNodeLimits({ experimental, ...stable }: LimitOptions = {}
   const limits = values as NodeLimits
   const aboveImport = rule.atLeast(limits.importBytesMax + 1, 'importBytesMax + 1')
   checkOption('limits.experimental.pendingBytesMax', limits.pendingBytesMax, aboveImport)
-  // A time that is given would have no effect within a shorter one.
-  for (const outer of ['transactionIdleMs', 'transactionTotalMs'] as const) {
-    for (const inner of ['transactionIdleMs', 'contendedTransactionIdleMs'] as const) {
-      checkOption(`limits.${outer}`, limits[outer], rule.atLeast(stable[inner] ?? 1, inner))
-    }
-  }
   return limits
 }
 
@@ -50,11 +44,11 @@ export function resolveNodeLimits({ experimental, ...stable }: LimitOptions = {}
  *
  * @throws OptionError
  * @example
- * parseLimit('experimental.sessionsMax=1000', { transactionIdleMs: 60_000 })
+ * parseLimit('experimental.sessionsMax=1000', { transactionTotalMs: 60_000 })
  */
 export function parseLimit(setting: string, limits: LimitOptions = {}): LimitOptions {
   const [, isExperimental, name, text = ''] = /^(experimental\.)?([^=]+)=(.*)$/.exec(setting) ?? []
-  if (!name) throw new OptionError('--limit', 'must be NAME=VALUE, as in transactionIdleMs=60000')
+  if (!name) throw new OptionError('--limit', 'must be NAME=VALUE, as in transactionTotalMs=60000')
   const added = { [name]: /^(-?\d+|Infinity)$/.test(text) ? Number(text) : text }
   const experimental = { ...limits.experimental, ...added }
   const parsed = { ...limits, ...(isExperimental ? { experimental } : added) }
@@ -70,6 +64,8 @@ function ruleOf(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS, nested
     ...rule.object({ ...Object.fromEntries(rules), ...nested }),
     whyRefused(name) {
       if (name === 'databaseBytesMax') return 'cannot be set here: it is set by setSizeLimit'
+      if (name === 'transactionIdleMs')
+        return 'is replaced: a transaction asks for its time with timeoutMs, up to transactionTotalMs'
       return known.includes(name)
         ? `cannot be set here: it is the ${describeLimit(name)}`
         : undefined

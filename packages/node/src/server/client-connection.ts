@@ -196,6 +196,7 @@ export class ClientConnection implements ActiveClient {
       // After a malformed frame, the rest of the stream cannot be trusted.
       return this.#channel.abort(cause as Error)
     }
+    if (request.body.kind === 'status') this.#transactions.keepAlive()
     this.#metrics?.onRequest(request.body.kind, responder)
     try {
       this.#admitOfPrincipal(request, responder)

@@ -1,3 +1,4 @@
+import type { TransactionTime } from '@quorumlite/sql'
 import {
   QuorumliteError,
   failureToError,
@@ -20,6 +21,7 @@ import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, requireDatabase } from './request-validation.ts'
 import type { Responder, ResponseBody } from './responder.ts'
 import type { TransactionRegistry } from './transaction-registry.ts'
+import { grantTime } from './transaction-time.ts'
 import { respondWith } from './write-handler.ts'
 
 type Body = Extract<ClientRequest['body'], { kind: 'begin' | 'step' | 'commit' | 'rollback' }>
@@ -44,6 +46,11 @@ export const STEPS_PER_TRANSACTION_MAX = 4
 /** Errors of ended transactions that are kept for one stream until the client asks for them. */
 const ENDED_MAX = 256
 
+/** Keep-alives that arrive faster are ignored, so that a flood does not reach the SQL worker. */
+const KEEP_ALIVE_GAP_MS = 100
+/** A BEGIN behind a transaction is refused at most so long before its timeout, so that the reason arrives in time. */
+const REFUSAL_LEAD_MS = 250
+
 /**
  * Interactive transactions of one client stream. They are rolled back when it closes, and other
  * streams cannot use them: ids are counted from 1 on each node, so that a client's id may also be
@@ -59,6 +66,7 @@ export class TransactionHandler {
   /** Why the SQL worker ended a transaction, for the next request about it. */
   readonly #ended = new Map<number, QuorumliteError>()
   #closed = false
+  #keptAliveAtMs = -Infinity
 
   constructor(
     replica: Replica,
@@ -118,10 +126,18 @@ export class TransactionHandler {
   }
 
   /** A chunk was uploaded. It may be part of the next statement of a transaction, which is then not idle. */
-  touch(): void {
+  touch(isKeepAlive = false): void {
     for (const [transaction, { readOnly }] of this.#open) {
-      if (!readOnly) this.#replica.sql.send({ kind: 'touchTransaction', transaction })
+      if (!readOnly) this.#replica.sql.send({ kind: 'touchTransaction', transaction, isKeepAlive })
     }
+  }
+
+  /** The client still runs, and can reach this node. */
+  keepAlive(): void {
+    const nowMs = this.#replica.clock.nowMs()
+    if (!this.isBusy || nowMs < this.#keptAliveAtMs + KEEP_ALIVE_GAP_MS) return
+    this.#keptAliveAtMs = nowMs
+    this.touch(true)
   }
 
   close(): void {
@@ -137,7 +153,8 @@ export class TransactionHandler {
   }
 
   #begin(request: BeginRequest, timeoutMs: number, responder: Responder): void {
-    const start = (): void => this.#start(request, timeoutMs, responder)
+    const time = grantTime(request, responder.stream, this.#replica.limits)
+    const start = (): void => this.#start(request, time, timeoutMs, responder)
     if (!request.readOnly) {
       this.#replica.writes.assertCanBegin()
       assertFormed(this.#replica.state)
@@ -150,6 +167,7 @@ export class TransactionHandler {
 
   #start(
     { database: name, readOnly }: BeginRequest,
+    time: TransactionTime,
     timeoutMs: number,
     responder: Responder,
   ): void {
@@ -182,7 +200,7 @@ export class TransactionHandler {
       responder.fail(error)
     }
     const requestId: number = sql.ask(
-      { kind: 'begin', transaction, database, readOnly, stream, principal },
+      { kind: 'begin', transaction, database, readOnly, time, stream, principal },
       (report) => {
         if (!open.refuseBegin) return
         open.refuseBegin = undefined
@@ -195,15 +213,19 @@ export class TransactionHandler {
         this.#forget(transaction)
         if (timedOut)
           responder.fail(new QuorumliteError('TIMEOUT', 'the writer was not free in time'))
-        else if (report.kind === 'refused') responder.fail(failureToError(report.failure))
+        else if (report.kind === 'refused') responder.fail(toBeginError(report.failure))
       },
     )
     open.beginning = requestId
-    // A client that has stopped waiting must not get the writer: it would hold it until the idle
-    // limit.
-    const timer = clock.setTimer(timeoutMs || limits.requestTimeoutMs, () => {
-      timedOut = true
-      sql.cancel(requestId)
+    // A client that has stopped waiting must not get the writer.
+    const waitMs = timeoutMs || limits.requestTimeoutMs
+    const leadMs = Math.min(REFUSAL_LEAD_MS, Math.floor(waitMs / 10))
+    let timer = clock.setTimer(waitMs - leadMs, () => {
+      timer = clock.setTimer(leadMs, () => {
+        timedOut = true
+        sql.cancel(requestId)
+      })
+      sql.send({ kind: 'withdrawBlocked', blocked: requestId })
     })
   }
 
@@ -266,7 +288,7 @@ export class TransactionHandler {
       result,
       toBody: toStepResult,
       // A transaction is not idle while its client reads.
-      onProgress: () => sql.send({ kind: 'touchTransaction', transaction }),
+      onProgress: () => sql.send({ kind: 'touchTransaction', transaction, isKeepAlive: false }),
       onSent: () => sql.send({ kind: 'releaseResult', request: responder.stepId }),
     })
   }
@@ -335,4 +357,9 @@ export class TransactionHandler {
 
 function toStepResult(value: Uint8Array): ResponseBody {
   return { kind: 'stepResult', value }
+}
+
+function toBeginError(failure: Failure): QuorumliteError {
+  if (failure.code !== 'NOT_EXECUTED') return failureToError(failure)
+  return new QuorumliteError('TIMEOUT', failure.message)
 }

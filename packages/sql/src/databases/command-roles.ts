@@ -54,6 +54,7 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'resumeStream':
     case 'releaseResult':
     case 'withdrawStream':
+    case 'withdrawBlocked':
     case 'touchTransaction':
     case 'pinDatabases':
     case 'readPinnedPages':

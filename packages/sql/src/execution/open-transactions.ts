@@ -9,7 +9,9 @@ export interface OpenTransaction {
   step(requestId: number, statement: Statement): void
   commit(requestId: number): void
   /** Starts the idle time again, if the transaction has a limit for it. */
-  touch?(): void
+  touch?(isKeepAlive: boolean): void
+  /** Refuses the request if it waits for this transaction. Returns whether it did. */
+  withdrawBlocked?(requestId: number): boolean
   /** Rolls back without a report. */
   rollback(): void
 }
@@ -51,8 +53,12 @@ export class OpenTransactions {
     open.step(requestId, decoded)
   }
 
-  touch(transaction: number): void {
-    this.#open.get(transaction)?.touch?.()
+  touch(transaction: number, isKeepAlive: boolean): void {
+    this.#open.get(transaction)?.touch?.(isKeepAlive)
+  }
+
+  withdrawBlocked(requestId: number): void {
+    for (const open of this.#open.values()) if (open.withdrawBlocked?.(requestId)) return
   }
 
   commit(requestId: number, transaction: number): void {

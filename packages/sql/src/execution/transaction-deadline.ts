@@ -1,39 +1,51 @@
 import type { Timer } from '@quorumlite/runtime'
-import { limitExceeded, type QuorumliteError, type NodeLimits } from '@quorumlite/wire'
+import { limitExceeded, QuorumliteError, type NodeLimits } from '@quorumlite/wire'
+import type { TransactionTime } from '../protocol/request-messages.ts'
 import type { Scheduler } from './scheduler.ts'
 
-/** How often an idle transaction checks whether another client waits. */
+/** How often an idle transaction checks whether others wait. */
 const CONTENTION_CHECK_MS = 100
 
-/** Ends an interactive transaction that is idle or open for too long. */
+/** Who waits for the writer that a transaction holds. */
+export type Contention = 'nobody' | 'another client' | 'another principal'
+
+/** Ends a write transaction when its time is over, or when it keeps others waiting without using the writer. */
 export class TransactionDeadline {
   readonly #scheduler: Scheduler
   readonly #limits: NodeLimits
-  readonly #isContended: () => boolean
+  readonly #time: TransactionTime
+  readonly #contention: () => Contention
   readonly #onTimeout: (error: QuorumliteError) => void
-  readonly #endsAtMs: number
-  #idleSinceMs: number
+  readonly #beganAtMs: number
+  #usedAtMs: number
+  #heardAtMs: number
   #timer: Timer
   #isCancelled = false
 
   constructor(
     scheduler: Scheduler,
     limits: NodeLimits,
-    isContended: () => boolean,
+    time: TransactionTime,
+    contention: () => Contention,
     onTimeout: (error: QuorumliteError) => void,
   ) {
     this.#scheduler = scheduler
     this.#limits = limits
-    this.#isContended = isContended
+    this.#time = time
+    this.#contention = contention
     this.#onTimeout = onTimeout
-    this.#idleSinceMs = scheduler.clock.nowMs()
-    this.#endsAtMs = this.#idleSinceMs + limits.transactionTotalMs
+    this.#beganAtMs = this.#usedAtMs = this.#heardAtMs = scheduler.clock.nowMs()
     this.#timer = this.#schedule()
   }
 
-  /** The transaction was used: its idle time starts again. */
-  touch(): void {
-    this.#idleSinceMs = this.#scheduler.clock.nowMs()
+  get openMs(): number {
+    return this.#scheduler.clock.nowMs() - this.#beganAtMs
+  }
+
+  /** The client has used the transaction, or with `isKeepAlive` only shown that it still runs. */
+  touch(isKeepAlive: boolean): void {
+    this.#heardAtMs = this.#scheduler.clock.nowMs()
+    if (!isKeepAlive) this.#usedAtMs = this.#heardAtMs
   }
 
   cancel(): void {
@@ -41,36 +53,52 @@ export class TransactionDeadline {
     this.#timer.cancel()
   }
 
+  get #silentAtMs(): number {
+    const { silenceLimit } = this.#time
+    return silenceLimit ? this.#heardAtMs + this.#limits[silenceLimit] : Infinity
+  }
+
+  get #yieldsAtMs(): number {
+    return this.#time.yields ? this.#usedAtMs + this.#limits.contendedTransactionIdleMs : Infinity
+  }
+
   #schedule(): Timer {
     const scheduler = this.#scheduler
-    const { transactionIdleMs, contendedTransactionIdleMs } = this.#limits
-    const nowMs = scheduler.clock.nowMs()
-    const contendedAtMs = Math.max(
-      this.#idleSinceMs + contendedTransactionIdleMs,
-      nowMs + CONTENTION_CHECK_MS,
-    )
-    const atMs = Math.min(contendedAtMs, this.#idleSinceMs + transactionIdleMs, this.#endsAtMs)
+    const idleInMs = Math.min(this.#silentAtMs, this.#yieldsAtMs) - scheduler.clock.nowMs()
+    const leftMs = Math.ceil(this.#time.durationMs - this.openMs)
+    const inMs = Math.min(Math.max(idleInMs, CONTENTION_CHECK_MS), leftMs)
     // Messages are read first: the next statement may have arrived while this thread was busy.
-    return scheduler.setTimer(atMs - nowMs, () => scheduler.defer(() => this.#check()))
+    return scheduler.setTimer(inMs, () => scheduler.defer(() => this.#check()))
   }
 
   #check(): void {
     if (this.#isCancelled) return
-    const { transactionIdleMs, contendedTransactionIdleMs } = this.#limits
-    const nowMs = this.#scheduler.clock.nowMs()
-    if (nowMs >= this.#endsAtMs) {
-      this.#timeOut('transactionTotalMs', 'it was open')
-    } else if (nowMs >= this.#idleSinceMs + transactionIdleMs) {
-      this.#timeOut('transactionIdleMs', 'it was idle')
-    } else if (nowMs >= this.#idleSinceMs + contendedTransactionIdleMs && this.#isContended()) {
-      this.#timeOut('contendedTransactionIdleMs', 'another client waits, and it was idle')
-    } else {
-      this.#timer = this.#schedule()
-    }
+    const error = this.#timeout()
+    if (error) this.#onTimeout(error)
+    else this.#timer = this.#schedule()
   }
 
-  #timeOut(limit: keyof NodeLimits, why: string): void {
+  #timeout(): QuorumliteError | undefined {
+    const { durationMs, limit, silenceLimit } = this.#time
+    const nowMs = this.#scheduler.clock.nowMs()
+    if (this.openMs >= durationMs) {
+      const message = `the transaction was rolled back: it was open for ${durationMs} ms`
+      if (!limit) return new QuorumliteError('TRANSACTION_TIMEOUT', message)
+      return limitExceeded('TRANSACTION_TIMEOUT', limit, message, {
+        hint: 'Make the transaction shorter, or raise this limit on all nodes.',
+      })
+    }
+    if (nowMs >= this.#yieldsAtMs && this.#contention() === 'another principal')
+      return this.#idle('contendedTransactionIdleMs', 'another principal waits, and it was idle')
+    if (silenceLimit && nowMs >= this.#silentAtMs && this.#contention() !== 'nobody') {
+      const hint = 'Check the network, and do not block the event loop within a transaction.'
+      return this.#idle(silenceLimit, 'another client waits, and its own sent nothing', hint)
+    }
+    return undefined
+  }
+
+  #idle(limit: keyof NodeLimits, why: string, hint?: string): QuorumliteError {
     const message = `the transaction was rolled back: ${why} for ${this.#limits[limit]} ms`
-    this.#onTimeout(limitExceeded('TRANSACTION_TIMEOUT', limit, message))
+    return limitExceeded('TRANSACTION_TIMEOUT', limit, message, hint ? { hint } : {})
   }
 }

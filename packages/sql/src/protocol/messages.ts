@@ -25,6 +25,7 @@ import type {
   GrantCreditCommand,
   RollbackCommand,
   StepCommand,
+  TransactionTime,
 } from './request-messages.ts'
 
 /**
@@ -83,6 +84,7 @@ export interface ReaderBegin extends ForOwner {
   readonly kind: 'begin'
   readonly requestId: number
   readonly transaction: number
+  readonly time: TransactionTime | undefined
   readonly store: StoreAddress
 }
 /** Checks the copy of a file before it is imported. Answer: `rolledBack` if it passed, otherwise `refused`. */

@@ -16,6 +16,7 @@ export type RequestCommand =
   | ResumeStreamCommand
   | ReleaseResultCommand
   | WithdrawStreamCommand
+  | WithdrawBlockedCommand
   | TouchTransactionCommand
 
 export type RequestReport =
@@ -112,6 +113,18 @@ export interface BeginCommand extends FromStream {
   readonly transaction: number
   readonly database: number
   readonly readOnly: boolean
+  /** Default: `transactionTotalMs`, or `snapshotAgeMaxMs` if it is read-only. */
+  readonly time?: TransactionTime | undefined
+}
+/** When a transaction is ended. Only its duration applies to a read-only one. */
+export interface TransactionTime {
+  readonly durationMs: number
+  /** Set if the duration is the maximum. */
+  readonly limit?: 'transactionTotalMs' | 'tokenTransactionTotalMs' | 'snapshotAgeMaxMs' | undefined
+  /** For how long its client may send nothing while another one waits. */
+  readonly silenceLimit?: 'transactionSilenceMs' | 'contendedTransactionIdleMs' | undefined
+  /** It ends after `contendedTransactionIdleMs` without a statement while another principal waits. */
+  readonly yields?: boolean
 }
 /** Runs a statement in a transaction. Answer: `stepped` or `refused`. */
 export interface StepCommand {
@@ -185,10 +198,17 @@ export interface WithdrawStreamCommand {
   readonly kind: 'withdrawStream'
   readonly stream: number
 }
+/** Refuses a request with NOT_EXECUTED if it waits for an open transaction. No answer of its own. */
+export interface WithdrawBlockedCommand {
+  readonly kind: 'withdrawBlocked'
+  readonly blocked: number
+}
 /** The idle time of a transaction starts again. No answer. */
 export interface TouchTransactionCommand {
   readonly kind: 'touchTransaction'
   readonly transaction: number
+  /** Its client has only shown that it still runs. */
+  readonly isKeepAlive: boolean
 }
 
 /** The request has changed nothing. The code says why, for example NOT_LEADER or TRANSACTION_LOST. */

@@ -5,21 +5,20 @@ import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { encodeStepped, ResultBudget, transferable } from '../execution/result-encoding.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import type { RequestOwner } from '../protocol/request-messages.ts'
+import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
 import type { ConnectionPool } from './connection-pool.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
 
 /** Begins a read-only transaction: several reads on one snapshot. */
 export function beginReadTransaction(
   services: ReadServices,
-  requestId: number,
+  { requestId, transaction, time }: Pick<BeginCommand, 'requestId' | 'transaction' | 'time'>,
   owner: RequestOwner,
-  transaction: number,
   pool: ConnectionPool,
 ): void {
   const { transactions, snapshots, report } = services
   try {
-    const begun = new ReadTransaction(services, owner, transaction, pool)
+    const begun = new ReadTransaction(services, owner, transaction, time, pool)
     transactions.add(begun)
     snapshots.add(begun)
     report({ kind: 'begun', requestId, transaction })
@@ -33,6 +32,7 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
   readonly transaction: number
   readonly openedAtMs: number
   readonly ageLimit = 'snapshotAgeMaxMs'
+  readonly time: TransactionTime | undefined
   readonly #services: ReadServices
   readonly #owner: RequestOwner
   readonly #pool: ConnectionPool
@@ -44,9 +44,11 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     services: ReadServices,
     owner: RequestOwner,
     transaction: number,
+    time: TransactionTime | undefined,
     pool: ConnectionPool,
   ) {
     this.transaction = transaction
+    this.time = time
     this.openedAtMs = services.scheduler.clock.nowMs()
     this.#services = services
     this.#owner = owner

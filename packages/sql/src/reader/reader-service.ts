@@ -81,10 +81,10 @@ export class ReaderService {
       case 'cancel':
         return this.#queries.cancel(command.requestId)
       case 'begin': {
-        const { requestId, owner, transaction } = command
+        const { requestId, owner } = command
         return this.#withPool(command, (pool) => {
           this.#services.running.begin(requestId, owner.database, owner.principal)
-          beginReadTransaction(this.#services, requestId, owner, transaction, pool)
+          beginReadTransaction(this.#services, command, owner, pool)
         })
       }
       case 'check':

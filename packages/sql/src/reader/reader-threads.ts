@@ -7,7 +7,7 @@ import type { FunctionModule } from '../execution/function-module.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { NO_REQUEST, threadOfReader } from '../execution/thread-signals.ts'
-import type { RequestOwner } from '../protocol/request-messages.ts'
+import type { BeginCommand, RequestOwner } from '../protocol/request-messages.ts'
 import type {
   SendReport,
   SqlCommand,
@@ -110,7 +110,7 @@ export class ReaderThreads {
     })
   }
 
-  begin(requestId: number, owner: ReadOwner, transaction: number, store: PageStore): void {
+  begin({ requestId, transaction, time }: BeginCommand, owner: ReadOwner, store: PageStore): void {
     const thread = this.#place(owner)
     thread.run(requestId, { owner, store, begins: transaction })
     thread.hold(transaction, { owner, store })
@@ -119,6 +119,7 @@ export class ReaderThreads {
       requestId,
       owner: copyOf(owner),
       transaction,
+      time,
       store: store.address,
     })
   }

@@ -5,6 +5,7 @@ import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SendReaderReport } from '../protocol/messages.ts'
+import type { TransactionTime } from '../protocol/request-messages.ts'
 
 /** Objects that the reads of one thread share. */
 export interface ReadServices {
@@ -26,6 +27,8 @@ export interface ReadableStore {
 export interface OpenSnapshot {
   readonly openedAtMs: number
   readonly ageLimit: 'snapshotAgeMaxMs' | 'exportAgeMaxMs'
+  /** Replaces `ageLimit` if it is longer. */
+  readonly time?: TransactionTime | undefined
   readonly store: ReadableStore
   /** Closes the snapshot, and reports `why` to its owner. */
   evict(why: QuorumliteError): void
@@ -46,6 +49,7 @@ export class SnapshotRegistry {
   /** In the order in which they were opened. */
   readonly #open = new Set<OpenSnapshot>()
   readonly #remotePins = new Map<PageStore, RemotePin>()
+  readonly #remoteKeptUntilMs = new WeakMap<PageStore, number>()
   #sweepTimer: Timer | undefined
 
   constructor(scheduler: Scheduler, limits: NodeLimits, remote?: RemoteReaders) {
@@ -62,6 +66,13 @@ export class SnapshotRegistry {
   add(snapshot: OpenSnapshot): void {
     this.#open.add(snapshot)
     this.#scheduleSweep()
+  }
+
+  /** A transaction in another thread may keep its snapshot for so long. That thread closes it. */
+  allowRemote(store: PageStore, durationMs: number): void {
+    if (durationMs <= this.#limits.snapshotAgeMaxMs) return
+    const untilMs = this.#scheduler.clock.nowMs() + durationMs + this.#limits.snapshotSweepMs
+    this.#remoteKeptUntilMs.set(store, Math.max(untilMs, this.#remoteKeptUntilMs.get(store) ?? 0))
   }
 
   remove(snapshot: OpenSnapshot): void {
@@ -107,11 +118,17 @@ export class SnapshotRegistry {
   #evictAged(): void {
     const nowMs = this.#scheduler.clock.nowMs()
     for (const snapshot of this.#open) {
-      const ageMaxMs = this.#limits[snapshot.ageLimit]
+      const { time, ageLimit } = snapshot
+      const isExtended = time !== undefined && time.durationMs > this.#limits[ageLimit]
+      const ageMaxMs = isExtended ? time.durationMs : this.#limits[ageLimit]
       if (nowMs - snapshot.openedAtMs < ageMaxMs) continue
       this.#open.delete(snapshot)
       const message = `the snapshot was closed: it was open for ${ageMaxMs} ms`
-      snapshot.evict(limitExceeded('SNAPSHOT_TOO_OLD', snapshot.ageLimit, message))
+      const limit = isExtended ? time.limit : ageLimit
+      const code = 'SNAPSHOT_TOO_OLD'
+      snapshot.evict(
+        limit ? limitExceeded(code, limit, message) : new QuorumliteError(code, message),
+      )
     }
   }
 
@@ -126,7 +143,7 @@ export class SnapshotRegistry {
       const pin = this.#remotePins.get(store)
       if (pin?.version !== version) this.#remotePins.set(store, { version, sinceMs: nowMs })
       else if (nowMs - pin.sinceMs >= this.#limits.snapshotAgeMaxMs) {
-        store.evictRemoteReaders(version)
+        if (nowMs >= (this.#remoteKeptUntilMs.get(store) ?? 0)) store.evictRemoteReaders(version)
       }
     }
     for (const store of this.#remotePins.keys()) {

@@ -64,9 +64,9 @@ export class ReadRouter {
 
   /** Begins a read-only transaction. */
   begin(command: BeginCommand, { readers, store }: Database): void {
-    const { requestId, transaction } = command
-    if (this.#threads) this.#threads.begin(requestId, command, transaction, store)
-    else beginReadTransaction(this.#services, requestId, command, transaction, readers)
+    if (!this.#threads) return beginReadTransaction(this.#services, command, command, readers)
+    if (command.time) this.#services.snapshots.allowRemote(store, command.time.durationMs)
+    this.#threads.begin(command, command, store)
   }
 
   #tryShort(

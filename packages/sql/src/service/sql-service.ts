@@ -312,8 +312,10 @@ export class SqlService {
         return this.#unsentResults.release(command.request)
       case 'withdrawStream':
         return this.#withdrawStream(command.stream)
+      case 'withdrawBlocked':
+        return this.#transactions.withdrawBlocked(command.blocked)
       case 'touchTransaction':
-        return this.#transactions.touch(command.transaction)
+        return this.#transactions.touch(command.transaction, command.isKeepAlive)
       case 'publishCommit':
         return databases.get(command.database).writer.publish(command.speculation)
       case 'applyCommit':

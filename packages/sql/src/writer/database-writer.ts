@@ -91,8 +91,8 @@ export class DatabaseWriter implements TransactionHost {
     return this.#isRunning || this.#transaction !== undefined || !this.#queue.isEmpty
   }
 
-  get isContended(): boolean {
-    return this.#queue.isContended
+  get contention(): TransactionHost['contention'] {
+    return this.#queue.contention
   }
 
   /** No request and no commit is incomplete. */

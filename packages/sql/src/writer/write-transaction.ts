@@ -11,7 +11,7 @@ import {
 } from '../execution/result-encoding.ts'
 import { prepareOrNot } from '../execution/statement-execution.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import { TransactionDeadline } from '../execution/transaction-deadline.ts'
+import { type Contention, TransactionDeadline } from '../execution/transaction-deadline.ts'
 import type { FromStream } from '../protocol/request-messages.ts'
 import type { WriteOutcome } from './batch-execution.ts'
 import type { GrowthLimits } from './growth-limits.ts'
@@ -26,8 +26,9 @@ export interface TransactionHost {
   readonly services: WriterServices
   readonly database: number
   readonly growth: GrowthLimits
-  /** A request of another client stream waits for the writer. */
-  readonly isContended: boolean
+  readonly contention: Contention
+  /** Refuses a request that waits for the writer. Returns false if it does not. */
+  cancel(requestId: number, why: Failure): boolean
   /** The transaction has ended: the next request may use the writer. */
   onTransactionEnd(): void
   reportExecuted(requestId: number, outcome: WriteOutcome): void
@@ -44,7 +45,7 @@ export class WriteTransaction implements OpenTransaction {
 
   constructor(
     host: TransactionHost,
-    { transaction, stream, principal }: BeginTask,
+    { transaction, stream, principal, time }: BeginTask,
     writer: Connection,
   ) {
     this.#owner = { stream, principal }
@@ -58,7 +59,8 @@ export class WriteTransaction implements OpenTransaction {
     this.#deadline = new TransactionDeadline(
       scheduler,
       limits,
-      () => host.isContended,
+      time ?? { durationMs: limits.transactionTotalMs, limit: 'transactionTotalMs' },
+      () => host.contention,
       (error) => transactions.end(this, error),
     )
     transactions.add(this)
@@ -91,11 +93,16 @@ export class WriteTransaction implements OpenTransaction {
     }
     running.end()
     services.pausedPrincipals.charge(this.#owner.principal, startedMs)
-    this.touch()
+    this.touch(false)
   }
 
-  touch(): void {
-    this.#deadline.touch()
+  touch(isKeepAlive: boolean): void {
+    this.#deadline.touch(isKeepAlive)
+  }
+
+  withdrawBlocked(requestId: number): boolean {
+    const message = `it waited for a transaction that has held the writer of the database for ${Math.round(this.#deadline.openMs)} ms; \`quorumlite activity\` shows it`
+    return this.#host.cancel(requestId, failure('NOT_EXECUTED', message))
   }
 
   commit(requestId: number): void {

@@ -1,6 +1,7 @@
 import type { Failure, StatementBatch } from '@quorumlite/wire'
 import type { Scheduler } from '../execution/scheduler.ts'
-import type { FromStream } from '../protocol/request-messages.ts'
+import type { Contention } from '../execution/transaction-deadline.ts'
+import type { BeginCommand, FromStream } from '../protocol/request-messages.ts'
 
 /** A request that waits for the writer of a database. */
 export type WriterTask = (
@@ -21,7 +22,7 @@ export type WriterTask = (
       /** The file did not pass its check. The task only records that. */
       readonly failure?: Failure | undefined
     }
-  | { readonly kind: 'begin'; readonly requestId: number; readonly transaction: number }
+  | Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time'>
 ) &
   FromStream & {
     /** It failed because memory was low, and runs once more. */
@@ -69,9 +70,12 @@ export class WriterQueue {
     return this.first === undefined && this.#suspended.size === 0
   }
 
-  /** Whether a task waits that is not from the stream whose task ran last. */
-  get isContended(): boolean {
-    return this.#tasks.some(({ stream }, at) => at >= this.#head && stream !== this.#lastStream)
+  /** Who waits, besides the stream whose task ran last. */
+  get contention(): Contention {
+    const others = this.#tasks.slice(this.#head).filter(({ stream }) => stream !== this.#lastStream)
+    if (others.length === 0) return 'nobody'
+    const isShared = others.some(({ principal = 0 }) => principal !== this.#lastPrincipal)
+    return isShared ? 'another principal' : 'another client'
   }
 
   get first(): WriterTask | undefined {

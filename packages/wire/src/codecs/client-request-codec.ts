@@ -39,8 +39,11 @@ function writeBody(body: ClientRequestBody): Body {
       const { request, operation } = body.value
       return { kind: 'write', value: { request, operation: writeOperation(operation) } }
     }
+    case 'begin': {
+      const consistency = CONSISTENCIES.indexOf(body.value.consistency)
+      return { ...body, value: { ...pb.BeginRequest.create(), ...body.value, consistency } }
+    }
     case 'query':
-    case 'begin':
     case 'export': {
       const consistency = CONSISTENCIES.indexOf(body.value.consistency)
       return { kind: body.kind, value: { ...body.value, consistency } } as Body

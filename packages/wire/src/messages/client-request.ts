@@ -68,7 +68,9 @@ export type Consistency = 'linearizable' | 'session' | 'stale'
 type WithConsistency<Request> = Omit<Request, 'consistency'> & { readonly consistency: Consistency }
 
 export type QueryRequest = WithConsistency<pb.QueryRequest>
-export type BeginRequest = WithConsistency<pb.BeginRequest>
+export type BeginRequest = Omit<WithConsistency<pb.BeginRequest>, keyof BeginDuration> &
+  Partial<BeginDuration>
+type BeginDuration = Pick<pb.BeginRequest, 'durationMs' | 'isDefaultDuration'>
 export type ExportRequest = WithConsistency<pb.ExportRequest>
 
 export interface StepRequest {

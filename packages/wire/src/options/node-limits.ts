@@ -40,15 +40,15 @@ export const STABLE_LIMITS = {
   statementTimeLimitMs: [1_000, 1, DAY] as Setting,
   /** The same for VACUUM, REINDEX, ANALYZE, CREATE INDEX and migrations. */
   maintenanceTimeLimitMs: [times(1, 'statementTimeLimitMs', 60_000), 1, DAY] as Setting,
-  /** Time between the statements of a write transaction, while another client waits for it. */
+  /** The most time that a transaction can ask for. Other writes to its database wait for it. */
+  transactionTotalMs: [600_000, 1, DAY] as Setting,
+  /** The same for clients with a token, if it is lower. */
+  tokenTransactionTotalMs: [30_000, 1, DAY] as Setting,
+  /** Pause of a token's transaction that asks for no time, while another principal waits for it. */
   contendedTransactionIdleMs: [1_500, 1, DAY] as Setting,
-  /** The same while none waits. */
-  transactionIdleMs: [times(1, 'contendedTransactionIdleMs', 5_000), 1, DAY] as Setting,
-  /** Duration of a write transaction. Other writes to its database wait for it. */
-  transactionTotalMs: [times(6, 'transactionIdleMs', 30_000), 1, DAY] as Setting,
   /** Run time of a query until its next chunk of rows. Other queries of its thread wait for it. */
   readerTimeLimitMs: [60_000, 1, DAY] as Setting,
-  /** Duration of a query or a read-only transaction, which keeps old pages in memory. */
+  /** Duration of a query, which keeps old pages in memory. A read-only transaction can ask for more. */
   snapshotAgeMaxMs: [times(1, 'readerTimeLimitMs', 60_000), 1, DAY] as Setting,
   /** An idle database leaves the memory after this time, and as long again for each MiB. */
   evictIdleMs: [60_000, 1, Infinity] as Setting,
@@ -160,6 +160,8 @@ export const FIXED_LIMITS = {
   checkpointPagesPerBatch: 64,
   /** How long a leadership transfer waits for open transactions, and then for writes in flight. */
   transferDrainMs: 1_000,
+  /** A client that sends no keep-alive for so long loses its transaction if another one waits. */
+  transactionSilenceMs: times(2, 'contendedTransactionIdleMs') as Value,
   /** Pages that one transaction may write. */
   transactionPagesMax: COMMIT_PAGES as Value,
   /** After a write had to be stopped, further writes of its session are refused for so long. */

@@ -100,6 +100,8 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
       consistency,
       minimum: maybePosition,
       stalenessMaxMs: natural,
+      durationMs: natural,
+      isDefaultDuration: flag,
     }),
     step: fc.record({
       transaction: natural,

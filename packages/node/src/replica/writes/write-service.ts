@@ -111,7 +111,10 @@ export class WriteService {
       return false
     }
     if (this.term === 0 && raft.role !== 'leader') return refuse(this.#notLeader())
-    if (pending.join(request, respond)) return false
+    if (pending.join(request, respond)) {
+      if (operation.kind === 'outcome') this.#withdrawIfBlocked(request)
+      return false
+    }
     const refusal = this.#sequenceRefusal(request) ?? admission.capacityRefusal(write)
     if (refusal) return refuse(refusal)
     pending.add(write)
@@ -231,6 +234,12 @@ export class WriteService {
     return true
   }
 
+  /** Its client has stopped waiting, and the transaction before it may stay open for minutes. */
+  #withdrawIfBlocked(request: RequestKey): void {
+    const blocked = this.progressOf(request)
+    if (typeof blocked === 'number') this.#options.sql.send({ kind: 'withdrawBlocked', blocked })
+  }
+
   #releaseHeld(): void {
     const held = [...this.#held]
     this.#held.clear()
@@ -311,6 +320,7 @@ export class WriteService {
 
   #onRefused(write: PendingWrite, error: QuorumliteError): void {
     const { pending, commits } = this.#options
+    if (error.code === 'NOT_EXECUTED') return commits.reject(write, error)
     if (error.code !== 'CANCELLED') return pending.fail(write, error)
     if (isCancelled(write)) return commits.reject(write, error)
     // A revocation has stopped it. The driver may have another token by now.

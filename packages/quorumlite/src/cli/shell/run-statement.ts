@@ -80,7 +80,7 @@ async function begin(readOnly: boolean, { session, signal }: RunOptions): Promis
   await session.begin(readOnly, signal)
   const effect = readOnly
     ? 'BEGIN: reads from one snapshot until COMMIT or ROLLBACK'
-    : 'BEGIN: other writers wait until COMMIT or ROLLBACK; an idle transaction is rolled back'
+    : 'BEGIN: other writers wait until COMMIT or ROLLBACK'
   return { effect, source: '' }
 }
 

@@ -131,7 +131,9 @@ export class Session {
     signal.addEventListener('abort', onAbort, { once: true })
     try {
       const { consistency } = this
-      const options = { readOnly, signal: abort.signal, ...(readOnly && { consistency }) }
+      // A person types the statements.
+      const time = { durationMs: Infinity, signal: abort.signal }
+      const options = { readOnly, ...time, ...(readOnly && { consistency }) }
       const transaction = await (await this.db(signal)).begin(options)
       if (this.hadForeignKeysOff) {
         const [[isOn] = []] = await transaction.query('PRAGMA foreign_keys', [], { values: true })

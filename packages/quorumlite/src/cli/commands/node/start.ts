@@ -174,7 +174,7 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option(
       '--limit <NAME=VALUE>',
-      'a limit of docs/limits.md, as in transactionIdleMs=60000 or experimental.sessionsMax=1000; repeatable',
+      'a limit of docs/limits.md, as in transactionTotalMs=60000 or experimental.sessionsMax=1000; repeatable',
       repeatable,
     )
 }

@@ -1,0 +1,54 @@
+import type { TransactionTime } from '@quorumlite/sql'
+import {
+  type BeginRequest,
+  limitExceeded,
+  LONGEST_TRANSACTION,
+  type NodeLimits,
+  TRANSACTION_DEFAULT_MS,
+} from '@quorumlite/wire'
+import { SECRET_HOLDER } from './access/login.ts'
+
+/**
+ * The time that a transaction gets: see "Write transactions" in docs/limits.md.
+ *
+ * @throws QuorumliteError INVALID_ARGUMENT if its caller asks for more than the maximum
+ */
+export function grantTime(
+  { readOnly, durationMs: wantedMs = 0, isDefaultDuration }: BeginRequest,
+  { principal, isInProcess }: { readonly principal: number; readonly isInProcess: boolean },
+  limits: NodeLimits,
+): TransactionTime {
+  const isToken = principal !== SECRET_HOLDER.id
+  // Drivers of release 0.2 state no duration, and send no keep-alives.
+  const keepsAlive = wantedMs > 0
+  const isAsked = keepsAlive && !isDefaultDuration
+  const limit = maximumOf(isToken, readOnly, limits)
+  const maxMs = limits[limit]
+  if (isAsked && wantedMs > maxMs && wantedMs !== LONGEST_TRANSACTION) {
+    const message = `the transaction asks for ${wantedMs} ms, and may take at most ${maxMs} ms`
+    throw limitExceeded('INVALID_ARGUMENT', limit, message, {
+      hint: 'Give a lower `timeoutMs` or `durationMs`, or raise this limit on all nodes. `durationMs: Infinity` asks for the maximum.',
+    })
+  }
+  // A snapshot keeps no other request waiting, so it is not closed earlier than that of a query.
+  const leastMs = readOnly ? limits.snapshotAgeMaxMs : 0
+  const durationMs = Math.min(Math.max(wantedMs || TRANSACTION_DEFAULT_MS, leastMs), maxMs)
+  const silenceLimit = keepsAlive ? 'transactionSilenceMs' : 'contendedTransactionIdleMs'
+  return {
+    durationMs,
+    limit: durationMs === maxMs ? limit : undefined,
+    // A client in the process of the node cannot be lost without it.
+    silenceLimit: isInProcess ? undefined : silenceLimit,
+    yields: isToken && !isAsked,
+  }
+}
+
+function maximumOf(
+  isToken: boolean,
+  readOnly: boolean,
+  limits: NodeLimits,
+): NonNullable<TransactionTime['limit']> {
+  const isLowerForTokens = limits.tokenTransactionTotalMs <= limits.transactionTotalMs
+  const limit = isToken && isLowerForTokens ? 'tokenTransactionTotalMs' : 'transactionTotalMs'
+  return readOnly && limits.snapshotAgeMaxMs >= limits[limit] ? 'snapshotAgeMaxMs' : limit
+}
