@@ -33,8 +33,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a duplicate of a request in flight is executed again': [
     WRITES,
-    'if (pending.join(request, respond)) return false\n',
-    '',
+    'if (pending.join(request, respond)) {',
+    'if (false) {',
   ],
   'checkpoints and snapshots contain no sessions': [
     STATE,

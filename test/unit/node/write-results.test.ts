@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { Responder } from '../../../packages/node/src/server/responder.ts'
 import { respondWith } from '../../../packages/node/src/server/write-handler.ts'
 import { PublishedIndex } from '../../../packages/sql/src/client/published-index.ts'
 
@@ -11,7 +12,9 @@ function answer(isInProcess: boolean): { published: PublishedIndex; sent: unknow
   const responder = {
     isInProcess,
     count: 1,
-    send: ({ value }: { value: object }) => sent.push(value),
+    stream: { acceptsParts: true },
+    sendResult: ({ result, toBody }: Parameters<Responder['sendResult']>[0]) =>
+      sent.push(toBody(result).value),
   }
   const replica = { published, reads: { positionAt } }
   respondWith(replica as never, responder as never)({ kind: 'recorded', index: 5, result: RESULT })

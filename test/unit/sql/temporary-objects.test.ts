@@ -3,10 +3,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openLeaderWithReaders } from './support/reader-services.ts'
 import { MAIN, openLeader, sql, steppedResult, type TestWorker } from './support/sql-worker.ts'
 
+const LIMITS = { temporaryBytesMax: 256 * 1024, transactionTotalMs: 60_000 }
+
 let worker: TestWorker
 
 beforeEach(async () => {
-  ;({ worker } = await openLeaderWithReaders({ limits: { temporaryBytesMax: 256 * 1024 } }))
+  ;({ worker } = await openLeaderWithReaders({ limits: LIMITS }))
   await worker.result('CREATE TABLE t (v UNIQUE); CREATE TABLE log (v)')
 })
 afterEach(() => worker[Symbol.dispose]())
@@ -57,7 +59,7 @@ test.each<[string, () => Promise<unknown>]>([
   ['a script beyond the limit', () => worker.error(`${OBJECTS}; ${TOO_LARGE}; SELECT 1`)],
   ['a commit', inTransaction(() => end('commit'))],
   ['a rollback', inTransaction(() => end('rollback'))],
-  ['a timeout', inTransaction(() => worker.clock.advance(60_000))],
+  ['a timeout', inTransaction(() => worker.clock.advance(LIMITS.transactionTotalMs))],
   [
     'a statement that ends its transaction',
     inTransaction(() => send('INSERT OR ROLLBACK INTO main.t VALUES (1), (1)')),
