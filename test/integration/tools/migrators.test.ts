@@ -438,6 +438,9 @@ describe('the files of other tools', () => {
     ['1_a.sql', '1_a.revert.sql'],
     ['1_up_a.sql', '1_down_a.sql'],
     ['1_a/deploy.sql', '1_a/revert.sql'],
+    ['V1.0__a.sql', 'undo/U1__b.sql'],
+    ['V1__a.sql', 'U1__a.sql'],
+    ['B2__all.sql', 'U1__a.sql'],
   ])('beside %s, %s does not run', async (up, down) => {
     const db = await databaseWith(LOG)
     expect((await migrate(db, folderWith({ [up]: ONE, [down]: DOWN }))).applied).toEqual([up])
@@ -498,6 +501,8 @@ describe('the files of other tools', () => {
     ['2_b.sql', `${TWO}\n-- down\n${DOWN}`],
     ['schema.sql', ''],
     ['2023-archive/1_old.sql', ''],
+    ['U2__b.sql', TWO],
+    ['U1__b.sql', TWO],
   ])('%s is refused by name before anything runs', async (name, text) => {
     const db = await databaseWith(LOG)
     await expect(migrate(db, folderWith({ '1_a.sql': ONE, [name]: text }))).rejects.toMatchObject({

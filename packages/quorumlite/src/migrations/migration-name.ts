@@ -27,6 +27,18 @@ export function isFlywayFile(name: string): boolean {
   return /^(R|[VB]\d[\d._]*?)__/.test(name)
 }
 
+/** `U2__users.sql`: Flyway undoes a migration with it, but for refinery it is a migration. */
+export function isUndoFile(name: string): boolean {
+  return /^U\d[\d._]*?__/.test(name)
+}
+
+/** Whether the `U` file belongs to the other one: a `V` file of its number, or a baseline that includes that. */
+export function undoes(undo: string, other: string): boolean {
+  if (!isFlywayFile(other) || isRepeatable(other)) return false
+  const order = compareNumbers(numberOf(undo.slice(1)), numberOf(other))
+  return other.startsWith('B') ? order <= 0 : order === 0
+}
+
 /** Flyway's `R__views.sql`, which runs again when it has changed. */
 export function isRepeatable(name: string): boolean {
   return /(^|\/)R__[^/]*$/.test(name)
@@ -37,8 +49,7 @@ export function isRepeatable(name: string): boolean {
  * or `003_scale.sql`.
  */
 export function isDownFile(name: string, siblings: readonly string[]): boolean {
-  if (/(^|\.)(down|undo|rollback|revert)\.(.*\.)?sql$/i.test(name) || /^U\d[\d._]*?__/.test(name))
-    return true
+  if (/(^|\.)(down|undo|rollback|revert)\.(.*\.)?sql$/i.test(name)) return true
   const word = /([-_])(down|undo|rollback|revert)(?=[-_.])/i
   const ups = ['', '$1up', '$1UP'].map((up) => name.replace(word, up))
   return word.test(name) && ups.some((up) => siblings.includes(up))

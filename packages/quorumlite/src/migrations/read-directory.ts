@@ -3,7 +3,7 @@ import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Migration } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
-import { isDownFile, isFlywayFile, numberOf } from './migration-name.ts'
+import { isDownFile, isFlywayFile, isUndoFile, numberOf, undoes } from './migration-name.ts'
 
 export interface MigrationDirectory {
   /** A name is the path in the directory, with slashes. */
@@ -22,7 +22,7 @@ export async function readDirectory(source: string | URL): Promise<MigrationDire
   try {
     const directory = (path = typeof source === 'string' ? source : fileURLToPath(source))
     const journal = await readJournal(directory)
-    const files = journal ?? (await findFiles(directory, ''))
+    const files = journal ?? withoutUndoFiles(await findFiles(directory, ''))
     if (files.length === 0)
       throw new QuorumliteError('INVALID_MIGRATIONS', `${path} has no .sql files`)
     const utf8 = new TextDecoder('utf-8', { fatal: true })
@@ -69,7 +69,7 @@ async function findFiles(directory: string, folder: string): Promise<MigrationFi
   const files: MigrationFile[] = []
   for (const entry of entries) {
     const file = folder + entry
-    const counts = isNumbered || isFlywayFile(entry)
+    const counts = isNumbered || isFlywayName(entry)
     if (/\.sql$/i.test(entry)) {
       if (counts && !isDownFile(entry, entries)) files.push({ name: file, file })
     } else if (counts && PROGRAM.test(entry) && numberOf(entry).length > 0) {
@@ -81,11 +81,28 @@ async function findFiles(directory: string, folder: string): Promise<MigrationFi
     }
   }
   // Such a folder may be an archive, whose files must not run.
-  const nested = files.find(({ name }) => /\/.*\.sql$/i.test(name) && !isFlywayFile(basename(name)))
-  if (!folder && nested && files.some(({ file }) => !file.includes('/'))) {
+  const nested = files.find(({ name }) => /\/.*\.sql$/i.test(name) && !isFlywayName(basename(name)))
+  if (!folder && nested && files.some(({ file }) => !file.includes('/') && !isUndoFile(file))) {
     const message = `${nested.file} is in a numbered folder, but other migrations are not`
     const hint = 'Move it beside the others, or begin the name of its folder with a word.'
     throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
   }
   return files
+}
+
+function isFlywayName(name: string): boolean {
+  return isFlywayFile(name) || isUndoFile(name)
+}
+
+/** A `U` file that undoes none of the others may be a migration, and may be left over. Neither guess is safe. */
+function withoutUndoFiles(files: readonly MigrationFile[]): MigrationFile[] {
+  const kept = files.filter(({ file }) => !isUndoFile(basename(file)))
+  for (const { file } of files) {
+    const name = basename(file)
+    if (!isUndoFile(name) || kept.some((other) => undoes(name, basename(other.file)))) continue
+    const message = `${file} may undo a migration, as in Flyway, or be one, as in refinery`
+    const hint = 'If it is a migration, begin its name with V instead of U. Otherwise remove it.'
+    throw new QuorumliteError('INVALID_MIGRATIONS', message, { hint })
+  }
+  return kept
 }
