@@ -257,6 +257,14 @@ await check('a pragma that is sent by itself holds for that client', async () =>
   await assert.rejects(addOrphan(prisma, 'Fram'), { code: 'P2003' })
 })
 
+await check('a transaction ignores PRAGMA foreign_keys, as in SQLite', async () => {
+  const statements = [
+    prisma.$executeRaw`PRAGMA foreign_keys = OFF`,
+    prisma.ship.create({ data: { name: 'Fram', homeId: -1 } }),
+  ]
+  await assert.rejects(prisma.$transaction(statements), { code: 'P2003' })
+})
+
 await check('runs raw SQL', async () => {
   assert.equal(await prisma.$executeRaw`insert into Port (name) values (${'Oslo'}), (${'Riga'})`, 2)
   assert.deepEqual(

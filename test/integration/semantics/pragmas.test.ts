@@ -240,6 +240,39 @@ describe('a setting that no statement follows holds for its handle', () => {
   })
 })
 
+describe.each<[string, (db: Database, statements: string[]) => Promise<unknown>]>([
+  [
+    'Drizzle, nested',
+    (db, all) =>
+      drizzle(db).transaction((outer) =>
+        outer.transaction((tx) => Promise.all(all.map((sql) => tx.run(sql)))),
+      ),
+  ],
+  [
+    'Kysely',
+    async (database, all) => {
+      const kysely = new Kysely({ dialect: new QuorumliteDialect({ database }) })
+      await kysely.transaction().execute(async (tx) => {
+        for (const sql of all) await tx.executeQuery(CompiledQuery.raw(sql))
+      })
+      await kysely.destroy()
+    },
+  ],
+])('a transaction of %s keeps the foreign keys with which it began', (_, transaction) => {
+  test.each([
+    ['on', 'off', 'delete from parent', 0],
+    ['off', 'on', 'delete from parent', 3],
+    ['off', 'off', 'delete from parent', 3],
+    ['on', 'on', 'drop table parent', 0],
+    ['on', 'off', 'drop table parent', 3],
+  ])('%s, then %s: %s leaves %i children', async (before, within, sql, children) => {
+    const db = on.client.database(on.db.name)
+    await on.run(db.execute(`pragma foreign_keys = ${before}`))
+    await on.run(transaction(db, [`PRAGMA foreign_keys = ${within};`, sql]))
+    expect(await on.rows('select count(*) from child')).toEqual([[children]])
+  })
+})
+
 test('the pragmas of a start answer as in SQLite, with the value in force', async () => {
   await on.execute('pragma encoding = "utf8"')
   expect(await on.rows('pragma journal_mode = delete')).toEqual([['wal']])

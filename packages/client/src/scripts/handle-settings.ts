@@ -147,3 +147,18 @@ function findTrailingPragmas(statements: readonly Statement[]): LastingSettings 
 export function toPragmas(changes: readonly SettingChange[]): string {
   return changes.map(({ name, on }) => `PRAGMA ${name} = ${Number(on)}`).join(';')
 }
+
+/**
+ * What an adapter sends for `sql` in a transaction that began with the script `initialPragmas`.
+ * SQLite ignores `PRAGMA foreign_keys` there, and a node does not. An OFF is sent and taken back,
+ * so that it still keeps DROP TABLE from deleting child rows.
+ */
+export function keepingForeignKeys(sql: string, initialPragmas: string): string {
+  if (!PRAGMA.test(sql)) return sql
+  const [only, other] = splitStatements(sql)
+  const change = only && !other ? parseSettingChange(only.text) : undefined
+  if (change?.name !== 'foreign_keys') return sql
+  const off = { name: 'foreign_keys', on: false }
+  const initial = { ...off, on: !initialPragmas.split(';').includes(toPragmas([off])) }
+  return toPragmas(change.on ? [initial] : [off, initial])
+}

@@ -6,8 +6,9 @@ import type { Database } from '../api/database.ts'
 import type { QueryOptions } from '../api/options.ts'
 import type { ExecuteResult } from '../api/result.ts'
 import { RemoteDatabase } from '../remote-database.ts'
+import { TransactionLevel } from '../transactions/transaction-level.ts'
 import { fromDriverRows, toDriverParameters } from './adapter-values.ts'
-import { HANDLE_SETTINGS } from './handle-settings.ts'
+import { HANDLE_SETTINGS, keepingForeignKeys } from './handle-settings.ts'
 import { splitStatements } from './statement-splitter.ts'
 
 /**
@@ -42,7 +43,9 @@ export async function runStatement<T extends object>(
 ): Promise<RunResult<T>> {
   const parameters = toDriverParameters(params)
   if (!isRead(sql)) {
-    const result = await target.execute<T>(sql, parameters, options)
+    const text =
+      target instanceof TransactionLevel ? keepingForeignKeys(sql, target.initialPragmas) : sql
+    const result = await target.execute<T>(text, parameters, options)
     return { ...result, rows: fromDriverRows(result.rows, roundsIntegers) }
   }
   const rows = await target.query<T>(sql, parameters, options)

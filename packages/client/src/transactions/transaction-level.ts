@@ -44,6 +44,7 @@ export interface LevelContext {
   readonly rowsBytesMax: number
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
+  readonly pragmas: string
   /** The deadline of the whole transaction. */
   readonly scope: Deadline
 }
@@ -61,6 +62,11 @@ export abstract class TransactionLevel implements Transaction {
 
   get position(): LogPosition {
     return this.#context.position
+  }
+
+  /** The script that has applied the settings of the handle; empty if it had changed none. */
+  get initialPragmas(): string {
+    return this.#context.pragmas
   }
 
   abstract rollback(): Promise<void>
