@@ -150,6 +150,12 @@ describe('a schema cannot use a function', () => {
     expect(await db.query('select * from sqlite_schema')).toEqual(before)
   })
 
+  test('nor can the default of a new column of an empty table', async () => {
+    await db.execute('create table empty (v)')
+    const altered = db.execute('alter table empty add column s default (twice(1))')
+    await expect(altered).rejects.toMatchObject({ code: 'STATEMENT_REFUSED' })
+  })
+
   test('but may have its name, and its results', async () => {
     await db.execute('create table twice (v)')
     await db.execute('create table made as select twice(2) as v')

@@ -74,6 +74,13 @@ test('a function that never returns fails its write, and the node continues', as
   expect(ql.health()).toMatchObject({ ready: true, leader: true })
 })
 
+test('it is also stopped in a trigger that is temporary because its table is', async () => {
+  const sql = `create temp table z (a);
+    create trigger g after insert on z begin select forever(); end;
+    insert into z values (1)`
+  await expect(ql.db.execute(sql)).rejects.toThrow('function forever() was stopped')
+})
+
 test('a reader thread does not run a module that has changed since the start', async () => {
   const functions = join(directory, 'changed.mjs')
   copyFileSync(source, functions)

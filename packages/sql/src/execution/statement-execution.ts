@@ -117,7 +117,9 @@ export function bindParameters(
 }
 
 function run(connection: Connection, statement: Statement, room: ResultBudget): StatementResult {
-  if (statement.columns.length === 0) return runToEnd(connection, statement)
+  // ADD COLUMN may have a result column, for the checks that SQLite runs with it.
+  if (statement.columns.length === 0 || mayStoreCall(statement))
+    return runToEnd(connection, statement)
   const { rowCount, cells, done } = statement.stepCells(
     ROWS_MAX,
     room.bytesLeft + OUTPUT_SLACK_BYTES,

@@ -420,6 +420,8 @@ export class WasmConnection implements Connection, StatementConnection {
         sql,
         STATEMENT_KINDS[heap.u32(heap.out + 8)]!,
       )
+      if (this.#hasTemporaryObjects && statement.mayCallFunction)
+        this.runtime.engineFunctions?.noteStoredCall(this)
       this.#statements.add(statement)
       return statement
     }

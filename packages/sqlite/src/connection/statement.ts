@@ -155,7 +155,7 @@ export class WasmStatement implements Statement {
     this.#pointer = pointer
     this.sql = sql
     this.kind = kind
-    this.mayCallFunction = this.#runtime.engineFunctions?.notePrepared(connection, sql) ?? false
+    this.mayCallFunction = this.#runtime.engineFunctions?.mayBeCalledBy(sql) ?? false
     const parameterCount = this.#runtime.exports.sqlite3_bind_parameter_count(pointer)
     this.parameterCount = parameterCount
     const timed = { store: connection.storeName, sql, parameterCount }

@@ -28,8 +28,6 @@ const GRACE_MS = 1_000
 /** Statements that begin within this time share a timer, for which Node starts a thread. */
 const SHARED_TIMER_MS = 50
 const THROWN_LENGTH_MAX = 1_000
-/** SQLITE_DIRECTONLY does not apply to the temporary schema. */
-const TEMP = /\btemp(orary)?\b/i
 const RUN = new Script('run()')
 
 interface Registration {
@@ -79,10 +77,8 @@ export class DefinedFunctions implements EngineFunctions {
     return this.#call.test(sql)
   }
 
-  notePrepared(connection: object, sql: string): boolean {
-    const mayCall = this.mayBeCalledBy(sql)
-    if (mayCall && /\bcreate\b/i.test(sql) && TEMP.test(sql)) this.#withStoredCalls.add(connection)
-    return mayCall
+  noteStoredCall(connection: object): void {
+    this.#withStoredCalls.add(connection)
   }
 
   run<T>(connection: object, mayCall: boolean, statement: () => T): T {

@@ -24,8 +24,8 @@ export interface EngineFunctions {
   register(connection: Pointer): number
   /** Judges by the text, so it may also be true for a statement that calls none. */
   mayBeCalledBy(sql: string): boolean
-  /** As `mayBeCalledBy`. Remembers a connection whose temporary views or triggers may call one. */
-  notePrepared(connection: object, sql: string): boolean
+  /** Temporary objects of this connection may call one: SQLITE_DIRECTONLY does not apply to them. */
+  noteStoredCall(connection: object): void
   /** Runs a statement, and abandons its connection if a function does not return in time. */
   run<T>(connection: object, mayCall: boolean, statement: () => T): T
   /** The same for a series of statements: see `Connection.repeat`. */
