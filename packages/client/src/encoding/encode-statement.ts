@@ -59,6 +59,11 @@ export function encodeStatement(
 }
 
 /** For a step or the first statement of a write. The node checks the limit, because it can still roll back. */
-export function withRowsLimit(statement: Statement, rowsBytesMax: number): Statement {
-  return { ...statement, rowsBytesMax: Math.floor(Math.min(rowsBytesMax, RESULT_BYTES_MAX)) }
+export function withRowsLimit(
+  { sql, parameters, columnTypes = false, describe = false }: Statement,
+  bytesMax: number,
+): Statement {
+  const rowsBytesMax = Math.floor(Math.min(bytesMax, RESULT_BYTES_MAX))
+  // A spread would give each object a shape of its own, which took a sixth of the driver's time.
+  return { sql, parameters, columnTypes, describe, rowsBytesMax }
 }
