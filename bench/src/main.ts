@@ -36,6 +36,7 @@ import { replace } from './suites/replace.ts'
 import { restart } from './suites/restart.ts'
 import { rotation } from './suites/rotation.ts'
 import { rolling } from './suites/rolling.ts'
+import { space } from './suites/space.ts'
 import { sqlite } from './suites/sqlite.ts'
 import { testing } from './suites/testing.ts'
 import { writes } from './suites/writes.ts'
@@ -55,6 +56,7 @@ const SUITES: readonly Suite[] = [
   peers,
   raft,
   disk,
+  space,
   checkpoint,
   memory,
   restart,

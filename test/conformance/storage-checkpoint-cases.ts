@@ -3,12 +3,15 @@ import assert from 'node:assert/strict'
 import {
   type StorageContractCase,
   checkpointAt,
+  collectAll,
   CONF_STATE,
+  contentOf,
   entriesOf,
   deletedPage,
   page,
   pagesOf,
   session,
+  writeCheckpoint,
 } from './storage-fixtures.ts'
 
 export const checkpointCases: readonly StorageContractCase[] = [
@@ -19,22 +22,21 @@ export const checkpointCases: readonly StorageContractCase[] = [
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         await group.append({ entries: entriesOf(2, 1, 8) })
-        await group.beginCheckpoint(6)
-        assert.equal(group.checkpointTarget, 6)
-        await group.writePages([page(1, 1, 10), page(1, 3, 30), page(2, 1, 40)])
-        await group.finishCheckpoint(checkpointAt(6, 2))
-        assert.equal(group.checkpointTarget, undefined)
+        await writeCheckpoint(group, checkpointAt(6, 2), [
+          page(1, 1, 10),
+          page(1, 3, 30),
+          page(2, 1, 40),
+        ])
       })
       await session(fixture, async (storage) => {
         const group = storage.group(1)
-        assert.equal(group.checkpointTarget, undefined)
         const { state, ...rest } = group.checkpoint ?? checkpointAt(0, 0)
         assert.deepEqual(rest, { index: 6, term: 2, confState: CONF_STATE })
         assert.equal(new TextDecoder().decode(state), 'state 6')
         assert.deepEqual(group.initialState().confState, CONF_STATE)
         assert.equal(group.initialState().hardState.commit, 6)
         assert.deepEqual(group.snapshot().metadata, { index: 6, term: 2, confState: CONF_STATE })
-        assert.deepEqual(await group.databasesWithPages(), [1, 2])
+        assert.deepEqual(group.databasesWithPages(), [1, 2])
         assert.deepEqual(await pagesOf(group, 1), [
           [1, 10],
           [3, 30],
@@ -49,56 +51,70 @@ export const checkpointCases: readonly StorageContractCase[] = [
     },
   },
   {
-    name: 'an unfinished checkpoint keeps the old state, newer pages and the marker',
+    name: 'an unfinished checkpoint changes nothing',
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         await group.append({ entries: entriesOf(1, 1, 9) })
-        await group.beginCheckpoint(3)
-        await group.writePages([page(1, 1, 1), page(1, 2, 1)])
-        await group.finishCheckpoint(checkpointAt(3, 1))
-        await group.beginCheckpoint(7)
-        await group.writePages([page(1, 1, 2), deletedPage(1, 2)])
+        await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 1)])
+        using writer = group.beginCheckpoint(7)
+        // More than one batch, so that some reach the disk.
+        const added = Array.from({ length: 100 }, (_, i) => page(5, i + 1, 5))
+        await writer.write([page(1, 1, 2), deletedPage(1, 2), ...added])
+        assert.deepEqual(await contentOf(writer.mapOf(1)), [[1, 2, 7]])
+        assert.deepEqual(await pagesOf(group, 1), [
+          [1, 1],
+          [2, 1],
+        ])
       })
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         assert.equal(group.checkpoint?.index, 3)
-        assert.equal(group.checkpointTarget, 7)
-        assert.deepEqual(await pagesOf(group, 1), [[1, 2]])
-        await group.beginCheckpoint(9)
-        await group.writePages([page(1, 2, 3)])
-        await group.finishCheckpoint(checkpointAt(9, 1))
+        assert.deepEqual(group.databasesWithPages(), [1])
+        assert.deepEqual(await pagesOf(group, 1), [
+          [1, 1],
+          [2, 1],
+        ])
+        await writeCheckpoint(group, checkpointAt(9, 1), [page(1, 2, 3)])
       })
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         assert.equal(group.checkpoint?.index, 9)
-        assert.equal(group.checkpointTarget, undefined)
         assert.deepEqual(await pagesOf(group, 1), [
-          [1, 2],
+          [1, 1],
           [2, 3],
         ])
       })
     },
   },
   {
-    name: 'pages of new databases are written before the marker, and stay if the checkpoint is never finished',
+    name: 'a fork has the pages of its source, and outlives it',
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         await group.append({ entries: entriesOf(1, 1, 9) })
-        await group.writeNewPages(7, [page(5, 1, 1), page(5, 2, 2)])
-        await group.writeNewPages(7, [deletedPage(5, 2)])
+        await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 2)])
+        const fork = { database: 2, pgno: 1, throughPgno: Infinity, source: 1 }
+        await writeCheckpoint(group, checkpointAt(5, 1), [fork, page(2, 2, 7)])
+        assert.equal(storage.counters.writtenPages, 3)
+        assert.deepEqual(await pagesOf(group, 1), [
+          [1, 1],
+          [2, 2],
+        ])
+        await writeCheckpoint(group, checkpointAt(6, 1), [
+          { database: 1, pgno: 1, throughPgno: Infinity },
+        ])
+        await collectAll(group)
       })
       await session(fixture, async (storage) => {
-        const group = storage.group(1)
-        assert.equal(group.checkpointTarget, undefined)
-        assert.equal(group.checkpoint, undefined)
-        assert.deepEqual(await group.databasesWithPages(), [5])
-        assert.deepEqual(await pagesOf(group, 5), [[1, 1]])
-        await group.dropDatabasePages(5)
-        assert.deepEqual(await group.databasesWithPages(), [])
+        assert.deepEqual(storage.group(1).databasesWithPages(), [2])
+        using pinned = storage.group(1).pinCheckpoint()!
+        assert.deepEqual(await contentOf(pinned.mapOf(2)), [
+          [1, 1, 3],
+          [2, 7, 5],
+        ])
       })
     },
   },
@@ -110,13 +126,8 @@ export const checkpointCases: readonly StorageContractCase[] = [
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         await group.append({ entries: entriesOf(1, 1, 1) })
-        await group.beginCheckpoint(1)
         const pages = Array.from({ length: count }, (_, i) => page(1, count - i, (count - i) % 256))
-        const write = group.writePages(pages)
-        // The pages may be views of memory that changes after the call.
-        for (const { data } of pages) data?.fill(0xee)
-        await write
-        await group.finishCheckpoint(checkpointAt(1, 1))
+        await writeCheckpoint(group, checkpointAt(1, 1), pages)
         assert.equal(storage.counters.writtenPages, count)
       })
       await session(fixture, async (storage) => {
@@ -132,10 +143,10 @@ export const checkpointCases: readonly StorageContractCase[] = [
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         await group.append({ entries: entriesOf(1, 1, 1) })
-        await group.beginCheckpoint(1)
+        using writer = group.beginCheckpoint(1)
         const order: string[] = []
         const pages = Array.from({ length: 500 }, (_, i) => page(1, i + 1, 1))
-        const checkpoint = group.writePages(pages).then(() => order.push('pages'))
+        const checkpoint = writer.write(pages).then(() => order.push('pages'))
         await group.append({ entries: entriesOf(1, 2, 2) })
         order.push('append')
         await checkpoint
@@ -150,12 +161,14 @@ export const checkpointCases: readonly StorageContractCase[] = [
       await session(fixture, async (storage) => {
         const group = storage.group(1)
         await group.append({ entries: entriesOf(1, 1, 1) })
-        await group.beginCheckpoint(1)
         const many = Array.from({ length: 600 }, (_, i) => page(2, i + 1, 1))
-        await group.writePages([page(1, 1, 1), ...many, page(3, 1, 3)])
-        await group.dropDatabasePages(2)
-        assert.deepEqual(await group.databasesWithPages(), [1, 3])
-        await group.finishCheckpoint(checkpointAt(1, 1))
+        await writeCheckpoint(group, checkpointAt(1, 1), [page(1, 1, 1), ...many, page(3, 1, 3)])
+        using writer = group.beginCheckpoint(1)
+        writer.keepOnly(new Set([1, 3]))
+        assert.deepEqual(group.databasesWithPages(), [1, 2, 3])
+        await writer.finish(checkpointAt(1, 1))
+        assert.deepEqual(group.databasesWithPages(), [1, 3])
+        await collectAll(group)
       })
       await session(fixture, async (storage) => {
         const group = storage.group(1)

@@ -1,14 +1,9 @@
 // Types and test data of the storage conformance suite.
 
+import type { PageChange, PageMap, PageWrite, StoredPage } from '@quorumlite/pages'
 import { type ConfState, type Entry, EntryType } from '@quorumlite/raft'
 
-import type {
-  Checkpoint,
-  GroupStorage,
-  NodeStorage,
-  PageWrite,
-  StoredPage,
-} from '@quorumlite/storage'
+import type { Checkpoint, GroupStorage, NodeStorage } from '@quorumlite/storage'
 
 /** Durable state that is empty at first. */
 export interface StorageFixture extends AsyncDisposable {
@@ -68,6 +63,29 @@ export function page(database: number, pgno: number, fill: number): PageWrite {
 
 export function deletedPage(database: number, pgno: number): PageWrite {
   return { database, pgno, data: undefined, hash: undefined }
+}
+
+export async function writeCheckpoint(
+  group: GroupStorage,
+  checkpoint: Checkpoint,
+  changes: readonly PageChange[] = [],
+): Promise<void> {
+  using writer = group.beginCheckpoint(checkpoint.index)
+  await writer.write(changes)
+  await writer.finish(checkpoint)
+}
+
+/** Ends a pass of the garbage collection that is running, and runs a whole one. */
+export async function collectAll(group: GroupStorage): Promise<void> {
+  group.requestCollection()
+  while (await group.collectGarbage());
+}
+
+/** Page number, first byte and changed index of every page. */
+export async function contentOf(map: PageMap): Promise<number[][]> {
+  const found: StoredPage[] = []
+  for await (const batch of map.pages()) found.push(...batch)
+  return found.map(({ pgno, data, changedIndex }) => [pgno, data[0] as number, changedIndex])
 }
 
 /** Page number and first byte of every page. */

@@ -1,25 +1,26 @@
 import assert from 'node:assert/strict'
 
-import type { GroupStorage, NodeStorage, SnapshotStaging } from '@quorumlite/storage'
+import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
 import {
   type StorageContractCase,
   allEntries,
   checkpointAt,
+  collectAll,
+  contentOf,
   entriesOf,
   deletedPage,
   page,
   pagesOf,
   plain,
   session,
+  writeCheckpoint,
 } from './storage-fixtures.ts'
 
 /** Entries 1 to 5 of term 1, a checkpoint at 3 with pages 1 and 2. */
 async function prepare(storage: NodeStorage): Promise<GroupStorage> {
   const group = storage.group(1)
   await group.append({ hardState: { term: 1, vote: 1, commit: 3 }, entries: entriesOf(1, 1, 5) })
-  await group.beginCheckpoint(3)
-  await group.writePages([page(1, 1, 1), page(1, 2, 1)])
-  await group.finishCheckpoint(checkpointAt(3, 1))
+  await writeCheckpoint(group, checkpointAt(3, 1), [page(1, 1, 1), page(1, 2, 1)])
   return group
 }
 
@@ -33,7 +34,7 @@ export const installCases: readonly StorageContractCase[] = [
         assert.equal(group.firstIndex(), 21)
         assert.equal(group.term(20), 4)
         assert.deepEqual(group.initialState().hardState, { term: 4, vote: 0, commit: 20 })
-        assert.deepEqual(await group.databasesWithPages(), [1, 9])
+        assert.deepEqual(group.databasesWithPages(), [1, 9])
         assert.deepEqual(await pagesOf(group, 1), [[2, 7]])
       }
       await session(fixture, async (storage) => {
@@ -61,7 +62,6 @@ export const installCases: readonly StorageContractCase[] = [
       await using fixture = await create()
       const check = async (group: GroupStorage, commit: number): Promise<void> => {
         assert.equal(group.checkpoint?.index, 4)
-        assert.equal(group.checkpointTarget, undefined)
         assert.equal(group.firstIndex(), 1)
         assert.equal(group.lastIndex(), 7)
         assert.deepEqual(group.initialState().hardState, { term: 2, vote: 2, commit })
@@ -73,7 +73,8 @@ export const installCases: readonly StorageContractCase[] = [
       await session(fixture, async (storage) => {
         const group = await prepare(storage)
         // An unfinished checkpoint, which was cancelled because its databases were corrupt.
-        await group.beginCheckpoint(4)
+        using cancelled = group.beginCheckpoint(4)
+        await cancelled.write([page(1, 1, 6)])
         const staging = await group.beginInstall({ merge: true })
         await staging.putPages([page(1, 2, 7)])
         const hardState = { term: 2, vote: 2, commit: 5 }
@@ -81,7 +82,6 @@ export const installCases: readonly StorageContractCase[] = [
         await staging.finish(checkpointAt(4, 1))
         await appended
         await check(group, 5)
-        await group.beginCheckpoint(6)
       })
       await session(fixture, async (storage) => {
         const group = storage.group(1)
@@ -125,32 +125,32 @@ export const installCases: readonly StorageContractCase[] = [
         await session(fixture, async (storage) => {
           const group = storage.group(1)
           assert.equal(group.checkpoint?.index, 3)
-          assert.deepEqual(await group.databasesWithPages(), [1])
-          // Its rows must not appear in the next snapshot.
+          assert.deepEqual(group.databasesWithPages(), [1])
+          // Its pages must not appear in the next snapshot.
           const staging = await group.beginInstall()
           await staging.putPages([page(2, 1, 2)])
           await staging.finish(checkpointAt(30, 5), { term: 5, vote: 0, commit: 30 })
           await storage.settled()
-          assert.deepEqual(await group.databasesWithPages(), [2])
+          assert.deepEqual(group.databasesWithPages(), [2])
         })
         await session(fixture, async (storage) => {
-          assert.deepEqual(await storage.group(1).databasesWithPages(), [2])
+          assert.deepEqual(storage.group(1).databasesWithPages(), [2])
         })
       }
     },
   },
   {
-    name: 'aborting rejects pages that are being written',
+    name: 'aborting discards pages that are being written',
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
         const group = await prepare(storage)
         const staging = await group.beginInstall()
-        const put = staging.putPages(Array.from({ length: 500 }, (_, i) => page(1, i + 1, 5)))
-        const rejected = assert.rejects(put, { code: 'ABORTED' })
+        const pages = Array.from({ length: 500 }, (_, i) => page(1, i + 1, 5))
+        const put = staging.putPages(pages, { through: { database: 1, pgno: 500 }, index: 9 })
         await staging.abort()
-        await rejected
-        await storage.settled()
+        await put
+        assert.equal(await group.resumeInstall(), undefined)
         assert.deepEqual(await pagesOf(group, 1), [
           [1, 1],
           [2, 1],
@@ -203,13 +203,14 @@ export const installCases: readonly StorageContractCase[] = [
       await using fixture = await create()
       await session(fixture, async (storage) => {
         const group = await prepare(storage)
-        await group.beginCheckpoint(5)
+        using writer = group.beginCheckpoint(5)
+        await writer.write([page(1, 1, 6)])
         const staging = await group.beginInstall()
-        const pages = group.writePages(Array.from({ length: 500 }, (_, i) => page(1, i + 1, 6)))
-        const rejected = assert.rejects(pages, { code: 'ABORTED' })
-        await staging.finish(checkpointAt(9, 2), { term: 2, vote: 0, commit: 9 })
-        await rejected
-        assert.equal(group.checkpointTarget, undefined)
+        const installed = staging.finish(checkpointAt(9, 2), { term: 2, vote: 0, commit: 9 })
+        await assert.rejects(writer.finish(checkpointAt(5, 1)), { code: 'ABORTED' })
+        await installed
+        await assert.rejects(writer.write([page(1, 2, 6)]), { code: 'ABORTED' })
+        assert.equal(group.checkpoint?.index, 9)
         assert.deepEqual(await pagesOf(group, 1), [])
       })
     },
@@ -227,7 +228,7 @@ export const installCases: readonly StorageContractCase[] = [
           through: { database: 1, pgno: 3 },
           index: 20,
         })
-        assert.deepEqual(await stagedPages(staging, 1), [
+        assert.deepEqual(await contentOf(staging.mapOf(1)), [
           [2, 1, 3],
           [3, 7, 15],
         ])
@@ -302,12 +303,10 @@ export const installCases: readonly StorageContractCase[] = [
         const staging = await group.beginInstall({ merge: true })
         await staging.putPages([page(1, 1, 5)], { through: { database: 1, pgno: 1 }, index: 4 })
         await staging.suspend()
-        await group.beginCheckpoint(5)
-        await group.writePages([page(1, 1, 6)])
-        await group.finishCheckpoint(checkpointAt(5, 1))
+        await writeCheckpoint(group, checkpointAt(5, 1), [page(1, 1, 6)])
         assert.equal(await group.resumeInstall(), undefined)
         const other = await group.beginInstall({ merge: true })
-        assert.deepEqual(await stagedPages(other, 1), [
+        assert.deepEqual(await contentOf(other.mapOf(1)), [
           [1, 6, 5],
           [2, 1, 3],
         ])
@@ -316,42 +315,26 @@ export const installCases: readonly StorageContractCase[] = [
     },
   },
   {
-    name: 'a pinned checkpoint does not change, and cannot be created during a checkpoint',
+    name: 'a pinned checkpoint does not change, also if it was pinned during the next one',
     async run(create) {
       await using fixture = await create()
       await session(fixture, async (storage) => {
         assert.equal(storage.group(1).pinCheckpoint(), undefined)
         const group = await prepare(storage)
-        const pinned = group.pinCheckpoint()
+        const writer = group.beginCheckpoint(5)
+        await writer.write([page(1, 1, 9), page(2, 1, 9)])
+        using pinned = group.pinCheckpoint()
         assert(pinned, 'there is a checkpoint')
+        await writer.finish(checkpointAt(5, 1))
+        writer[Symbol.dispose]()
+        await collectAll(group)
         assert.equal(pinned.checkpoint.index, 3)
-        await group.beginCheckpoint(5)
-        assert.equal(group.pinCheckpoint(), undefined)
-        await group.writePages([page(1, 1, 9), page(2, 1, 9)])
-        await group.finishCheckpoint(checkpointAt(5, 1))
-        const seen: number[][] = []
-        for (let pages = await pinned.next(1); pages.length > 0; pages = await pinned.next(1)) {
-          for (const { database, pgno, data, changedIndex } of pages) {
-            seen.push([database, pgno, data[0] as number, changedIndex])
-          }
-        }
-        assert.deepEqual(seen, [
-          [1, 1, 1, 3],
-          [1, 2, 1, 3],
+        assert.deepEqual(await contentOf(pinned.mapOf(1)), [
+          [1, 1, 3],
+          [2, 1, 3],
         ])
-        await pinned.close()
+        assert.deepEqual(await contentOf(pinned.mapOf(2)), [])
       })
     },
   },
 ]
-
-/** Page number, first byte and changedIndex of each page. */
-async function stagedPages(staging: SnapshotStaging, database: number): Promise<number[][]> {
-  const found: number[][] = []
-  for await (const batch of staging.readPages(database)) {
-    for (const { pgno, data, changedIndex } of batch) {
-      found.push([pgno, data[0] as number, changedIndex])
-    }
-  }
-  return found
-}

@@ -11,11 +11,11 @@ import {
   plain,
   session,
   UNLIMITED,
+  writeCheckpoint,
 } from './storage-fixtures.ts'
 
 async function completeCheckpoint(group: GroupStorage, index: number): Promise<void> {
-  await group.beginCheckpoint(index)
-  await group.finishCheckpoint(checkpointAt(index, group.term(index)))
+  await writeCheckpoint(group, checkpointAt(index, group.term(index)))
 }
 
 export const logCases: readonly StorageContractCase[] = [

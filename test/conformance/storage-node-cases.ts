@@ -39,7 +39,7 @@ export const nodeCases: readonly StorageContractCase[] = [
         assert.equal(group.lastIndex(), 0)
         assert.equal(group.term(0), 0)
         assert.equal(group.checkpoint, undefined)
-        assert.equal(group.checkpointTarget, undefined)
+        assert.equal(group.interruptedCheckpoint, undefined)
         return storage.storageId
       })
       assert.match(first, /^[0-9a-f]{32}$/)

@@ -5,6 +5,7 @@ import { createSimulatedDisk } from '@quorumlite/testing'
 import { openStorage } from '@quorumlite/storage'
 import { describe, expect, test } from 'vitest'
 import { read } from '../architecture/sources.ts'
+import { blockKey } from '../unit/storage/fixtures.ts'
 import { liveThrough } from '../unit/storage/life.ts'
 
 interface Field {
@@ -18,8 +19,7 @@ const ROWS: Record<string, readonly number[]> = {
   Directory: [0x01],
   'Write numbers': [0x02],
   'Superblock of a group': [0x10, 0, 0, 0, 1, 0],
-  Checkpoint: [0x10, 0, 0, 0, 1, 1],
-  Page: [0x10, 0, 0, 0, 1, 3],
+  Checkpoint: [0x10, 0, 0, 0, 1, 5],
 }
 
 function tableUnder(heading: string): Field[] {
@@ -33,7 +33,7 @@ function tableUnder(heading: string): Field[] {
 
 function sizeOf(type: string | undefined): number | undefined {
   if (type === undefined || type === 'rest') return undefined
-  const bits = /^u(8|16|32|64)$/.exec(type)?.[1]
+  const bits = /^u(8|16|32|48|64)$/.exec(type)?.[1]
   return bits === undefined ? Number(type) : Number(bits) / 8
 }
 
@@ -57,6 +57,23 @@ describe('docs/formats.md', () => {
     const fields = tableUnder('The journal')
     expect(isContiguous(fields, 0)).toBe(true)
     expect(fields.at(-1)).toEqual({ offset: 80, bytes: undefined })
+  })
+
+  test('has a complete table for an entry of a page map, and for the census', async () => {
+    const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
+    await using storage = await openStorage(disk.open())
+    await liveThrough(storage)
+    using pinned = storage.group(1).pinCheckpoint()!
+    const map = pinned.mapOf(1)
+    const bytesOf = (block: number): number => disk.readDurable('blocks', blockKey(block))!.length
+    const sizes = {
+      'Page maps': bytesOf(map.root!.block) / (await map.children(map.root!)).length,
+      'The census': bytesOf(0),
+    }
+    for (const [heading, size] of Object.entries(sizes)) {
+      const fields = tableUnder(heading)
+      expect(isContiguous([...fields, { offset: size, bytes: 0 }], 0), heading).toBe(true)
+    }
   })
 
   test('has a complete table for every kind of row', async () => {

@@ -173,7 +173,7 @@ test('the disk space of a dropped database is freed soon', async () => {
   const openLevel = disk.openLevel.bind(disk)
   let merged = 0
   const compactRange = (): Promise<void> => Promise.resolve(void merged++)
-  disk.openLevel = () => Object.assign(openLevel(), { compactRange })
+  disk.openLevel = (part) => Object.assign(openLevel(part), part === 'blocks' && { compactRange })
   cluster.crash(0)
   await cluster.startNode(0)
   const client = await cluster.connect()

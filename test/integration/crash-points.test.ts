@@ -72,7 +72,7 @@ test.each<CrashLoss>(['all', 'none'])(
   async (loss) => {
     const golden = await live(await start(), 0, loss)
     expect(golden.acknowledged.size).toBe(WRITES)
-    expect(golden.steps).toBeGreaterThan(90)
+    expect(golden.steps).toBeGreaterThan(75)
     for (let crashAt = 1; crashAt <= golden.steps; crashAt++) {
       const { acknowledged } = await live(await start(), crashAt, loss)
       expect(acknowledged.size, `crash at step ${crashAt}`).toBe(WRITES)

@@ -10,9 +10,11 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { open } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
+  blockKeysOf,
   keysOf,
   middle,
   Scratch,
+  withBlocks,
   withRows,
   type Kind,
   type Rows,
@@ -26,6 +28,7 @@ const CONTENT =
 let scratch: Scratch
 let image: string
 let content: unknown
+let blocks: Awaited<ReturnType<typeof blockKeysOf>>
 
 beforeAll(async () => {
   scratch = await Scratch.create('damage')
@@ -37,6 +40,7 @@ beforeAll(async () => {
   }
   content = await node.db.query(CONTENT)
   await node.close()
+  blocks = await blockKeysOf(image)
   await using storage = await openStorage({ location: join(image, 'storage') })
   await stageAllPages(storage.group(1))
 })
@@ -69,25 +73,12 @@ async function serve(copy: string): Promise<void> {
 }
 
 /** Kinds of rows, and the name of each in errors. */
-const ROWS: Record<string, { kind: Kind; staged?: boolean; name: RegExp }> = {
+const ROWS: Record<string, { kind: Kind; name: RegExp }> = {
   directory: { kind: 'directory', name: /^the directory row/ },
   'write number': { kind: 'write number', name: /^write (number row )?\d+/ },
   superblock: { kind: 'superblock', name: /^the superblock of group 1/ },
-  checkpoint: { kind: 'checkpoint', name: /^the checkpoint of group 1, generation \d/ },
-  page: { kind: 'page', name: /^page \d+ of database 1, group 1, gen|^database 'main'/ },
+  checkpoint: { kind: 'checkpoint', name: /^the checkpoint of group 1/ },
   'staging row': { kind: 'staging', name: /^the staging row of group 1/ },
-  'staged page': { kind: 'page', staged: true, name: /^page \d+ of database 1, group 1, gen/ },
-}
-
-async function keyOf(rows: Rows, { kind, staged }: (typeof ROWS)[string]): Promise<Uint8Array> {
-  const keys = await keysOf(rows, kind)
-  if (kind !== 'page') return middle(keys)
-  const present = generationOf((await keysOf(rows, 'checkpoint'))[0]!)
-  return middle(keys.filter((key) => (generationOf(key) !== present) === (staged === true)))
-}
-
-function generationOf(key: Uint8Array): number {
-  return Buffer.from(key).readUInt32BE(6)
 }
 
 const FLIPS = [0, 0.01, 0.3, 0.6, 0.999]
@@ -107,50 +98,67 @@ const CHANGES: Record<string, (row: Uint8Array, other: Uint8Array) => Uint8Array
   'been removed': () => undefined,
 }
 
-/** Damage to rows that a start does not need. */
-const HARMLESS = new Set(['staging row/been removed', 'staged page/been removed'])
-/** Found only when the transfer resumes; the page is sent again then (snapshot-damage.test.ts). */
-const UNREAD = new Set(['staged page'])
+async function damage(
+  rows: Rows,
+  key: Uint8Array,
+  other: Uint8Array,
+  change: string,
+): Promise<void> {
+  const changed = CHANGES[change]!((await rows.get(key))!, (await rows.get(other))!)
+  if (changed) await rows.put(key, changed)
+  else await rows.del(key)
+}
 
-describe.each(Object.keys(ROWS))('a %s that has', (what) => {
+async function expectRefused(copy: string, name: RegExp): Promise<void> {
+  const { findings, refusal } = await outcomeOf(copy)
+  const error = { code: 'STORAGE_DAMAGED', message: expect.stringMatching(name) as unknown }
+  expect(findings[0]).toMatchObject(error)
+  expect(refusal).toMatchObject(error)
+}
+
+const HARMLESS = { findings: [], refusal: undefined }
+
+describe.each(Object.entries(ROWS))('a %s that has', (what, { kind, name }) => {
   test.each(Object.keys(CHANGES))('%s', async (change) => {
-    const row = ROWS[what]!
     const copy = await scratch.copyOf(image)
     await withRows(copy, async (rows) => {
-      const key = await keyOf(rows, row)
-      const other = what === 'superblock' ? ROWS['checkpoint']! : ROWS['superblock']!
-      const changed = CHANGES[change]!(
-        (await rows.get(key))!,
-        (await rows.get(await keyOf(rows, other)))!,
-      )
-      if (changed) await rows.put(key, changed)
-      else await rows.del(key)
+      const [other] = await keysOf(rows, kind === 'superblock' ? 'checkpoint' : 'superblock')
+      await damage(rows, middle(await keysOf(rows, kind)), other!, change)
     })
-    const { findings, refusal } = await outcomeOf(copy)
-    if (HARMLESS.has(`${what}/${change}`)) {
-      expect(findings).toEqual([])
-      expect(refusal).toBeUndefined()
-      return
-    }
-    expect(findings[0]).toMatchObject({
-      code: 'STORAGE_DAMAGED',
-      message: expect.stringMatching(row.name) as unknown,
-    })
-    if (UNREAD.has(what)) expect(refusal).toBeUndefined()
-    else if (what === 'page' && change === 'been removed') expect(refusal?.code).toBe('DIVERGED')
-    else {
-      expect(refusal).toMatchObject({
-        code: 'STORAGE_DAMAGED',
-        message: expect.stringMatching(row.name) as unknown,
-      })
-    }
+    if (what === 'staging row' && change === 'been removed') {
+      expect(await outcomeOf(copy)).toEqual(HARMLESS)
+    } else await expectRefused(copy, name)
   })
 })
 
+describe.each([
+  ['page', () => middle(blocks.pages), /^page \d+ of database 1 is corrupt/],
+  ['page map', () => blocks.root, /^the page map of database 1 is corrupt/],
+])('a %s that has', (_what, key, name) => {
+  test.each(Object.keys(CHANGES))('%s', async (change) => {
+    const copy = await scratch.copyOf(image)
+    await withBlocks(copy, (rows) => damage(rows, key(), blocks.pages[0]!, change))
+    await expectRefused(copy, name)
+  })
+})
+
+// It is found when the transfer resumes, and sent again then (snapshot-damage.test.ts).
+test('a staged page with a flipped bit does not keep the node from starting', async () => {
+  const copy = await scratch.copyOf(image)
+  await withBlocks(copy, async (rows) => {
+    const staged = await rows.keys({ reverse: true, limit: blocks.pages.length }).all()
+    await damage(rows, middle(staged), blocks.root, 'a bit flipped at 0.3')
+  })
+  expect((await outcomeOf(copy)).refusal).toBeUndefined()
+})
+
 const FILES: Record<string, RegExp> = {
-  'a table': /\.ldb$/,
+  'a table': /^\d+\.ldb$/,
   'the MANIFEST': /^MANIFEST/,
   CURRENT: /^CURRENT$/,
+  'a table of the blocks': /^blocks.\d+\.ldb$/,
+  'the MANIFEST of the blocks': /^blocks.MANIFEST/,
+  'CURRENT of the blocks': /^blocks.CURRENT$/,
   'the journal': /\.journal$/,
 }
 
@@ -173,7 +181,8 @@ describe.each(Object.keys(FILES))('%s that has', (what) => {
   test.each(Object.keys(FILE_CHANGES))('%s', async (change) => {
     const copy = await scratch.copyOf(image)
     const storage = join(copy, 'storage')
-    await withRows(copy, (rows) => rows.compactRange(Uint8Array.of(0), Uint8Array.of(0xff)))
+    const withLevel = what.endsWith('blocks') ? withBlocks : withRows
+    await withLevel(copy, (rows) => rows.compactRange(Uint8Array.of(0), Uint8Array.of(0xff)))
     const name = (await readdir(storage, { recursive: true })).find((each) =>
       FILES[what]!.test(each),
     )!
@@ -181,8 +190,10 @@ describe.each(Object.keys(FILES))('%s that has', (what) => {
     await FILE_CHANGES[change]!(file, await readFile(file))
     const { findings, refusal } = await outcomeOf(copy)
     expect(findings[0]).toMatchObject({ code: 'STORAGE_DAMAGED' })
+    // The first block is that of the empty database, which no root reaches any more.
+    if (what === 'a table of the blocks' && change.endsWith('at its start') && !refusal) return
     expect(refusal).toMatchObject({ code: 'STORAGE_DAMAGED' })
-    expect(refusal?.message).toMatch(/storage|journal/)
+    expect(refusal?.message).toMatch(/storage|journal|of database 1 is corrupt/)
   })
 })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { CopyLoad } from '../support/copy-load.ts'
 import { crashAtStep } from '../support/crash-at-step.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
-import { flipOnDisk } from '../support/page-damage.ts'
+import { flipMapOnDisk, flipOnDisk } from '../support/page-damage.ts'
 import { InsertLoad, auditInserts } from '../support/insert-load.ts'
 import { SEED } from '../support/seed.ts'
 
@@ -143,9 +143,11 @@ test('a snapshot contains evicted databases, and replaces those of the receiver'
 const SCRUB = { scrubBytesPerSecond: 4 << 20 }
 
 test.each([
-  ['is loaded', 0],
-  ['is scrubbed on disk', SCRUB.scrubBytesPerSecond],
-])('an evicted page that is damaged when it %s is repaired from a peer', async (_, scrub) => {
+  ['page', 'is loaded', 0],
+  ['page', 'is scrubbed on disk', SCRUB.scrubBytesPerSecond],
+  ['page map', 'is loaded', 0],
+  ['page map', 'is scrubbed on disk', SCRUB.scrubBytesPerSecond],
+])('an evicted %s that is damaged when it %s is repaired from a peer', async (what, _, scrub) => {
   const limits = { evictIdleMs: EVICT_IDLE_MS, scrubBytesPerSecond: scrub }
   const cluster = await InlineCluster.start({ seed: SEED, node: { limits } })
   const client = await cluster.connect()
@@ -156,7 +158,8 @@ test.each([
   const leader = await cluster.awaitLeader()
   const victim = [0, 1, 2].find((i) => i !== leader)!
   const { id } = cluster.node(victim).server.replica.state.databases.find('idle')!
-  expect(flipOnDisk(cluster.machines[victim]!.disk, 2, id)).toBe(1)
+  const flip = what === 'page' ? flipOnDisk : flipMapOnDisk
+  expect(flip(cluster.machines[victim]!.disk, 2, id)).toBe(1)
   const readFrom = cluster.node(victim).info.nodeId
   const repairs = (): number => cluster.node(victim).server.replica.status().integrity.repairs
   if (scrub === 0) {

@@ -38,7 +38,8 @@ beforeAll(async () => {
   }
   // The last entry has to be one that a start applies.
   await node.db.execute('insert into t(v) values (1)')
-  await node.close()
+  // Without a checkpoint.
+  await node.close({ drainMs: 0 })
   // Closes the session.
   await dropLastRecord(image)
   await using storage = await openStorage({ location: join(image, 'storage') })
@@ -87,7 +88,7 @@ function expectNamed(
 const refusalsOfRows = (change: (rows: Rows) => Promise<void>): ReturnType<typeof refusalsOf> =>
   refusalsOf((copy) => withRows(copy, change))
 
-const OLDER_AND_NEWER = [1, 5]
+const OLDER_AND_NEWER = [1, 6]
 
 describe.each(OLDER_AND_NEWER)('format %i', (format) => {
   test.each(Object.keys(KINDS) as Kind[])('of a %s', async (kind) => {
@@ -98,14 +99,15 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       await rows.put(key, seal(key, row))
     })
     expectNamed(refusals, new RegExp(`has format ${format}; this version reads format 3$`))
-    if (kind !== 'page') expect(refusals[0]!.message).toContain(kind)
+    expect(refusals[0]!.message).toContain(kind)
   })
 
   test('of the state machine in a checkpoint', async () => {
     const refusals = await refusalsOfRows(async (rows) => {
       const key = (await keysOf(rows, 'checkpoint'))[0]!
       const row = (await rows.get(key))!
-      const at = 36 + new DataView(row.buffer, row.byteOffset).getUint32(32, true)
+      const view = new DataView(row.buffer, row.byteOffset)
+      const at = 56 + view.getUint32(48, true) + view.getUint32(52, true)
       expect([row[at], row[at + 1]]).toEqual([0x08, 4])
       row[at + 1] = format
       await rows.put(key, seal(key, row))

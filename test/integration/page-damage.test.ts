@@ -2,8 +2,17 @@ import type { Client } from '@quorumlite/client'
 import type { NodeEvent, NodeLimits } from '@quorumlite/node'
 import { PAGE_BYTES, QuorumliteError, type IntegrityStatus } from '@quorumlite/wire'
 import { afterEach, describe, expect, test } from 'vitest'
+import { resolveStopOptions } from '../../packages/node/src/api/stop-options.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
-import { flipInMemory, flipOnDisk, storeOf } from '../support/page-damage.ts'
+import {
+  blockKey,
+  checkpointIndexOnDisk,
+  flipInMemory,
+  flipMapOnDisk,
+  flipOnDisk,
+  pathOnDisk,
+  storeOf,
+} from '../support/page-damage.ts'
 
 // A bit flips in memory or on disk while a cluster works. The node detects it, stops answering, and
 // is repaired.
@@ -252,21 +261,101 @@ test('a bit flip on disk is detected by the scrubber, and the page is rewritten'
   await expectAllWell()
 })
 
-test('damaged LevelDB tables are compacted, since a later start would refuse them', async () => {
+test('a damaged block is deleted and compacted away, since it could make LevelDB refuse writes', async () => {
   await start({ nodes: 1, limits: { scrubBytesPerSecond: SCRUB } })
   await cluster.stopNode(0)
   const { disk } = cluster.machines[0]!
   const openLevel = disk.openLevel.bind(disk)
-  const merged: number[] = []
-  const compactRange = (from: Uint8Array): Promise<void> =>
-    Promise.resolve(void merged.push(Buffer.from(from).readUInt32BE(from.length - 4)))
-  disk.openLevel = () => Object.assign(openLevel(), { compactRange })
+  const merged: Uint8Array[][] = []
+  const compactRange = (...range: Uint8Array[]): Promise<void> =>
+    Promise.resolve(void merged.push(range))
+  disk.openLevel = (part) => Object.assign(openLevel(part), part === 'blocks' && { compactRange })
   await cluster.startNode(0)
-  const page = somePage(0)
-  flipOnDisk(disk, page)
-  await until(() => eventOf(0, 'repaired') !== undefined && merged.includes(page), 'a merge')
+  const key = blockKey(pathOnDisk(disk, somePage(0)).at(-1)!.block)
+  flipOnDisk(disk, somePage(0))
+  const isMerged = (): boolean =>
+    merged.some(([from, to]) => Buffer.compare(from!, key) <= 0 && Buffer.compare(key, to!) <= 0)
+  await until(() => eventOf(0, 'repaired') !== undefined && isMerged(), 'a merge')
+  expect(disk.readDurable('blocks', key)).toBeUndefined()
   await expectAllWell()
 })
+
+describe('a damaged map block', () => {
+  /** A start loads the disk and compares the checksum. */
+  async function expectWellAfterRestart(i: number): Promise<void> {
+    await expectAllWell()
+    cluster.crash(i, 'all')
+    await cluster.startNode(i)
+    await expectAllWell()
+  }
+
+  test('is found by the scrubber, and the database is rewritten', async () => {
+    await start({ nodes: 1, limits: { scrubBytesPerSecond: SCRUB } })
+    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
+    await until(() => eventOf(0, 'repaired') !== undefined, 'repair')
+    expect(eventOf(0, 'damaged')).toMatchObject({
+      where: 'disk',
+      pages: [{ database: 'main', pgno: 0 }],
+    })
+    await expectWellAfterRestart(0)
+  })
+
+  test('is met by a checkpoint, which rewrites the database', async () => {
+    await start({ nodes: 1 })
+    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
+    await setAll(99)
+    const index = replica(0).state.appliedIndex
+    await cluster.run(replica(0).checkpoint())
+    expect(eventOf(0, 'damaged')).toMatchObject({
+      where: 'disk',
+      pages: [{ database: 'main', pgno: 0 }],
+    })
+    expect(eventOf(0, 'repaired')).toMatchObject({ from: 'memory' })
+    expect(checkpointIndexOnDisk(cluster.machines[0]!.disk)).toBe(index)
+    await expectWellAfterRestart(0)
+  })
+
+  test('is met by the checkpoint of an orderly stop, which rewrites the database', async () => {
+    await start({ nodes: 1 })
+    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
+    await setAll(99)
+    await cluster.run(cluster.node(0).server.drain(resolveStopOptions()))
+    await cluster.stopNode(0)
+    await cluster.startNode(0)
+    await expectAllWell()
+  })
+
+  test('is met by the receiver of a snapshot, which then requests all pages', async () => {
+    await start({ limits: { trailingEntries: 2, keptEntriesMax: 4 } })
+    const leader = await cluster.awaitLeader()
+    const victim = others(leader)[0]!
+    const machine = cluster.machines[victim]!
+    cluster.crash(victim)
+    for (let value = 60; value < 70; value++) await setAll(value)
+    await cluster.run(replica(leader).checkpoint())
+    await cluster.launchNode(victim)
+    await until(() => machine.node?.server.replica.status().receiving !== undefined, 'a transfer')
+    expect(flipMapOnDisk(machine.disk, somePage(victim))).toBe(1)
+    await expectWellAfterRestart(victim)
+    expect(eventOf(leader, 'snapshotFailed')).toMatchObject({ attempts: 1 })
+  })
+
+  test('is repaired from a peer if the memory is damaged, too', async () => {
+    await start()
+    const victim = others(await cluster.awaitLeader())[0]!
+    expect(flipMapOnDisk(cluster.machines[victim]!.disk, somePage(victim))).toBe(1)
+    flipInMemory(store(victim), somePage(victim))
+    scrubNow(victim)
+    await until(() => eventOf(victim, 'repaired') !== undefined, 'repair')
+    expect(eventOf(victim, 'repaired')?.from).toBe('peer')
+    await expectWellAfterRestart(victim)
+  })
+})
+
+async function setAll(value: number): Promise<void> {
+  await cluster.run(client.execute('update t set v = ?', [value]))
+  for (let id = 0; id < ROWS; id++) acknowledged.set(id, value)
+}
 
 test('a peer sends only the damaged pages', async () => {
   await start()
@@ -348,8 +437,7 @@ test('a bit flip during a repair restarts the repair', async () => {
   await until(isInStep, 'the write in the store')
   flipInMemory(store(0), pgno)
   const seen = new Set(cluster.machines[0]!.stores)
-  // The checkpoint is interrupted. The log is replayed over pages that may be newer, and their
-  // checksum is verified at the end.
+  // The checkpoint finds the flip, and the log is replayed over the previous one.
   await cluster.run(replica(0).checkpoint())
   const anew = (): boolean =>
     cluster.machines[0]!.stores.some(

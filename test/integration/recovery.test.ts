@@ -1,5 +1,5 @@
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
-import { encodeEntryPayload } from '@quorumlite/wire'
+import { decodeReplicatedState, encodeEntryPayload, encodeReplicatedState } from '@quorumlite/wire'
 import { afterEach, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
@@ -8,10 +8,10 @@ let cluster: InlineCluster
 afterEach(() => cluster.close())
 
 /**
- * Creates a directory whose checkpoint marker is ahead of the stored commit index. The commit index
- * is written with the next append, which can take longer than the marker.
+ * Creates a directory whose checkpoint is ahead of the stored commit index. The commit index
+ * is written with the next append, which can take longer than the checkpoint.
  */
-async function crashBetweenMarkerAndCommit(storage: NodeStorage): Promise<number> {
+async function crashBetweenCheckpointAndCommit(storage: NodeStorage): Promise<number> {
   const group = storage.group(1)
   const { hardState } = group.initialState()
   const { term } = hardState
@@ -34,26 +34,32 @@ async function crashBetweenMarkerAndCommit(storage: NodeStorage): Promise<number
     entries: [{ index: target + 1, term, type: 0, data }],
   })
   await appended
-  await group.beginCheckpoint(target)
+  const previous = group.checkpoint!
+  expect(previous.index).toBe(target - 1)
+  const tables = { ...decodeReplicatedState(previous.state), appliedIndex: target }
+  using writer = group.beginCheckpoint(target)
+  await writer.finish({ ...previous, index: target, state: encodeReplicatedState(tables) })
   disk.crash('all')
   goOn()
   await append.catch(() => undefined)
   return target
 }
 
-test('a start replays the log up to a checkpoint marker that is ahead of the commit index', async () => {
+test('a node starts from a checkpoint that is ahead of the stored commit index', async () => {
   cluster = await InlineCluster.start({ seed: 71, nodes: 1 })
   const client = await cluster.connect()
   await cluster.run(client.execute('create table t (a)'))
   await cluster.run(client.execute('insert into t values (1)'))
   await cluster.run(client.close())
+  await cluster.clock.advance(1_000)
+  await cluster.run(cluster.node(0).server.replica.checkpoint())
   await cluster.stopNode(0)
   const { disk } = cluster.machines[0]!
   const open = async (): Promise<NodeStorage> => openStorage({ ...disk.open() })
-  const target = await cluster.run(open().then(crashBetweenMarkerAndCommit))
+  const target = await cluster.run(open().then(crashBetweenCheckpointAndCommit))
   const left = await cluster.run(open())
-  expect(left.group(1).checkpointTarget).toBe(target)
-  expect(left.group(1).initialState().hardState.commit).toBeLessThan(target)
+  expect(left.group(1).checkpoint?.index).toBe(target)
+  expect(left.group(1).initialState().hardState.commit).toBe(target)
   expect(left.group(1).lastIndex()).toBe(target)
   await cluster.run(left.close())
   await cluster.startNode(0)

@@ -3,6 +3,7 @@ import { inlineCompression, type Compression } from '@quorumlite/node'
 import type { SnapshotProgress } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
+import { flipOnDisk } from '../support/page-damage.ts'
 
 // A snapshot sends only changed pages, and each of them once, also if it is interrupted.
 
@@ -108,12 +109,7 @@ test('a node whose pages cannot be the base of a snapshot gets all pages', async
   const seen = await catchUp(() => {
     const progress = cluster.machines[lagging]!.node?.server.replica.status().receiving
     if (!progress || damagedPages > 0) return
-    disk.corrupt((key, value) => {
-      if (key.length !== 22 || key[5] !== 3 || damagedPages > 0) return undefined
-      damagedPages += 1
-      value[100]! ^= 4
-      return value
-    })
+    damagedPages += flipOnDisk(disk, Math.floor(pages() / 2))
   })
   expect(damagedPages).toBe(1)
   const bytes = seen.reduce((most, progress) => Math.max(most, progress.bytes), 0)

@@ -2,8 +2,10 @@
 // continues with the intact pages, or requests all of them again. It never installs a wrong page.
 
 import type { Client } from '@quorumlite/client'
+import { PAGE_BYTES } from '@quorumlite/wire'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
+import { blockKey, rootsOnDisk } from '../support/page-damage.ts'
 
 const LIMITS = {
   checkpointLogBytes: 8 << 10,
@@ -11,19 +13,17 @@ const LIMITS = {
   keptEntriesMax: 12,
   checkpointPagesPerBatch: 2,
 }
-const STAGING = '10000000' + '0104'
-const CHECKPOINT = '10000000' + '0101'
-const PAGE = '10000000' + '0103'
+const STAGING = '10000000' + '0106'
 
 let cluster: InlineCluster
 let client: Client
 let leader: number
 let lagging: number
-/** The generation of the current checkpoint. */
+/** The key of the highest block of the current checkpoint. */
 let present: string
 
 beforeEach(async () => {
-  cluster = await InlineCluster.start({ seed: 52, node: { limits: LIMITS } })
+  cluster = await InlineCluster.start({ seed: 52, fanOut: 4, node: { limits: LIMITS } })
   client = await cluster.connect({ timeoutMs: 30_000 })
   await cluster.run(client.execute('create table t (a integer primary key, b)'))
   leader = await cluster.awaitLeader()
@@ -64,31 +64,30 @@ async function interruptTransfer(): Promise<void> {
   await cluster.launchNode(lagging)
   await cluster.until(() => down, 'a crash within the transfer')
   disk.onStep = undefined
-  const keys = await rows((key) => key)
-  present = keys.find((key) => key.startsWith(CHECKPOINT))!.slice(12)
+  const keys = await rows()
+  present = Buffer.from(blockKey(rootsOnDisk(disk).get(1)!.block)).toString('hex')
   expect(keys.filter((key) => key.startsWith(STAGING))).toHaveLength(1)
   expect(keys.filter(isStaged).length).toBeGreaterThan(0)
 }
 
-/** Whether the row belongs to another generation than the current one. */
+/** Whether the key is that of a block after the checkpoint. Keys of rows are higher than those of blocks. */
 function isStaged(key: string): boolean {
-  return key.startsWith(PAGE) && key.slice(12, 20) !== present
+  return key.startsWith('00') && key > present
 }
 
-async function rows(
-  look: (key: string) => string,
-  remove: (key: string) => boolean = () => false,
-): Promise<string[]> {
-  const level = cluster.machines[lagging]!.disk.openLevel()
-  const work = (async () => {
+/** Returns the keys of all rows and blocks. */
+async function rows(remove: (key: string) => boolean = () => false): Promise<string[]> {
+  const { disk } = cluster.machines[lagging]!
+  const work = async (part: 'level' | 'blocks'): Promise<string[]> => {
+    const level = disk.openLevel(part)
     await level.open()
     const keys = await level.keys().all()
     const hex = (key: Uint8Array): string => Buffer.from(key).toString('hex')
     for (const key of keys.filter((each) => remove(hex(each)))) await level.del(key)
     await level.close()
-    return keys.map((key) => look(hex(key)))
-  })()
-  return cluster.run(work)
+    return keys.map(hex)
+  }
+  return (await cluster.run(Promise.all([work('level'), work('blocks')]))).flat()
 }
 
 async function expectCaughtUp(): Promise<void> {
@@ -107,10 +106,10 @@ async function expectCaughtUp(): Promise<void> {
   expect(cluster.failures).toEqual([])
 }
 
-function flip(isIt: (key: string) => boolean, place: number): number {
+function flip(isIt: (key: string, value: Uint8Array) => boolean, place: number): number {
   let flipped = 0
   cluster.machines[lagging]!.disk.corrupt((key, value) => {
-    if (!isIt(Buffer.from(key).toString('hex'))) return undefined
+    if (!isIt(Buffer.from(key).toString('hex'), value)) return undefined
     flipped += 1
     value[Math.floor(value.length * place)]! ^= 0x20
     return value
@@ -124,22 +123,27 @@ test('no damage: the transfer continues', async () => {
 })
 
 test.each([0, 0.5, 0.99])('a bit flipped at %d of every staged page', async (place) => {
-  expect(flip(isStaged, place)).toBeGreaterThan(0)
+  expect(flip((key, { length }) => isStaged(key) && length === PAGE_BYTES, place)).toBeGreaterThan(
+    0,
+  )
+  await cluster.startNode(lagging)
+  await expectCaughtUp()
+})
+
+test('a bit flipped in every staged map block', async () => {
+  expect(flip((key, { length }) => isStaged(key) && length < PAGE_BYTES, 0.5)).toBeGreaterThan(0)
   await cluster.startNode(lagging)
   await expectCaughtUp()
 })
 
 test('missing staged pages', async () => {
-  await rows((key) => key, isStaged)
+  await rows(isStaged)
   await cluster.startNode(lagging)
   await expectCaughtUp()
 })
 
 test('a missing staging row', async () => {
-  await rows(
-    (key) => key,
-    (key) => key.startsWith(STAGING),
-  )
+  await rows((key) => key.startsWith(STAGING))
   await cluster.startNode(lagging)
   await expectCaughtUp()
 })
@@ -147,7 +151,7 @@ test('a missing staging row', async () => {
 test('a staged page that was replaced by another one', async () => {
   let first: Uint8Array | undefined
   cluster.machines[lagging]!.disk.corrupt((key, value) => {
-    if (!isStaged(Buffer.from(key).toString('hex'))) return undefined
+    if (!isStaged(Buffer.from(key).toString('hex')) || value.length < PAGE_BYTES) return undefined
     first ??= value.slice()
     return first.slice()
   })

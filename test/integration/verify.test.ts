@@ -8,9 +8,17 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { crc32 } from 'node:zlib'
 import { verifyDirectory, type DirectoryVerification } from '@quorumlite/node'
-import { ClassicLevel } from 'classic-level'
+import { openStorage } from '@quorumlite/storage'
 import { open } from 'quorumlite'
 import { quorumlite } from '../support/command-line.ts'
+import {
+  blockKeysOf,
+  keysOf,
+  middle,
+  withBlocks,
+  withRows,
+  type Rows,
+} from '../support/node-directory.ts'
 import { withRecords } from '../support/node-journal.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
@@ -41,41 +49,19 @@ async function copyOf(source: string): Promise<string> {
   return copy
 }
 
-type Rows = ClassicLevel<Uint8Array, Uint8Array>
+const KINDS = ['directory', 'write number', 'superblock', 'checkpoint', 'page', 'page map'] as const
 
-async function withRows(dataDir: string, work: (rows: Rows) => Promise<void>): Promise<void> {
-  const options = { keyEncoding: 'view', valueEncoding: 'view' } as const
-  const rows = new ClassicLevel<Uint8Array, Uint8Array>(join(dataDir, 'storage'), options)
-  await rows.open()
-  await work(rows)
-  await rows.close()
-}
-
-const GROUP = [0x10, 0, 0, 0, 1]
-const KINDS = {
-  directory: [0x01],
-  'write number': [0x02],
-  superblock: [...GROUP, 0],
-  checkpoint: [...GROUP, 1],
-  page: [...GROUP, 3],
-}
-type Kind = keyof typeof KINDS
-
-async function keysOf(rows: Rows, kind: Kind): Promise<Uint8Array[]> {
-  const gte = Uint8Array.from(KINDS[kind])
-  const lt = gte.slice()
-  lt[lt.length - 1]! += 1
-  return await rows.keys({ gte, lt }).all()
-}
-
-function middle<T>(items: readonly T[]): T {
-  return items[Math.floor(items.length / 2)]!
-}
-
-/** Updates the checksum of a row, as the node would. */
-function seal(key: Uint8Array, row: Uint8Array): Uint8Array {
-  new DataView(row.buffer, row.byteOffset).setUint32(0, crc32(row.subarray(4), crc32(key)), true)
-  return row
+/** Calls `work` with a row or a block of this kind. */
+async function withKey(
+  dataDir: string,
+  kind: (typeof KINDS)[number],
+  work: (rows: Rows, key: Uint8Array) => Promise<void>,
+): Promise<void> {
+  if (kind !== 'page' && kind !== 'page map') {
+    return withRows(dataDir, async (rows) => work(rows, middle(await keysOf(rows, kind))))
+  }
+  const { root: map, pages } = await blockKeysOf(dataDir)
+  await withBlocks(dataDir, (blocks) => work(blocks, kind === 'page' ? middle(pages) : map))
 }
 
 function messages({ findings }: DirectoryVerification): string {
@@ -105,7 +91,7 @@ describe('verify', () => {
     expect(found.databases).toMatchObject([{ name: 'main', content: 'matches' }])
     expect(found.pages).toBeGreaterThan(60)
     expect(found.entries).toBeGreaterThan(10)
-    expect(found.rows).toBeGreaterThan(found.pages)
+    expect(found.rows).toBeGreaterThan(4)
     expect([...phases]).toEqual(expect.arrayContaining(['rows', 'databases']))
     expect(await shotOf(image)).toEqual(before)
     const { code, out: text } = await quorumlite('verify', '--data', image)
@@ -113,10 +99,9 @@ describe('verify', () => {
     expect(text).toContain('no damage was found')
   })
 
-  test.each(Object.keys(KINDS) as Kind[])('reports a %s with a flipped bit', async (kind) => {
+  test.each(KINDS)('reports a %s with a flipped bit', async (kind) => {
     const copy = await copyOf(image)
-    await withRows(copy, async (rows) => {
-      const key = middle(await keysOf(rows, kind))
+    await withKey(copy, kind, async (rows, key) => {
       const row = (await rows.get(key))!
       row[Math.floor(row.length * 0.6)]! ^= 0x10
       await rows.put(key, row)
@@ -132,25 +117,25 @@ describe('verify', () => {
     })
   })
 
-  test.each(['directory', 'write number', 'superblock', 'checkpoint', 'page'] as const)(
-    'reports a missing %s',
-    async (kind) => {
-      const copy = await copyOf(image)
-      await withRows(copy, async (rows) => rows.del(middle(await keysOf(rows, kind))))
-      const found = await verifyDirectory(copy)
-      expect(found.sound).toBe(false)
-      if (kind === 'page') expect(found.databases).toMatchObject([{ content: 'differs' }])
-    },
-  )
+  test.each(KINDS)('reports a missing %s', async (kind) => {
+    const copy = await copyOf(image)
+    await withKey(copy, kind, (rows, key) => rows.del(key))
+    const found = await verifyDirectory(copy)
+    expect(found.sound).toBe(false)
+    if (kind.startsWith('page')) expect(found.databases).toMatchObject([{ content: 'differs' }])
+  })
 
   test('computes page hashes instead of trusting the stored ones', async () => {
     const copy = await copyOf(image)
-    await withRows(copy, async (rows) => {
-      const key = middle(await keysOf(rows, 'page'))
-      const row = (await rows.get(key))!
-      row[row.length - 1]! ^= 1
-      await rows.put(key, seal(key, row))
-    })
+    {
+      await using storage = await openStorage({ location: join(copy, 'storage') })
+      const group = storage.group(1)
+      const page = middle((await group.inspectPages(undefined, 50)).pages)
+      page.data[100]! ^= 1
+      using writer = group.beginCheckpoint(group.checkpoint!.index)
+      await writer.write([page])
+      await writer.finish(group.checkpoint!)
+    }
     expect(messages(await verifyDirectory(copy))).toMatch(
       /^database 'main' is corrupt: page \d+ does not match its hash$/,
     )
@@ -162,10 +147,11 @@ describe('verify', () => {
     expect((await verifyDirectory(copy)).sound).toBe(false)
   })
 
-  test('reports every damaged row, not only the first one', async () => {
+  test('reports every damaged page, not only the first one', async () => {
     const copy = await copyOf(image)
-    await withRows(copy, async (rows) => {
-      for (const key of await keysOf(rows, 'page')) {
+    const { pages } = await blockKeysOf(copy)
+    await withBlocks(copy, async (rows) => {
+      for (const key of pages) {
         const row = (await rows.get(key))!
         row[40]! ^= 1
         await rows.put(key, row)
@@ -193,7 +179,9 @@ describe('verify', () => {
     const copy = await copyOf(image)
     await withRows(copy, (rows) => rows.compactRange(Uint8Array.of(0), Uint8Array.of(0xff)))
     const storage = join(copy, 'storage')
-    const name = (await readdir(storage, { recursive: true })).find((each) => each.includes(file))!
+    const name = (await readdir(storage, { recursive: true })).find(
+      (each) => !each.startsWith('blocks') && each.includes(file),
+    )!
     if (damage === 'remove') await unlink(join(storage, name))
     else {
       const bytes = await readFile(join(storage, name))

@@ -59,6 +59,10 @@ export interface InlineClusterOptions {
   readonly engineNowMs?: () => number
   /** Duration of one disk write of a machine, in milliseconds. */
   readonly diskDelayMs?: (machine: number) => number
+  /** Entries in a block of a page map, on new disks. */
+  readonly fanOut?: number
+  /** Called with the empty disk of each new machine. */
+  readonly onDisk?: (machine: number, disk: SimulatedDisk) => void
   readonly observer?: ClusterObserver
 }
 
@@ -137,6 +141,7 @@ export class InlineCluster {
     const delayMs = (): number => this.#options.diskDelayMs?.(i) ?? 0.05
     const schedule = (resume: () => void): void => void this.clock.setTimer(delayMs(), resume)
     const disk = createSimulatedDisk({ random: random.fork('disk'), schedule })
+    this.#options.onDisk?.(i, disk)
     this.machines.push({
       peerId: `peer-${i}`,
       disk,
@@ -244,6 +249,7 @@ export class InlineCluster {
         const storage = await openStorage({
           ...machine.disk.open(),
           segmentBytes: SEGMENT_BYTES,
+          ...(this.#options.fanOut && { fanOut: this.#options.fanOut }),
           random: life,
         })
         // After a crash, this process is gone and must not be observed.

@@ -1,4 +1,4 @@
-// Changes single rows in the directory of a stopped node. docs/formats.md describes keys and
+// Changes single rows and blocks in the directory of a stopped node. docs/formats.md describes keys and
 // values.
 
 import { cp, mkdtemp, rm } from 'node:fs/promises'
@@ -6,6 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
+import { openStorage } from '@quorumlite/storage'
+import { blockKey } from './page-damage.ts'
 
 export type Rows = ClassicLevel<Uint8Array, Uint8Array>
 
@@ -14,9 +16,8 @@ export const KINDS = {
   directory: [0x01],
   'write number': [0x02],
   superblock: [...GROUP, 0],
-  checkpoint: [...GROUP, 1],
-  page: [...GROUP, 3],
-  staging: [...GROUP, 4],
+  checkpoint: [...GROUP, 5],
+  staging: [...GROUP, 6],
 }
 export type Kind = keyof typeof KINDS
 
@@ -44,12 +45,34 @@ export class Scratch {
   }
 }
 
-export async function withRows(
+export function withRows(dataDir: string, work: (rows: Rows) => Promise<unknown>): Promise<void> {
+  return withLevel(join(dataDir, 'storage'), work)
+}
+
+export function withBlocks(
   dataDir: string,
-  work: (rows: Rows) => Promise<unknown>,
+  work: (blocks: Rows) => Promise<unknown>,
 ): Promise<void> {
+  return withLevel(join(dataDir, 'storage', 'blocks'), work)
+}
+
+/** The keys of the blocks of a database in the checkpoint: of its root, and of its pages in order. */
+export async function blockKeysOf(
+  dataDir: string,
+  database = 1,
+): Promise<{ root: Uint8Array; pages: Uint8Array[] }> {
+  await using storage = await openStorage({ location: join(dataDir, 'storage') })
+  using pinned = storage.group(1).pinCheckpoint()!
+  const map = pinned.mapOf(database)
+  const pages: Uint8Array[] = []
+  for await (const entries of map.entries())
+    pages.push(...entries.map(({ block }) => blockKey(block)))
+  return { root: blockKey(map.root!.block), pages }
+}
+
+async function withLevel(location: string, work: (rows: Rows) => Promise<unknown>): Promise<void> {
   const options = { keyEncoding: 'view', valueEncoding: 'view' } as const
-  const rows = new ClassicLevel<Uint8Array, Uint8Array>(join(dataDir, 'storage'), options)
+  const rows = new ClassicLevel<Uint8Array, Uint8Array>(location, options)
   await rows.open()
   try {
     await work(rows)

@@ -1,15 +1,16 @@
 // Opens the data directories that make-directory.mjs has recorded with each release.
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { brotliDecompressSync } from 'node:zlib'
+import { brotliDecompressSync, crc32 } from 'node:zlib'
 import type { DatabaseInfo, WriteHandle } from '@quorumlite/client'
 import { verifyDirectory } from '@quorumlite/node'
 import { CLUSTER_VERSION } from '@quorumlite/wire'
-import { open } from 'quorumlite'
-import { expect, test } from 'vitest'
+import { ClassicLevel } from 'classic-level'
+import { open, recover } from 'quorumlite'
+import { expect, test, vi } from 'vitest'
 import { read } from '../architecture/sources.ts'
-import { Scratch } from '../support/node-directory.ts'
+import { type Rows, Scratch, withRows } from '../support/node-directory.ts'
 
 interface RecordedDirectory {
   readonly databases: DatabaseInfo[]
@@ -23,16 +24,8 @@ const VERSIONS = Array.from({ length: CLUSTER_VERSION }, (_, i) => i + 1)
 test.each(VERSIONS)(
   'a directory of cluster version %i has all its data and sessions',
   async (version) => {
-    const text = read(`test/upgrades/directories/cluster-version-${version}.json`)
-    const { databases, writes, files } = JSON.parse(text) as RecordedDirectory
     await using scratch = await Scratch.create('upgrades')
-    for (const [name, lines] of Object.entries(files)) {
-      const path = join(scratch.path, name)
-      mkdirSync(dirname(path), { recursive: true })
-      writeFileSync(path, brotliDecompressSync(Buffer.from(lines.join(''), 'base64')), {
-        mode: 0o600,
-      })
-    }
+    const { databases, writes } = unpack(version, scratch.path)
     expect((await verifyDirectory(scratch.path)).findings).toEqual([])
 
     await using opened = await open({
@@ -59,3 +52,63 @@ test.each(VERSIONS)(
     expect(await client.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }])
   },
 )
+
+test('verify, and recover without a confirmation, do not convert a directory of release 0.2', async () => {
+  await using scratch = await Scratch.create('upgrades')
+  unpack(2, scratch.path)
+  const before = await readStorage(scratch.path)
+  expect(await verifyDirectory(scratch.path)).toMatchObject({
+    sound: true,
+    databases: [{ content: 'matches' }, { content: 'matches' }],
+  })
+  expect((await recover([scratch.path], { confirm: () => false })).recovered).toBeUndefined()
+  expect(await readStorage(scratch.path)).toEqual(before)
+})
+
+test('a conversion that fills the disk changes no row and leaves no blocks', async () => {
+  await using scratch = await Scratch.create('upgrades')
+  const { databases } = unpack(2, scratch.path)
+  const before = await readStorage(scratch.path)
+  const { batch: begin } = ClassicLevel.prototype as {
+    batch: (this: Rows) => ReturnType<Rows['batch']>
+  }
+  const full = vi.spyOn(ClassicLevel.prototype, 'batch').mockImplementation(function (this: Rows) {
+    const batch = begin.call(this)
+    if (!this.location.endsWith('blocks')) return batch
+    const write = batch.write.bind(batch)
+    const error = new Error('IO error: 000003.log: No space left on device')
+    return Object.assign(batch, { write: () => write().then(() => Promise.reject(error)) })
+  })
+  const options = {
+    dataDir: scratch.path,
+    threads: 'inline',
+    client: { timeoutMs: 120_000 },
+  } as const
+  await expect(open(options).finally(() => full.mockRestore())).rejects.toMatchObject({
+    code: 'DISK_FULL',
+  })
+  expect(await readStorage(scratch.path)).toEqual(before)
+  await using opened = await open(options)
+  expect(await opened.client.databases()).toMatchObject(databases)
+})
+
+function unpack(version: number, dataDir: string): RecordedDirectory {
+  const text = read(`test/upgrades/directories/cluster-version-${version}.json`)
+  const recorded = JSON.parse(text) as RecordedDirectory
+  for (const [name, lines] of Object.entries(recorded.files)) {
+    const path = join(dataDir, name)
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, brotliDecompressSync(Buffer.from(lines.join(''), 'base64')), {
+      mode: 0o600,
+    })
+  }
+  return recorded
+}
+
+async function readStorage(dataDir: string): Promise<{ rows: string[]; hasBlocks: boolean }> {
+  const rows: string[] = []
+  await withRows(dataDir, async (level) => {
+    for await (const [key, value] of level.iterator()) rows.push(`${key.join()}: ${crc32(value)}`)
+  })
+  return { rows, hasBlocks: existsSync(join(dataDir, 'storage', 'blocks')) }
+}

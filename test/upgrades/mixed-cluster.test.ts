@@ -1,7 +1,7 @@
 // Processes of this build and of the previous release in one cluster.
 
 import { execFile } from 'node:child_process'
-import { copyFileSync, rmSync } from 'node:fs'
+import { copyFileSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Client, connect, real } from '@quorumlite/client'
@@ -10,13 +10,14 @@ import { createSeededRandom } from '@quorumlite/runtime'
 import { addSecret } from '@quorumlite/transport'
 import { CLUSTER_VERSION, formatsOf, type NodeStatus } from '@quorumlite/wire'
 import { recover } from 'quorumlite'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { describeStatus } from '../../packages/quorumlite/src/cli/commands/cluster/status.ts'
 import { acknowledgeMore, crashSome, expectExactlyOnce } from '../support/crash-workload.ts'
 import { InsertLoad } from '../support/insert-load.ts'
 import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 import { SEED } from '../support/seed.ts'
 import { ROOT } from '../architecture/sources.ts'
+import { testConversion } from './conversion.ts'
 import { buildPreviousRelease } from './previous-release.ts'
 
 const ROUNDS = Number(process.env['QUORUMLITE_CRASH_ROUNDS'] ?? 12)
@@ -43,6 +44,9 @@ const BEHIND = HAS_NEW_VERSION
   ? OLD
   : { ...OLD, args: [...ARGS, '--limit', `clusterVersionMax=${CLUSTER_VERSION - 1}`] }
 
+/** The previous release keeps pages in rows, and cannot open a directory that this one has started. */
+const CONVERTS = !existsSync(join(PREVIOUS, 'pages'))
+
 /** For each cluster version, a call that needs it. */
 const FEATURES: Record<number, () => Promise<unknown>> = {
   2: () => clusterOf(client).access.grant('shop', 'read', 'main'),
@@ -57,16 +61,21 @@ beforeEach(async () => {
 
 afterEach(() => cluster[Symbol.asyncDispose]())
 
+describe.runIf(CONVERTS)('conversion', () => {
+  testConversion(release ?? ROOT)
+})
+
 test.runIf(release)(
   `${ROUNDS} rounds of SIGKILL under leaders of both releases lose and duplicate nothing`,
   async () => {
     const random = createSeededRandom(SEED)
-    await found(OLD, NEW, NEW)
+    await found(OLD, NEW, OLD)
     const load = await InsertLoad.start(client, 8)
     for (let round = 0; round < ROUNDS; round++) {
       await lead(round % 2)
       await acknowledgeMore(cluster, load, 50)
-      cluster.startOptions[2] = random.next() < 0.5 ? OLD : NEW
+      const isOld = CONVERTS ? round < ROUNDS / 2 : random.next() < 0.5
+      cluster.startOptions[2] = isOld ? OLD : NEW
       await crashSome(cluster, random)
     }
     await acknowledgeMore(cluster, load, 20)
@@ -149,7 +158,8 @@ test.runIf(release)(
     const load = await InsertLoad.start(oldClient, 2)
     const replace = async (i: number, build: Build): Promise<void> => {
       await cluster.nodes[i]!.stop()
-      await start(i, build)
+      if (CONVERTS && build === BEHIND) await rejoinWithPreviousRelease(i, build)
+      else await start(i, build)
       await lead(i)
       await acknowledgeMore(cluster, load, 50)
     }
@@ -178,11 +188,13 @@ test.runIf(release)(
     expect(await oldClient.query('select * from inserted')).toEqual([])
 
     await cluster.nodes[0]!.stop()
-    await expectOldNodeRefusedIfOutdated('FORMAT_VERSION')
+    await expectOldNodeRefusedIfOutdated('FORMAT_VERSION', CONVERTS)
     await start(0, NEW)
     await writeCheckpoint(0)
     await cluster.nodes[0]!.stop()
-    await expectOldNodeRefusedIfOutdated(`has format ${formatsOf(CLUSTER_VERSION).stateFormat}`)
+    const { stateFormat } = formatsOf(CLUSTER_VERSION)
+    const refusal = CONVERTS ? 'the directory row' : `has format ${stateFormat}`
+    await expectOldNodeRefusedIfOutdated(refusal, CONVERTS)
     await wipe(0)
     await expectOldNodeRefusedIfOutdated('too old for cluster version')
   },
@@ -330,13 +342,23 @@ async function start(i: number, build: Build): Promise<void> {
   await cluster.startNode(i)
 }
 
-/** Starts node 0 with the previous release. If that knows the cluster version, it has to work. */
-async function expectOldNodeRefusedIfOutdated(message: string): Promise<void> {
-  if (HAS_NEW_VERSION) return expect(start(0, OLD)).rejects.toThrow(message)
+/** Starts node 0 with the previous release. If that knows the cluster version and the directory, it has to work. */
+async function expectOldNodeRefusedIfOutdated(message: string, isConverted = false): Promise<void> {
+  if (HAS_NEW_VERSION || isConverted) return expect(start(0, OLD)).rejects.toThrow(message)
   await start(0, OLD)
   await lead(0)
   await client.execute('create table if not exists downgraded (a)')
   await cluster.nodes[0]!.stop()
+}
+
+/** The way back of docs/upgrades.md, for a node that is stopped. */
+async function rejoinWithPreviousRelease(i: number, build: Build): Promise<void> {
+  await expect(start(i, build)).rejects.toThrow('FORMAT_VERSION')
+  await wipe(i)
+  await start(i, build)
+  await untilAll(
+    ({ confState, members }) => members.length === 3 && confState.voters.includes(idOf(i)),
+  )
 }
 
 async function wipe(i: number): Promise<void> {

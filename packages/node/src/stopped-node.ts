@@ -2,7 +2,7 @@
 // the calling thread when called.
 
 import type { beginTimeline } from './offline/begin-timeline.ts'
-import type { InstallOptions } from './offline/install-state.ts'
+import type { InstallOptions } from './lifecycle/install-state.ts'
 import type { RecoverOptions, RecoverResult } from './offline/recover.ts'
 import type { describeSurvivor } from './offline/recovery-plan.ts'
 import type { Seed } from './offline/seed-directory.ts'

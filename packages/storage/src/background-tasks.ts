@@ -16,7 +16,8 @@ export class BackgroundTasks {
     return this.#stopping || this.#sequencer.failed !== undefined
   }
 
-  run(task: () => Promise<void>): void {
+  /** Never rejects. */
+  run(task: () => Promise<void>): Promise<void> {
     this.#last = this.#last.then(async () => {
       if (this.stopping) return
       try {
@@ -27,6 +28,7 @@ export class BackgroundTasks {
         this.#sequencer.fail(error)
       }
     })
+    return this.#last
   }
 
   /** Resolves when all tasks that were started are done. */

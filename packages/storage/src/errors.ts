@@ -1,5 +1,6 @@
 // Errors of disks and databases as QuorumliteErrors, which say what to do.
 
+import { isCorruption } from '@quorumlite/pages'
 import { QuorumliteError } from '@quorumlite/wire'
 
 const REJOIN =
@@ -34,6 +35,10 @@ export function closed(): QuorumliteError {
 /** The error with which all later writes are rejected. */
 export function writeFailed(cause: unknown): QuorumliteError {
   if (cause instanceof QuorumliteError) return cause
+  // After a compaction has met a damaged table, LevelDB refuses all writes.
+  if (isCorruption(cause)) {
+    return corrupted('a table of LevelDB', messageOf(cause), cause)
+  }
   if (isDiskFull(cause)) {
     return new QuorumliteError('DISK_FULL', `the disk is full: ${messageOf(cause)}`, { cause })
   }
@@ -53,7 +58,7 @@ export function openFailed(location: string, error: unknown): QuorumliteError {
   const code = (cause as { code?: unknown }).code
   const message = messageOf(cause)
   if (code === 'LEVEL_LOCKED') return locked(location, cause)
-  if (code === 'LEVEL_CORRUPTION') return corrupted(`the database in ${location}`, message, cause)
+  if (isCorruption(cause)) return corrupted(`the database in ${location}`, message, cause)
   if (isDiskFull(cause)) {
     return new QuorumliteError('DISK_FULL', `cannot open ${location}: ${message}`, { cause })
   }
@@ -86,7 +91,7 @@ export function readFailed(what: string, error: unknown): QuorumliteError {
   if (error instanceof QuorumliteError) return error
   const code = (error as { code?: unknown }).code
   if (code === 'LEVEL_DATABASE_NOT_OPEN' || code === 'LEVEL_ITERATOR_NOT_OPEN') return closed()
-  if (code === 'LEVEL_CORRUPTION') return corrupted(what, messageOf(error), error)
+  if (isCorruption(error)) return corrupted(what, messageOf(error), error)
   return new QuorumliteError('NODE_FAILED', `cannot read ${what}: ${messageOf(error)}`, {
     cause: error,
     retryable: false,

@@ -1,7 +1,15 @@
-// The durable state of one Raft group. Appends go to the journal, all other writes to LevelDB.
+// The durable state of one Raft group. Appends go to the journal, pages to blocks, and all other
+// writes to LevelDB.
 
 import assert from 'node:assert/strict'
 
+import {
+  type BlockStore,
+  type GarbageCollector,
+  type Roots,
+  RootWriter,
+  type StoredPage,
+} from '@quorumlite/pages'
 import {
   type ConfState,
   type Entry,
@@ -13,6 +21,7 @@ import {
 } from '@quorumlite/raft'
 
 import type { BackgroundTasks } from './background-tasks.ts'
+import { inspectPages, pinCheckpoint, readPages } from './checkpoint-pages.ts'
 import { checkpointSuperseded } from './errors.ts'
 import type { RecoveredGroup } from './group-recovery.ts'
 import { GroupWriter } from './group-writer.ts'
@@ -20,29 +29,19 @@ import type { Journal } from './journal/journal.ts'
 import { GroupLog } from './log/group-log.ts'
 import { appendToJournal, assertAppend } from './log/log-append.ts'
 import { LogIndex } from './log/log-index.ts'
-import { PageBatches } from './pages/page-batches.ts'
-import {
-  CheckpointPin,
-  inspectPageRows,
-  listDatabases,
-  readPageRows,
-} from './pages/page-reading.ts'
-import { SpaceReclaimer } from './pages/space-reclaimer.ts'
-import { type KeyRange, pageRange, stagingKey } from './rows/keys.ts'
+import { stagingKey } from './rows/keys.ts'
 import type { RowStore } from './rows/row-store.ts'
-import type { StagingRow } from './rows/rows.ts'
 import type { SuperblockChange } from './rows/superblock.ts'
 import type { PagePosition } from './snapshots/staged-ranges.ts'
 import { SnapshotInstalls } from './snapshots/snapshot-installs.ts'
 import type {
   AppendWrite,
   Checkpoint,
+  CheckpointWriter,
   GroupStorage,
   InspectedPages,
-  PageWrite,
   PinnedCheckpoint,
   SnapshotStaging,
-  StoredPage,
 } from './storage.ts'
 import type { WriteSequencer } from './write-sequencer.ts'
 
@@ -59,16 +58,19 @@ export interface SharedStorage {
   readonly level: RowStore
   readonly sequencer: WriteSequencer
   readonly journal: Journal
+  readonly blocks: BlockStore
+  readonly collector: GarbageCollector
+  /** False while the directory has the format of release 0.2. */
+  readonly isConverted: () => boolean
   readonly tasks: BackgroundTasks
   readonly logCacheBytes: number
 }
 
 export class LevelGroupStorage implements GroupStorage {
   readonly id: number
+  readonly writer: GroupWriter
   readonly #shared: SharedStorage
   readonly #onLogShortened: () => Promise<void>
-  readonly #writer: GroupWriter
-  readonly #reclaimer: SpaceReclaimer
   readonly #installs: SnapshotInstalls
   #log: GroupLog
   #appending = false
@@ -76,6 +78,7 @@ export class LevelGroupStorage implements GroupStorage {
   #appendSegment = Infinity
   #appends = 0
   #appendedEntries = 0
+  #checkpointedPages = 0
 
   /** `onLogShortened`: called when journal segments may have become obsolete. */
   constructor(
@@ -86,41 +89,38 @@ export class LevelGroupStorage implements GroupStorage {
     this.id = recovered.id
     this.#shared = shared
     this.#onLogShortened = onLogShortened
-    this.#writer = new GroupWriter(shared.sequencer, recovered)
-    this.#reclaimer = new SpaceReclaimer(this.#writer, shared)
+    this.writer = new GroupWriter(shared, recovered)
     this.#installs = new SnapshotInstalls(
-      shared.level,
-      this.#writer,
-      this.#reclaimer,
-      recovered,
-      (staged, checkpoint, hardState) => this.#switchTo(staged, checkpoint, hardState),
+      shared.blocks,
+      this.writer,
+      recovered.staging,
+      (...staged) => this.#switchTo(...staged),
     )
     this.#log = new GroupLog(shared.journal, recovered.log)
-    for (const range of recovered.obsoleteRanges) this.#reclaimer.deleteLater(range)
   }
 
   get hasDurableState(): boolean {
-    const { writeNumber, journalRecord } = this.#writer.superblock
+    const { writeNumber, journalRecord } = this.writer.superblock
     return writeNumber > 0 || journalRecord > 0
   }
 
   get counters(): { appends: number; appendedEntries: number; writtenPages: number } {
-    const { writtenPages } = this.#writer
+    const writtenPages = this.#checkpointedPages + this.#installs.writtenPages
     return { appends: this.#appends, appendedEntries: this.#appendedEntries, writtenPages }
   }
 
   /** The first journal segment that this group needs; Infinity if it needs none. */
   get firstSegment(): number {
-    const [log, hardState] = [this.#log.firstSegment, this.#writer.hardStateSegment]
+    const [log, hardState] = [this.#log.firstSegment, this.writer.hardStateSegment]
     return Math.min(log ?? Infinity, hardState ?? Infinity, this.#appendSegment)
   }
 
   releaseSegmentsBefore(segment: number): Promise<void> {
-    return this.#writer.releaseSegmentsBefore(segment)
+    return this.writer.releaseSegmentsBefore(segment)
   }
 
   initialState(): { hardState: HardState; confState: ConfState } {
-    const { term, vote, commit } = this.#writer.superblock.hardState
+    const { term, vote, commit } = this.writer.superblock.hardState
     const { checkpoint } = this
     // The commit index on disk may be old, but everything in a checkpoint is committed.
     const hardState = { term, vote, commit: Math.max(commit, checkpoint?.index ?? 0) }
@@ -150,23 +150,27 @@ export class LevelGroupStorage implements GroupStorage {
   }
 
   get checkpoint(): Checkpoint | undefined {
-    return this.#writer.checkpoint
+    return this.writer.checkpoint?.checkpoint
   }
 
-  get checkpointTarget(): Index | undefined {
-    const { checkpointTarget } = this.#writer.superblock
-    return checkpointTarget === 0 ? undefined : checkpointTarget
+  get interruptedCheckpoint(): Index | undefined {
+    return this.writer.checkpoint?.interruptedIndex || undefined
+  }
+
+  get #roots(): Roots {
+    assert(this.#shared.isConverted(), 'pages are used after the conversion')
+    return this.writer.checkpoint?.roots ?? new Map()
   }
 
   async append({ hardState, entries = [], mustSync = false }: AppendWrite): Promise<void> {
     assert(!this.#appending, 'one append runs at a time')
-    const { superblock } = this.#writer
+    const { superblock } = this.writer
     assertAppend(superblock, { hardState, entries })
     const { term, vote } = superblock.hardState
     const onlyCommit =
       hardState === undefined || (hardState.term === term && hardState.vote === vote)
     if (entries.length === 0 && onlyCommit && !mustSync) {
-      this.#writer.deferHardState(hardState ?? superblock.hardState)
+      this.writer.deferHardState(hardState ?? superblock.hardState)
       return
     }
     this.#appending = true
@@ -182,81 +186,67 @@ export class LevelGroupStorage implements GroupStorage {
 
   async #append(hardState: HardState, entries: readonly Entry[]): Promise<void> {
     const { journal } = this.#shared
-    const { logGeneration: generation, lastIndex } = this.#writer.superblock
+    const { logGeneration: generation, lastIndex } = this.writer.superblock
     this.#appendSegment = journal.lastSegment
     const end = { group: this.id, generation, lastIndex }
     const appended = await appendToJournal(journal, end, hardState, entries)
-    this.#writer.applyAppend(hardState, appended)
+    this.writer.applyAppend(hardState, appended)
     if (appended.records.length > 0) this.#log.replace(appended.records)
   }
 
-  async beginCheckpoint(targetIndex: Index): Promise<void> {
-    assert(targetIndex <= this.lastIndex(), 'the log contains the target, to be replayed to it')
-    assert(targetIndex >= (this.checkpoint?.index ?? 0), 'checkpoints move forward')
-    // Pages may be as new as the target of an unfinished checkpoint.
-    assert(
-      targetIndex >= this.#writer.superblock.checkpointTarget,
-      'a checkpoint includes the target of an unfinished one',
-    )
-    assert(targetIndex > 0, 'a checkpoint has a log index')
-    await this.#writer.write('background', () => ({ checkpointTarget: targetIndex }))
+  beginCheckpoint(index: Index): CheckpointWriter {
+    assert(index > 0 && index <= this.lastIndex(), 'the log contains the checkpoint')
+    assert(index >= (this.checkpoint?.index ?? 0), 'checkpoints move forward')
+    const base = this.writer.checkpoint
+    const writer = new RootWriter(this.#shared.blocks, this.#roots, index)
+    const assertBase = (): void => {
+      if (this.writer.checkpoint !== base) throw checkpointSuperseded()
+    }
+    return {
+      write: async (changes) => {
+        assertBase()
+        const { pages } = writer
+        await writer.write(changes)
+        this.#checkpointedPages += writer.pages - pages
+      },
+      mapOf: (database) => writer.mapOf(database),
+      keepOnly: (databases) => writer.keepOnly(databases),
+      finish: async (checkpoint) => {
+        assert(checkpoint.index === index, 'the checkpoint is at its index')
+        const roots = await writer.persist()
+        await this.writer.writeCheckpoint('background', { checkpoint, roots }, () => {
+          assertBase()
+          assert(this.term(index) === checkpoint.term, 'log and checkpoint have the same term')
+          return {}
+        })
+        this.#collectDropped(base?.roots)
+        await this.#installs.discardIfOutdated()
+      },
+      [Symbol.dispose]: () => writer[Symbol.dispose](),
+    }
   }
 
-  async writeNewPages(targetIndex: Index, pages: readonly PageWrite[]): Promise<void> {
-    const { checkpointTarget, checkpointWrite, generation } = this.#writer.superblock
-    assert(targetIndex > checkpointTarget, 'new databases are not in an older checkpoint')
-    await this.#writer.writePages(new PageBatches(this.id, generation, pages, targetIndex), () => {
-      if (this.#writer.superblock.checkpointWrite !== checkpointWrite) throw checkpointSuperseded()
-    })
+  /** The pages of a dropped database leave the disk soon, however small it is. */
+  #collectDropped(before: Roots = new Map()): void {
+    const roots = this.#roots
+    if ([...before.keys()].some((database) => !roots.has(database))) this.requestCollection()
   }
 
-  async writePages(pages: readonly PageWrite[]): Promise<void> {
-    const { checkpointTarget, generation } = this.#writer.superblock
-    assert(checkpointTarget > 0, 'pages are written after beginCheckpoint')
-    const batches = new PageBatches(this.id, generation, pages, checkpointTarget)
-    await this.#writer.writePages(batches, () => this.#assertTarget(checkpointTarget))
-  }
-
-  async finishCheckpoint(checkpoint: Checkpoint): Promise<void> {
-    const { generation, checkpointTarget } = this.#writer.superblock
-    assert(checkpoint.index === checkpointTarget, 'the checkpoint is at its target')
-    assert(this.term(checkpoint.index) === checkpoint.term, 'log and checkpoint have the same term')
-    await this.#writer.writeCheckpoint('background', checkpoint, generation, () => {
-      this.#assertTarget(checkpointTarget)
-      return {}
-    })
-  }
-
-  /** Throws ABORTED if a snapshot was installed since the checkpoint began. */
-  #assertTarget(checkpointTarget: Index): void {
-    if (this.#writer.superblock.checkpointTarget !== checkpointTarget) throw checkpointSuperseded()
-  }
-
-  async dropDatabasePages(database: number): Promise<void> {
-    await this.#reclaimer.delete(this.#pagesOf(database))
-  }
-
-  databasesWithPages(): Promise<readonly number[]> {
-    return listDatabases(this.#shared.level, this.id, this.#writer.superblock.generation)
+  databasesWithPages(): readonly number[] {
+    return [...this.#roots.keys()].sort((a, b) => a - b)
   }
 
   readPages(database: number): AsyncIterable<readonly StoredPage[]> {
-    return readPageRows(this.#shared.level, this.#pagesOf(database))
+    return readPages(this.#shared.blocks, () => this.#roots, database)
   }
 
-  #pagesOf(database: number): KeyRange {
-    return pageRange(this.id, this.#writer.superblock.generation, database)
-  }
-
-  inspectPages(after: PagePosition | undefined, rowsMax: number): Promise<InspectedPages> {
-    const { generation } = this.#writer.superblock
-    return inspectPageRows(this.#shared.level, this.id, generation, after, rowsMax)
+  inspectPages(after: PagePosition | undefined, pagesMax: number): Promise<InspectedPages> {
+    return inspectPages(this.#shared.blocks, this.#roots, after, pagesMax)
   }
 
   pinCheckpoint(): PinnedCheckpoint | undefined {
-    const { generation, checkpointTarget, mergingGeneration } = this.#writer.superblock
-    if (!this.checkpoint || checkpointTarget > 0 || mergingGeneration > 0) return undefined
-    return new CheckpointPin(this.#shared.level, this.id, generation, this.checkpoint)
+    const row = this.writer.checkpoint
+    return row && pinCheckpoint(this.#shared.blocks, { ...row, roots: this.#roots })
   }
 
   indexBeforeBytes(bytesMax: number, index: Index): Index {
@@ -265,7 +255,7 @@ export class LevelGroupStorage implements GroupStorage {
 
   async compact(throughIndex: Index): Promise<void> {
     assert(throughIndex <= (this.checkpoint?.index ?? 0), 'a checkpoint contains deleted entries')
-    await this.#writer.write(
+    await this.writer.write(
       'background',
       () => {
         if (throughIndex < this.firstIndex()) return {}
@@ -278,12 +268,15 @@ export class LevelGroupStorage implements GroupStorage {
     await this.#onLogShortened()
   }
 
-  reclaimSpace(writtenBytesMax: number): void {
-    this.#reclaimer.reclaim(writtenBytesMax)
+  async collectGarbage(): Promise<boolean> {
+    const { collector, tasks, isConverted } = this.#shared
+    assert(isConverted(), 'garbage is collected after the conversion')
+    if (collector.mayHaveWork) await tasks.run(() => collector.step())
+    return collector.mayHaveWork && !tasks.stopping
   }
 
-  reclaimReplacedPages(pages: readonly PagePosition[]): void {
-    this.#reclaimer.addPages(pages)
+  requestCollection(): void {
+    this.#shared.collector.request()
   }
 
   beginInstall(options: { readonly merge?: boolean } = {}): Promise<SnapshotStaging> {
@@ -294,19 +287,9 @@ export class LevelGroupStorage implements GroupStorage {
     return this.#installs.resume()
   }
 
-  /** Completes an installation that a crash interrupted after its switch. */
-  completeInstall(): Promise<void> {
-    return this.#installs.completeMerge()
-  }
-
-  async #switchTo(
-    { generation: staged, mergesInto }: StagingRow,
-    checkpoint: Checkpoint,
-    hardState?: HardState,
-  ): Promise<void> {
-    const { superblock: replaced } = this.#writer
-    const merges = mergesInto !== undefined
-    assert(!merges || mergesInto === replaced.generation, 'changes fit the current pages')
+  async #switchTo(roots: Roots, checkpoint: Checkpoint, hardState?: HardState): Promise<void> {
+    const { superblock: replaced } = this.writer
+    const before = this.#roots
     const replacesLog = hardState !== undefined
     assert(!replacesLog || !this.#appending, 'no append runs while a snapshot is installed')
     assert(checkpoint.index >= (this.checkpoint?.index ?? 0), 'a snapshot is not older')
@@ -316,9 +299,8 @@ export class LevelGroupStorage implements GroupStorage {
     const keepsLog = index <= this.lastIndex() && this.term(index) === term
     assert(keepsLog || index > replaced.hardState.commit, 'committed entries are never deleted')
     assert(keepsLog || replacesLog, 'without a hard state, the log contains the checkpoint')
-    const generation = merges ? replaced.generation : staged
     const logChange: SuperblockChange = {
-      ...(!keepsLog && { logGeneration: staged, lastIndex: index }),
+      ...(!keepsLog && { logGeneration: replaced.logGeneration + 1, lastIndex: index }),
       ...(hardState && {
         hardState: { ...hardState, commit: Math.max(hardState.commit, index) },
         compactedIndex: index,
@@ -327,28 +309,24 @@ export class LevelGroupStorage implements GroupStorage {
     }
     if (replacesLog) this.#appending = true
     try {
-      await this.#writer.writeCheckpoint(
+      await this.writer.writeCheckpoint(
         'urgent',
-        checkpoint,
-        generation,
+        { checkpoint, roots },
         (batch) => {
           batch.del(stagingKey(this.id))
-          return { ...logChange, generation, mergingGeneration: merges ? staged : 0 }
+          return logChange
         },
         () => {
-          this.#installs.noteInstalled()
+          this.#installs.adoptRow(undefined)
           if (!replacesLog) return
           if (keepsLog) this.#log.compact(index)
           else this.#log = this.#emptyLog(index, term)
         },
       )
-      await this.completeInstall()
     } finally {
       if (replacesLog) this.#appending = false
     }
-    if (!merges) {
-      this.#reclaimer.deleteGenerationLater(replaced.generation, ['checkpoint', 'page'])
-    }
+    this.#collectDropped(before)
     if (replacesLog) await this.#onLogShortened()
   }
 
@@ -359,6 +337,6 @@ export class LevelGroupStorage implements GroupStorage {
 
   /** Writes the commit index if it is not durable yet. */
   flush(): Promise<void> {
-    return this.#writer.flush()
+    return this.writer.flush()
   }
 }

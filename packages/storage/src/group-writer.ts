@@ -1,13 +1,14 @@
 // All writes of one group to LevelDB. Each batch also contains the group's superblock, so that both
 // change atomically.
 
+import assert from 'node:assert/strict'
+
+import type { BlockStore } from '@quorumlite/pages'
 import type { HardState, Index } from '@quorumlite/raft'
 
-import type { PageBatch } from './pages/page-batches.ts'
-import { superblockKey } from './rows/keys.ts'
-import { encodeCheckpoint } from './rows/rows.ts'
+import { checkpointKey, superblockKey } from './rows/keys.ts'
+import { type CheckpointRow, encodeCheckpoint } from './rows/rows.ts'
 import { type Superblock, type SuperblockChange, encodeSuperblock } from './rows/superblock.ts'
-import type { Checkpoint } from './storage.ts'
 import type { NumberedBatch, WritePriority, WriteSequencer } from './write-sequencer.ts'
 
 /** Fills a batch, and returns what changes in the superblock. A throw rejects this write only. */
@@ -18,26 +19,34 @@ const doNothing = (): void => {}
 export class GroupWriter {
   readonly id: number
   readonly #sequencer: WriteSequencer
+  readonly #blocks: BlockStore
+  readonly #isConverted: () => boolean
   #superblock: Superblock
-  #checkpoint: Checkpoint | undefined
+  #checkpoint: CheckpointRow | undefined
+  #retained: Disposable | undefined
   /** The commit index on disk. The one in memory may be newer. */
   #durableCommit: Index
   #hardStateSegment: number | undefined
-  #writtenPages = 0
 
   constructor(
-    sequencer: WriteSequencer,
+    shared: {
+      readonly sequencer: WriteSequencer
+      readonly blocks: BlockStore
+      readonly isConverted: () => boolean
+    },
     recovered: {
       readonly id: number
       readonly superblock: Superblock
-      readonly checkpoint: Checkpoint | undefined
+      readonly checkpoint: CheckpointRow | undefined
       readonly hardStateSegment: number | undefined
     },
   ) {
     this.id = recovered.id
-    this.#sequencer = sequencer
+    this.#sequencer = shared.sequencer
+    this.#blocks = shared.blocks
+    this.#isConverted = shared.isConverted
     this.#superblock = recovered.superblock
-    this.#checkpoint = recovered.checkpoint
+    if (recovered.checkpoint) this.adoptCheckpoint(recovered.checkpoint)
     this.#durableCommit = recovered.superblock.hardState.commit
     this.#hardStateSegment = recovered.hardStateSegment
   }
@@ -46,7 +55,7 @@ export class GroupWriter {
     return this.#superblock
   }
 
-  get checkpoint(): Checkpoint | undefined {
+  get checkpoint(): CheckpointRow | undefined {
     return this.#checkpoint
   }
 
@@ -55,8 +64,11 @@ export class GroupWriter {
     return this.#hardStateSegment
   }
 
-  get writtenPages(): number {
-    return this.#writtenPages
+  /** Takes over a row that is durable. Only now may the blocks of the previous one be deleted. */
+  adoptCheckpoint(row: CheckpointRow): void {
+    using _replaced = this.#retained
+    this.#retained = this.#blocks.retain(row.roots.values())
+    this.#checkpoint = row
   }
 
   /** Takes over a hard state that the next write makes durable. */
@@ -82,6 +94,7 @@ export class GroupWriter {
 
   /** Resolves when the batch is durable. `applied` is called before the next write begins. */
   write(priority: WritePriority, fill: FillBatch, applied: () => void = doNothing): Promise<void> {
+    assert(this.#isConverted(), 'a superblock of release 0.2 is replaced after the conversion')
     let change: SuperblockChange = {}
     let written = this.#superblock
     return this.#sequencer.write({
@@ -104,39 +117,29 @@ export class GroupWriter {
     })
   }
 
-  /** Replaces the checkpoint row in the same batch. */
+  /** Replaces the checkpoint row in the same batch. The blocks of its roots are durable. */
   writeCheckpoint(
     priority: WritePriority,
-    { index, term, confState, state }: Checkpoint,
-    generation: number,
+    {
+      checkpoint: { index, term, confState, state },
+      roots,
+    }: Pick<CheckpointRow, 'checkpoint' | 'roots'>,
     fill: FillBatch,
     applied: () => void = doNothing,
   ): Promise<void> {
-    const checkpoint = { index, term, confState, state: state.slice() }
+    const checkpoint = { index, term, confState, state: new Uint8Array(state) }
+    const row = { checkpoint, roots, nextBlock: this.#blocks.nextBlock, interruptedIndex: 0 }
     return this.write(
       priority,
       (batch) => {
-        const row = encodeCheckpoint(this.id, generation, checkpoint, batch.number)
-        batch.put(row.key, row.bytes)
-        return { ...fill(batch), checkpointWrite: batch.number, checkpointTarget: 0 }
+        batch.put(checkpointKey(this.id), encodeCheckpoint(this.id, row, batch.number))
+        return { ...fill(batch), checkpointWrite: batch.number }
       },
       () => {
-        this.#checkpoint = checkpoint
+        this.adoptCheckpoint(row)
         applied()
       },
     )
-  }
-
-  /** `check` is called when a batch is about to be written. A throw rejects the remaining batches. */
-  async writePages(batches: Iterable<PageBatch>, check: () => void): Promise<void> {
-    for (const pages of batches) {
-      await this.write('background', (batch) => {
-        check()
-        pages.putInto(batch)
-        return {}
-      })
-      this.#writtenPages += pages.pageCount
-    }
   }
 
   /** Writes the commit index if it is not durable yet. */

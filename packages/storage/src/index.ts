@@ -2,17 +2,16 @@
 
 export type {
   Checkpoint,
+  CheckpointWriter,
   GroupStorage,
   KnownMember,
   NodeEnd,
   NodeIdentity,
   NodeStorage,
-  PageWrite,
   PinnedCheckpoint,
   Rival,
   SnapshotStaging,
   StorageLevel,
-  StoredPage,
 } from './storage.ts'
 export type { DiskQueue } from './disk-queue.ts'
 export type { Coverage, PagePosition } from './snapshots/staged-ranges.ts'

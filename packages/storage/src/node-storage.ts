@@ -1,15 +1,19 @@
-// All durable state of a node: the directory row, the journal and the groups.
+// All durable state of a node: the directory row, the journal, the blocks and the groups.
 
 import assert from 'node:assert/strict'
 
+import { BlockStore, GarbageCollector } from '@quorumlite/pages'
+
 import { BackgroundTasks } from './background-tasks.ts'
+import { type Conversion, copyOldPages, deleteOldRows } from './conversion/conversion.ts'
 import { DiskQueue } from './disk-queue.ts'
+import { readFailed } from './errors.ts'
 import { type RecoveredGroup, emptyGroup } from './group-recovery.ts'
 import { type SharedStorage, LevelGroupStorage } from './group-storage.ts'
 import type { JournalFiles } from './journal/journal-files.ts'
 import { Journal } from './journal/journal.ts'
 import { directoryKey, GROUP_ID_MAX } from './rows/keys.ts'
-import { queuedRowStore } from './rows/row-store.ts'
+import { type RowStore, queuedRowStore } from './rows/row-store.ts'
 import { DIRECTORY_OWNER, encodeDirectory } from './rows/rows.ts'
 import {
   type DirectoryOwner,
@@ -26,9 +30,31 @@ import type {
 } from './storage.ts'
 import { WriteSequencer } from './write-sequencer.ts'
 
+/** Where the blocks are. */
+export interface BlockLocation {
+  /** Without `isInUse`, no root reaches a block, and existing ones may be deleted. */
+  open(isInUse: boolean): Promise<StorageLevel>
+  /** Without `isInUse`, they are deleted. */
+  onClosed(isInUse: boolean): Promise<void>
+}
+
+export interface StorageParts {
+  readonly level: StorageLevel
+  readonly blocks: BlockLocation
+  readonly files: JournalFiles
+}
+
+/** What has to exist before the storage does. */
+interface OpenedParts extends Pick<SharedStorage, 'level' | 'sequencer' | 'blocks'> {
+  readonly disk: DiskQueue
+  readonly files: JournalFiles
+  readonly closeBlocks: (isInUse: boolean) => Promise<void>
+}
+
 export class LevelNodeStorage implements NodeStorage {
-  readonly disk: DiskQueue = new DiskQueue()
+  readonly disk: DiskQueue
   readonly #shared: SharedStorage
+  readonly #closeBlocks: (isInUse: boolean) => Promise<void>
   readonly #groups = new Map<number, LevelGroupStorage>()
   #owner: DirectoryOwner
   /** Also before it is durable: a write of the directory row must not undo an earlier one. */
@@ -36,42 +62,82 @@ export class LevelNodeStorage implements NodeStorage {
   #closing: Promise<void> | undefined
 
   private constructor(
-    database: StorageLevel,
-    files: JournalFiles,
-    { lastWrite, owner, journal: recovered, groups }: RecoveredStorage,
+    { disk, level, sequencer, blocks, files, closeBlocks }: OpenedParts,
+    { owner, journal: recovered, groups }: RecoveredStorage,
     { segmentBytes, logCacheBytes }: RecoveryOptions,
   ) {
     const { storageId } = owner
-    const level = queuedRowStore(database, this.disk)
-    const sequencer = new WriteSequencer(level, lastWrite)
     const saveRange = (): Promise<void> => this.#writeDirectory()
     const journal = new Journal({
       files,
-      disk: this.disk,
+      disk,
       storageId,
       sequencer,
       recovered,
       segmentBytes,
       saveRange,
     })
-    const tasks = new BackgroundTasks(sequencer)
-    this.#shared = { level, sequencer, journal, tasks, logCacheBytes }
+    this.disk = disk
+    this.#shared = {
+      level,
+      sequencer,
+      journal,
+      blocks,
+      collector: new GarbageCollector(blocks),
+      isConverted: () => this.#owner.fanOut !== undefined,
+      tasks: new BackgroundTasks(sequencer),
+      logCacheBytes,
+    }
+    this.#closeBlocks = closeBlocks
     this.#owner = owner
     this.#latestOwner = owner
     for (const group of groups) this.#addGroup(group)
   }
 
-  /** Throws STORAGE_DAMAGED; the caller then closes `level`. */
-  static async recover(
-    level: StorageLevel,
-    files: JournalFiles,
-    options: RecoveryOptions,
-  ): Promise<LevelNodeStorage> {
-    const recovered = await recoverStorage(level, files, options)
-    const storage = new LevelNodeStorage(level, files, recovered, options)
-    if (recovered.lastWrite === 0) await storage.#writeDirectory()
-    for (const group of storage.#groups.values()) await group.completeInstall()
-    return storage
+  /** Throws STORAGE_DAMAGED; the caller then closes `parts.level`. */
+  static async recover(parts: StorageParts, options: RecoveryOptions): Promise<LevelNodeStorage> {
+    const { files } = parts
+    const recovered = await recoverStorage(parts.level, files, options)
+    const { lastWrite, owner, groups } = recovered
+    const disk = new DiskQueue()
+    const level = queuedRowStore(parts.level, disk)
+    const sequencer = new WriteSequencer(level, lastWrite)
+    const blockLevel = await parts.blocks.open(lastWrite > 0 && owner.fanOut !== undefined)
+    try {
+      const rows = groups.flatMap(({ checkpoint, staging }) => [checkpoint, staging])
+      const blocks = await BlockStore.open(
+        toBlockLevel(queuedRowStore(blockLevel, disk), sequencer),
+        {
+          fanOut: owner.fanOut ?? options.fanOut,
+          nextBlock: Math.max(1, ...rows.map((row) => row?.nextBlock ?? 0)),
+          onWriteFailed: (cause) => sequencer.fail(cause),
+        },
+      )
+      const closeBlocks = async (isInUse: boolean): Promise<void> => {
+        await blocks.close()
+        await blockLevel.close()
+        await parts.blocks.onClosed(isInUse)
+      }
+      const opened = { disk, level, sequencer, blocks, files, closeBlocks }
+      const storage = new LevelNodeStorage(opened, recovered, options)
+      if (lastWrite === 0) await storage.#writeDirectory()
+      return storage
+    } catch (error) {
+      // An error of close() would hide the cause.
+      await blockLevel.close().catch(() => {})
+      throw error
+    }
+  }
+
+  async convert(onProgress?: (pages: number) => void): Promise<void> {
+    const { level, blocks, tasks, isConverted } = this.#shared
+    const groups = [...this.#groups.values()].map(({ writer }) => writer)
+    if (!isConverted()) {
+      const conversion = await copyOldPages(level, blocks, groups, onProgress)
+      this.#latestOwner = { ...this.#latestOwner, fanOut: blocks.fanOut }
+      await this.#writeDirectory(conversion)
+    }
+    for (const group of groups) void tasks.run(() => deleteOldRows(level, group, tasks))
   }
 
   get storageId(): string {
@@ -87,20 +153,23 @@ export class LevelNodeStorage implements NodeStorage {
   }
 
   get counters(): StorageCounters {
-    const { sequencer, journal } = this.#shared
+    const { sequencer, journal, blocks } = this.#shared
     const total = { appends: 0, appendedEntries: 0, writtenPages: 0 }
     for (const { counters } of this.#groups.values()) {
       total.appends += counters.appends
       total.appendedEntries += counters.appendedEntries
       total.writtenPages += counters.writtenPages
     }
-    return { ...total, syncedWrites: sequencer.syncedWrites + journal.records }
+    return {
+      ...total,
+      syncedWrites: sequencer.syncedWrites + blocks.syncedWrites + journal.records,
+    }
   }
 
   async writeIdentity(identity: NodeIdentity): Promise<void> {
     // Copied, because the caller may change its object.
     const copy = JSON.parse(JSON.stringify(identity)) as NodeIdentity
-    this.#latestOwner = { storageId: this.storageId, identity: copy }
+    this.#latestOwner = { ...this.#latestOwner, identity: copy }
     await this.#writeDirectory()
   }
 
@@ -150,7 +219,9 @@ export class LevelNodeStorage implements NodeStorage {
       }
     } finally {
       await sequencer.close()
-      await level.close()
+      // The blocks of a conversion that has failed would fill the disk of the previous release. The
+      // lock of the directory is held until they are removed.
+      await this.#closeBlocks(this.#latestOwner.fanOut !== undefined).finally(() => level.close())
     }
   }
 
@@ -169,7 +240,7 @@ export class LevelNodeStorage implements NodeStorage {
     await journal.trim(Math.min(lastSegment, ...groups.map(({ firstSegment }) => firstSegment)))
   }
 
-  #writeDirectory(): Promise<void> {
+  #writeDirectory(conversion?: Conversion): Promise<void> {
     const owner = this.#latestOwner
     const { sequencer, journal } = this.#shared
     return sequencer.write({
@@ -178,10 +249,28 @@ export class LevelNodeStorage implements NodeStorage {
       fill: (batch) => {
         const row = { ...owner, journal: { ...journal.range, lastRecord: journal.lastRecord } }
         batch.put(directoryKey(), encodeDirectory(row, batch.number))
+        conversion?.putInto(batch)
       },
       applied: () => {
         this.#owner = owner
+        conversion?.adopt()
       },
     })
+  }
+}
+
+/** Has the errors of the storage, and refuses writes after any part of the storage has failed. */
+function toBlockLevel(level: RowStore, sequencer: WriteSequencer): RowStore {
+  const rethrow = (error: unknown): never => {
+    throw readFailed('a block', error)
+  }
+  return {
+    ...level,
+    batch: () => {
+      if (sequencer.failed) throw sequencer.failed
+      return level.batch()
+    },
+    getMany: (keys) => level.getMany(keys).catch(rethrow),
+    keys: (range) => ({ all: () => level.keys(range).all().catch(rethrow) }),
   }
 }

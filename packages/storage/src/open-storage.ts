@@ -1,28 +1,29 @@
 // Opens a node's storage: in a directory, or on a given abstract-level database.
 
 import { randomBytes } from 'node:crypto'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
+import { FAN_OUT } from '@quorumlite/pages'
 import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { ClassicLevel } from 'classic-level'
 
-import { locked, openFailed } from './errors.ts'
+import { corrupted, locked, openFailed } from './errors.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { holdsLock } from './leveldb/own-lock.ts'
-import { LevelNodeStorage } from './node-storage.ts'
-import type { JournalFiles } from './journal/journal-files.ts'
-import type { NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
+import { type BlockLocation, LevelNodeStorage, type StorageParts } from './node-storage.ts'
+import type { LevelOptions, NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
 
 const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }
 
 /**
- * Opens the durable state of one node, or creates it if the directory is new. Reads and verifies
- * every file, which takes about 1.5 s for each GB.
+ * Opens the durable state of one node, or creates it if the directory is new. Verifies the log
+ * and all rows. Blocks are verified when they are read, and after a crash also
+ * here, which takes about 1.5 s for each GB.
  *
  * Throws QuorumliteError: STORAGE_LOCKED if another process has opened the directory,
  * STORAGE_DAMAGED if acknowledged data is missing or altered, DISK_FULL, INVALID_ARGUMENT if this
@@ -34,14 +35,14 @@ const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count)
  * await group.append({ entries: [{ index: group.lastIndex() + 1, term: 1, type: 0, data: bytes }] })
  */
 export async function openStorage(options: StorageOptions): Promise<NodeStorage> {
-  const { level, files, location } =
-    'level' in options
-      ? { ...options, location: 'the given database' }
-      : { ...(await openDirectory(options.location)), location: options.location }
+  const location = 'level' in options ? 'the given database' : options.location
+  const parts = 'level' in options ? toParts(options) : await openDirectory(location)
+  const { level } = parts
   try {
     assertByteEncodings(level)
     await level.open()
-    return await LevelNodeStorage.recover(level, files, {
+    return await LevelNodeStorage.recover(parts, {
+      fanOut: options.fanOut ?? FAN_OUT,
       logCacheBytes: options.logCacheBytes ?? LOG_CACHE_BYTES,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       random: options.random ?? SYSTEM_RANDOM,
@@ -49,6 +50,7 @@ export async function openStorage(options: StorageOptions): Promise<NodeStorage>
   } catch (error) {
     // An error of close() would hide the cause.
     await level.close().catch(() => {})
+    if ('level' in options) await options.blocks.close().catch(() => {})
     throw openFailed(location, error)
   }
 }
@@ -67,9 +69,60 @@ export function journalLocation(location: string): string {
   return join(location, 'journal')
 }
 
-async function openDirectory(
-  location: string,
-): Promise<{ readonly level: StorageLevel; readonly files: JournalFiles }> {
+/** LevelDB ignores this subdirectory, too. */
+export function blocksLocation(location: string): string {
+  return join(location, 'blocks')
+}
+
+/** Throws STORAGE_DAMAGED instead of letting LevelDB create an empty database. */
+export async function assertBlocksExist(location: string): Promise<void> {
+  const names = await readdir(location).catch((error: NodeJS.ErrnoException): string[] => {
+    if (error.code === 'ENOENT') return []
+    throw error
+  })
+  if (!names.includes('CURRENT')) throw corrupted(`file CURRENT in ${location}`, 'it is missing')
+}
+
+/**
+ * Exists while the blocks are open. LevelDB ends the process at some kinds of corrupt tables, so
+ * after a crash all tables are verified: otherwise every start would end without an error.
+ */
+const OPEN_MARKER = 'OPEN'
+
+export function blockDirectory(location: string): BlockLocation {
+  const marker = join(location, OPEN_MARKER)
+  const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true })
+  return {
+    onClosed: (isInUse) => remove(isInUse ? marker : location),
+    open: async (isInUse) => {
+      if (isInUse) {
+        await assertBlocksExist(location)
+        const readsTables = (await readdir(location)).includes(OPEN_MARKER)
+        await verifyLevelDirectory(location, { readsTables })
+      } else {
+        await remove(location)
+        await mkdir(location, { mode: 0o700 })
+      }
+      await writeFile(marker, '')
+      const level = openLevelDirectory(location)
+      await level.open()
+      if (!isInUse) for (const each of [location, dirname(location)]) await syncDirectory(each)
+      return level
+    },
+  }
+}
+
+/** Blocks that no root reaches are left to the garbage collection. */
+function toParts({ level, blocks, files }: LevelOptions): StorageParts {
+  const open = async (): Promise<StorageLevel> => {
+    assertByteEncodings(blocks)
+    await blocks.open()
+    return blocks
+  }
+  return { level, files, blocks: { open, onClosed: () => Promise.resolve() } }
+}
+
+async function openDirectory(location: string): Promise<StorageParts> {
   await assertNotOpenHere(location)
   const journal = journalLocation(location)
   try {
@@ -83,7 +136,8 @@ async function openDirectory(
   const path = resolve(location)
   level.on('open', () => openHere.add(path))
   level.on('closed', () => openHere.delete(path))
-  return { level, files: journalDirectory(journal) }
+  const blocks = blockDirectory(blocksLocation(location))
+  return { level, blocks, files: journalDirectory(journal) }
 }
 
 /**

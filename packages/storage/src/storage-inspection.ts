@@ -3,26 +3,29 @@
 // directory with copies of the small files and links to the tables, which are never modified. The
 // lock file is linked too, so that a running node is detected, and no node can start meanwhile.
 
-import { copyFile, link, mkdtemp, readdir, rm } from 'node:fs/promises'
+import { copyFile, link, mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
+import { FAN_OUT } from '@quorumlite/pages'
 import { QuorumliteError } from '@quorumlite/wire'
 
 import { corrupted, locked, openFailed } from './errors.ts'
 import { fingerprint, inspectLevelFiles } from './leveldb/leveldb-directory.ts'
 import { journalDirectory } from './journal/directory-files.ts'
 import { SEGMENT_BYTES } from './journal/journal.ts'
-import { LevelNodeStorage } from './node-storage.ts'
-import { assertNotOpenHere, journalLocation, openLevelDirectory } from './open-storage.ts'
+import { type BlockLocation, LevelNodeStorage } from './node-storage.ts'
+import {
+  assertBlocksExist,
+  assertNotOpenHere,
+  blockDirectory,
+  blocksLocation,
+  journalLocation,
+  openLevelDirectory,
+} from './open-storage.ts'
+import { verifyRow } from './rows/checksummed-row.ts'
 import { parseKey, unexpectedKey } from './rows/keys.ts'
 import { readRange } from './rows/read-rows.ts'
-import {
-  decodeCheckpoint,
-  decodeDirectory,
-  decodePageRow,
-  decodeStaging,
-  decodeWriteRow,
-} from './rows/rows.ts'
+import { decodeCheckpoint, decodeDirectory, decodeStaging, decodeWriteRow } from './rows/rows.ts'
 import { decodeSuperblock } from './rows/superblock.ts'
 import type { NodeStorage, StorageLevel } from './storage.ts'
 
@@ -58,7 +61,8 @@ const ROWS_PER_REPORT = 4_096
 /**
  * Verifies every file and every row, then recovers the storage as a start does. Lists all corrupt
  * tables and rows, but only the first error of the recovery. Needs disk space for a copy of
- * LevelDB's log, a few MiB.
+ * LevelDB's logs, a few MiB. A directory of release 0.2 is converted in the copy, which needs space
+ * for all of its pages.
  *
  * Throws QuorumliteError: STORAGE_LOCKED if a process has opened the directory, INVALID_ARGUMENT if
  * it contains no storage or cannot be read.
@@ -92,11 +96,19 @@ export async function inspectStorage(
         throw locked(location, new Error('its files changed during the inspection'))
       }
       const rows = level ? await inspectRows(level, options, report) : 0
-      if (level && findings.isEmpty) await inspectContent(level, location, options, report)
+      let tables = files.tables.length
+      const copy = blockDirectory(blocksLocation(scratch))
+      const open = async (isInUse: boolean): Promise<StorageLevel> => {
+        if (isInUse) tables += await copyBlocks(location, scratch, options, report)
+        return copy.open(isInUse)
+      }
+      if (level && findings.isEmpty) {
+        await inspectContent(level, { ...copy, open }, location, options, report)
+      }
       return {
         findings: findings.listed,
         findingsTotal: findings.total,
-        tables: files.tables.length,
+        tables,
         rows,
       }
     } finally {
@@ -115,11 +127,7 @@ async function openCopy(
   scratch: string,
   isSound: boolean,
 ): Promise<StorageLevel | undefined> {
-  const copied = isSound
-    ? names.filter((name) => /^(CURRENT|MANIFEST-\d+|\d+\.log)$/.test(name))
-    : []
-  for (const name of copied) await copyFile(join(location, name), join(scratch, name))
-  for (const name of isSound ? tables : []) await linkOrCopy(location, scratch, name)
+  if (isSound) await copyLevelFiles(location, scratch, tables)
   if (names.includes('LOCK')) await linkOrCopy(location, scratch, 'LOCK')
   const level = openLevelDirectory(scratch)
   try {
@@ -130,6 +138,37 @@ async function openCopy(
   if (isSound) return level
   await level.close()
   return undefined
+}
+
+/** Verifies the files of the blocks, and returns the number of their tables. */
+async function copyBlocks(
+  location: string,
+  scratch: string,
+  { onProgress }: InspectionOptions,
+  report: (error: unknown) => void,
+): Promise<number> {
+  const [from, to] = [blocksLocation(location), blocksLocation(scratch)]
+  await assertBlocksExist(from)
+  const errors: unknown[] = []
+  const { tables } = await inspectLevelFiles(
+    from,
+    (error) => errors.push(error),
+    (done, total) => onProgress?.({ phase: 'files', done, total }),
+  )
+  for (const error of errors.slice(0, -1)) report(error)
+  // LevelDB may end the process when it reads a corrupt table.
+  if (errors.length > 0) throw errors.at(-1)
+  await mkdir(to)
+  await copyLevelFiles(from, to, tables)
+  return tables.length
+}
+
+async function copyLevelFiles(from: string, to: string, tables: readonly string[]): Promise<void> {
+  const small = (await readdir(from)).filter((name) =>
+    /^(CURRENT|MANIFEST-\d+|\d+\.log)$/.test(name),
+  )
+  for (const name of small) await copyFile(join(from, name), join(to, name))
+  for (const name of tables) await linkOrCopy(from, to, name)
 }
 
 async function linkOrCopy(from: string, to: string, name: string): Promise<void> {
@@ -175,9 +214,11 @@ function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
     case 'superblock':
       return void decodeSuperblock(name.group, bytes)
     case 'checkpoint':
-      return void decodeCheckpoint(key, bytes)
-    case 'page':
-      return void decodePageRow(key, name.pgno, bytes)
+      return void decodeCheckpoint(name.group, bytes)
+    case 'oldCheckpoint':
+    case 'oldPage':
+    case 'oldStaging':
+      return void verifyRow(key, bytes, 0)
     case 'staging':
       return void decodeStaging(name.group, bytes)
     case undefined:
@@ -188,14 +229,21 @@ function inspectRow(key: Uint8Array, bytes: Uint8Array): void {
 /** Recovers the storage as a start does, then calls the caller's checks. */
 async function inspectContent(
   level: StorageLevel,
+  blocks: BlockLocation,
   location: string,
   { inspectContent: inspect }: InspectionOptions,
   report: (error: unknown) => void,
 ): Promise<void> {
   try {
     const files = journalDirectory(journalLocation(location), { readOnly: true })
-    const options = { logCacheBytes: 0, segmentBytes: SEGMENT_BYTES, random: NO_RANDOM }
-    await using storage = await LevelNodeStorage.recover(level, files, options)
+    const options = {
+      logCacheBytes: 0,
+      segmentBytes: SEGMENT_BYTES,
+      fanOut: FAN_OUT,
+      random: NO_RANDOM,
+    }
+    await using storage = await LevelNodeStorage.recover({ level, blocks, files }, options)
+    await storage.convert()
     await inspect?.(storage, report)
   } catch (error) {
     report(error)

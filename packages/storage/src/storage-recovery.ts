@@ -21,6 +21,7 @@ import type { StorageLevel } from './storage.ts'
 export interface RecoveryOptions {
   readonly logCacheBytes: number
   readonly segmentBytes: number
+  readonly fanOut: number
   readonly random: { bytes(count: number): Uint8Array }
 }
 
@@ -49,12 +50,12 @@ export async function recoverStorage(
     return await createStorage(files, options)
   }
   if (directoryBytes === undefined) throw corrupted(describeKey(directoryKey()), 'it is missing')
-  const { storageId, identity, journal: known, writeNumber } = decodeDirectory(directoryBytes)
+  const { journal: known, writeNumber, ...owner } = decodeDirectory(directoryBytes)
   const replays = new Map([...superblocks].map(([id, block]) => [id, new LogReplay(id, block)]))
   let lastLevelWrite = 0
   const journal = await recoverJournal(
     files,
-    storageId,
+    owner.storageId,
     known,
     options.segmentBytes,
     (record, location) => {
@@ -76,28 +77,29 @@ export async function recoverStorage(
   if (knownRecord > journal.lastRecord) {
     throw corrupted(`record ${knownRecord} of the journal`, 'it is missing, but it was synced')
   }
-  const checkOwner = (key: Uint8Array, owner: number, written: number): void => {
-    checkLastWrite(describeKey(key), written, lastWriteOf.get(owner), lastWrite)
-    lastWriteOf.delete(owner)
+  const checkOwner = (key: Uint8Array, id: number, written: number): void => {
+    checkLastWrite(describeKey(key), written, lastWriteOf.get(id), lastWrite)
+    lastWriteOf.delete(id)
   }
   checkOwner(directoryKey(), DIRECTORY_OWNER, writeNumber)
   for (const [id, superblock] of superblocks) {
     checkOwner(superblockKey(id), id, superblock.writeNumber)
   }
-  for (const [owner, number] of lastWriteOf) {
-    const key = superblockKey(owner)
+  for (const [id, number] of lastWriteOf) {
+    const key = superblockKey(id)
     throw corrupted(describeKey(key), `it is missing, but write ${number} wrote it`)
   }
   const groups: RecoveredGroup[] = []
+  const isConverted = owner.fanOut !== undefined
   for (const [id, replay] of replays) {
-    groups.push(await recoverGroup(level, id, replay, options.logCacheBytes))
+    groups.push(await recoverGroup(level, id, replay, { ...options, isConverted }))
   }
-  return { lastWrite, owner: { storageId, identity }, journal, groups }
+  return { lastWrite, owner, journal, groups }
 }
 
 async function createStorage(
   files: JournalFiles,
-  { random }: RecoveryOptions,
+  { random, fanOut }: RecoveryOptions,
 ): Promise<RecoveredStorage> {
   const storageId = Buffer.from(random.bytes(STORAGE_ID_BYTES)).toString('hex')
   const existing = (await files.list()).find(({ size }) => size > 0)
@@ -109,7 +111,7 @@ async function createStorage(
   await files.create(1, 0)
   const sizes = new Map([[1, 0]])
   const journal = { range: { first: 1, last: 1 }, lastRecord: 0, segmentInUse: 1, end: 0, sizes }
-  const owner = { storageId, identity: undefined }
+  const owner = { storageId, identity: undefined, fanOut }
   return { lastWrite: 0, owner, journal: { ...journal, lastPage: new Uint8Array(0) }, groups: [] }
 }
 

@@ -1,6 +1,7 @@
 // The interfaces of this package. docs/formats.md has the bytes on disk.
 
 import type { AbstractLevel } from 'abstract-level'
+import type { PageChange, PageMap, StoredPage } from '@quorumlite/pages'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
 import type { ErrorCode, KeySuccession, Member, Timeline, TimelineFork } from '@quorumlite/wire'
 
@@ -16,6 +17,8 @@ interface OpenOptions {
   readonly logCacheBytes?: number
   /** Size of a journal segment in bytes. Default: 8 MiB. */
   readonly segmentBytes?: number
+  /** Entries in a block of a page map, for a directory that has no blocks yet. Default: 128. */
+  readonly fanOut?: number | undefined
   /** Generates the storage id of a new directory. Default: the system's randomness. */
   readonly random?: { bytes(count: number): Uint8Array }
 }
@@ -28,6 +31,8 @@ export interface DirectoryOptions extends OpenOptions {
 export interface LevelOptions extends OpenOptions {
   /** An opened or opening database. The storage closes it. */
   readonly level: StorageLevel
+  /** Another one, for the blocks. */
+  readonly blocks: StorageLevel
   /** The journal's files. Only one storage at a time may use them. */
   readonly files: JournalFiles
 }
@@ -108,34 +113,13 @@ export interface Checkpoint {
   readonly state: Uint8Array
 }
 
-/** A page to write. `data` is copied before the call returns. */
-export interface PageWrite {
-  readonly database: number
-  readonly pgno: number
-  /** Undefined deletes the page. */
-  readonly data: Uint8Array | undefined
-  /** 8 bytes, stored with the page and not verified here. Undefined for a deleted page. */
-  readonly hash: Uint8Array | undefined
-  /** No entry after this index changed the page. Default: the checkpoint's index. */
-  readonly changedIndex?: Index
-}
-
-/** A page as read from disk. The checksum of its row was verified. */
-export interface StoredPage {
-  readonly pgno: number
-  readonly data: Uint8Array
-  readonly hash: Uint8Array
-  /** No entry after this index changed the page. */
-  readonly changedIndex: Index
-}
-
 export interface DatabasePage extends StoredPage {
   readonly database: number
 }
 
 export interface InspectedPages {
   readonly pages: readonly DatabasePage[]
-  /** Pages whose rows do not match their checksums. */
+  /** Pages whose blocks are missing or corrupt. Page 0 stands for the page map of the database. */
   readonly corrupt: readonly PagePosition[]
   /** Pass it as `after` to continue. Undefined at the end. */
   readonly next: PagePosition | undefined
@@ -164,6 +148,14 @@ export interface NodeStorage extends AsyncDisposable {
   writeIdentity(identity: NodeIdentity): Promise<void>
   /** Changes some fields. Unlike `identity`, it includes the writes that are still in progress. */
   updateIdentity(changes: Partial<NodeIdentity>): Promise<void>
+  /**
+   * Converts a directory of release 0.2, which that release refuses afterwards. Until then, only
+   * identity, log and the checkpoint without its pages can be used. After an error or a crash, the
+   * directory is the old one or the converted one. Returns at once if it is converted.
+   *
+   * The old rows are deleted in the background, so it needs disk space for a copy of the pages.
+   */
+  convert(onProgress?: (pages: number) => void): Promise<void>
   /** Returns the same object for the same id. A group that was never written to is empty. */
   group(id: number): GroupStorage
   /** Ids of the groups that have durable state. */
@@ -181,7 +173,7 @@ export interface NodeStorage extends AsyncDisposable {
 }
 
 export interface StorageCounters {
-  /** Durable writes to LevelDB and to the journal. */
+  /** Durable writes of rows, of blocks and to the journal. */
   readonly syncedWrites: number
   /** Completed calls of `append` that wrote to the journal. */
   readonly appends: number
@@ -202,55 +194,41 @@ export interface GroupStorage extends RaftStorage {
 
   /** The last completed checkpoint. */
   readonly checkpoint: Checkpoint | undefined
-  /** The index of an unfinished checkpoint. Pages may be newer than `checkpoint`, up to this index: replay the log to it. */
-  readonly checkpointTarget: Index | undefined
+  /**
+   * Set after the conversion of a directory in which release 0.2 had not finished a checkpoint at
+   * this index. Pages may be newer than `checkpoint` until the log is replayed to it, and the next
+   * checkpoint is written.
+   */
+  readonly interruptedCheckpoint: Index | undefined
 
   /**
-   * Writes pages of new databases before `beginCheckpoint(targetIndex)`. The databases must not
-   * exist in the last checkpoint or at the target of an unfinished one: until the marker is
-   * written, recovery ignores these pages.
+   * Begins with the pages of the last checkpoint, which stays as it is until `finish`. `index` is at
+   * most `lastIndex()`. Appends continue meanwhile.
    */
-  writeNewPages(targetIndex: Index, pages: readonly PageWrite[]): Promise<void>
-  /** Writes the marker that allows pages to be newer than the checkpoint. `targetIndex` is at most `lastIndex()`. */
-  beginCheckpoint(targetIndex: Index): Promise<void>
-  /** Writes synced batches of 256 KiB; appends continue in between. Rejects with ABORTED if a snapshot was installed. */
-  writePages(pages: readonly PageWrite[]): Promise<void>
-  /** Replaces the checkpoint and removes the marker in one atomic write. `checkpoint.index` is the target. */
-  finishCheckpoint(checkpoint: Checkpoint): Promise<void>
+  beginCheckpoint(index: Index): CheckpointWriter
 
-  /** Allowed during a checkpoint, or for a database that the last checkpoint does not contain. */
-  dropDatabasePages(database: number): Promise<void>
-  /** Databases with page rows, including those whose deletion was interrupted. */
-  databasesWithPages(): Promise<readonly number[]>
+  /** In ascending order. */
+  databasesWithPages(): readonly number[]
   /** All pages of the database in the order of their numbers, in batches of limited size. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
-  /**
-   * Reads at most `rowsMax` pages after a position (undefined: from the first one) and lists
-   * corrupt pages instead of throwing. Rejects with STORAGE_DAMAGED if LevelDB cannot read a table.
-   */
-  inspectPages(after: PagePosition | undefined, rowsMax: number): Promise<InspectedPages>
+  /** Reads at most `pagesMax` pages after a position (undefined: from the first one), and lists corrupt ones instead of throwing. */
+  inspectPages(after: PagePosition | undefined, pagesMax: number): Promise<InspectedPages>
 
   /** Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's index. */
   compact(throughIndex: Index): Promise<void>
   /**
-   * Starts to return the disk space of deleted and replaced rows, unless more than
-   * `writtenBytesMax` bytes were written since the last call: under load, the compaction would
-   * delay writes. Call it at regular intervals.
+   * Does one step of deleting the blocks that nothing uses, if there may be enough of them. Resolves
+   * with whether there may be more to do. Call it at regular intervals. Never rejects: a failure
+   * fails the storage.
    */
-  reclaimSpace(writtenBytesMax: number): void
-  /**
-   * Adds corrupt rows that were since written again to the next `reclaimSpace`. LevelDB still
-   * stores the old versions, and the next start would refuse the tables that contain them.
-   */
-  reclaimReplacedPages(pages: readonly PagePosition[]): void
+  collectGarbage(): Promise<boolean>
+  /** Makes a collection due, for example after corrupt blocks were replaced. */
+  requestCollection(): void
 
   /** The index after which the log, up to the record that contains `index`, has at most `bytesMax` bytes in whole records. */
   indexBeforeBytes(bytesMax: number, index: Index): Index
 
-  /**
-   * A stable view of the checkpoint's pages. Undefined during a checkpoint, and if there is no
-   * checkpoint. Replaced pages stay on disk until the view is closed.
-   */
+  /** Undefined if there is no checkpoint. Its pages stay on disk until it is disposed. */
   pinCheckpoint(): PinnedCheckpoint | undefined
 
   /**
@@ -266,34 +244,46 @@ export interface GroupStorage extends RaftStorage {
   resumeInstall(): Promise<SnapshotStaging | undefined>
 }
 
-/** Reads the state as of its creation, in the order of database and page number. */
-export interface PinnedCheckpoint extends AsyncDisposable {
+export interface PinnedCheckpoint extends Disposable {
   readonly checkpoint: Checkpoint
-  /** The next pages, at most `pagesMax`; empty at the end. May include databases that the checkpoint does not contain. */
-  next(pagesMax: number): Promise<readonly DatabasePage[]>
-  close(): Promise<void>
+  mapOf(database: number): PageMap
+}
+
+/** Pages that nothing reads yet. One call runs at a time. */
+interface NewPages {
+  /** The database with all changes so far. */
+  mapOf(database: number): PageMap
+  /** Drops all other databases. */
+  keepOnly(databases: ReadonlySet<number>): void
+}
+
+/** Methods reject with ABORTED if a snapshot or another checkpoint has replaced the last one. */
+export interface CheckpointWriter extends NewPages, Disposable {
+  /** Writes synced batches of 256 KiB. Rejects with DamagedBlockError if a page map cannot be read. */
+  write(changes: readonly PageChange[]): Promise<void>
+  /** Replaces the checkpoint in one atomic write. */
+  finish(checkpoint: Checkpoint): Promise<void>
 }
 
 /** A snapshot that is being received. */
-export interface SnapshotStaging {
+export interface SnapshotStaging extends NewPages {
   /** True if the snapshot contains only changed pages. */
   readonly merges: boolean
   /** The log index that each received page is current to. With `merges`, includes the pages of the checkpoint. */
   readonly coverage: Coverage
   /**
    * `covered`: all pages up to `through`, including these, are current to `index`. Pages that are
-   * covered survive a restart.
+   * covered survive `suspend`, and a crash except for the last ones. After an error, such as
+   * DamagedBlockError, only `suspend` and `abort` may be called.
    */
   putPages(
-    pages: readonly PageWrite[],
+    changes: readonly PageChange[],
     covered?: { readonly through: PagePosition; readonly index: Index },
   ): Promise<void>
-  /** The pages of a database as they will be after `finish`. Must not run together with `putPages`. */
-  readPages(database: number): AsyncIterable<readonly StoredPage[]>
   /**
    * Replaces pages, checkpoint and hard state in one atomic write. Entries after the snapshot's
    * index stay if the log contains the snapshot's last entry; otherwise the log is empty. No append
-   * may be running. Replaced pages are deleted in the background.
+   * may be running.
    *
    * Without `hardState`, only pages and checkpoint are replaced, and appends may continue. The log
    * has to contain the checkpoint's last entry.

@@ -49,7 +49,6 @@ export class WriteSequencer {
   #failed: Error | undefined
   #closed = false
   #syncedWrites = 0
-  #writtenBytes = 0
 
   constructor(level: RowStore, lastNumber: number) {
     this.#level = level
@@ -63,11 +62,6 @@ export class WriteSequencer {
 
   get syncedWrites(): number {
     return this.#syncedWrites
-  }
-
-  /** Size of the keys and values written since the start. */
-  get writtenBytes(): number {
-    return this.#writtenBytes
   }
 
   /** Number of the last durable write. */
@@ -126,14 +120,10 @@ export class WriteSequencer {
     // A chained batch copies keys and values as they are put. batch([...]) would block the thread
     // five times as long.
     const batch = this.#level.batch()
-    let bytes = 0
     try {
       job.fill({
         number,
-        put: (key, value) => {
-          bytes += key.length + value.length
-          batch.put(key, value)
-        },
+        put: (key, value) => batch.put(key, value),
         del: (key) => batch.del(key),
       })
       const row = encodeWriteRow({ number, owner: job.owner })
@@ -155,7 +145,6 @@ export class WriteSequencer {
     assert(number === this.#lastNumber + 1, 'one write runs at a time')
     this.#lastNumber = number
     this.#syncedWrites += 1
-    this.#writtenBytes += bytes
     try {
       job.applied(number)
       job.resolve()

@@ -1295,6 +1295,8 @@ export interface SnapshotRequest {
   readonly codecs: readonly number[]
   /** Pages to send regardless of their index. */
   readonly corrupt: readonly CorruptPages[]
+  /** The receiver understands `SnapshotPages.shared`. */
+  readonly sharesRanges: boolean
 }
 
 export declare const SnapshotRequest: MessageCodec<SnapshotRequest>
@@ -1341,9 +1343,21 @@ export interface SnapshotPages {
   readonly data: Uint8Array
   /** CRC-32 of page numbers (u32, little-endian), hashes and pages before compression. */
   readonly checksum: number
+  /** Ranges that are not sent, because an earlier database of this snapshot has the same pages. */
+  readonly shared: readonly SharedRange[]
 }
 
 export declare const SnapshotPages: MessageCodec<SnapshotPages>
+
+export interface SharedRange {
+  readonly pgno: number
+  /** May lie beyond the last page of the database. */
+  readonly throughPgno: number
+  /** The id of that database. */
+  readonly source: number
+}
+
+export declare const SharedRange: MessageCodec<SharedRange>
 
 export interface SnapshotEnd {
   /** Pages that were sent. */

@@ -9245,6 +9245,7 @@ export const SnapshotRequest = {
     newestIndex: 0,
     codecs: [],
     corrupt: [],
+    sharesRanges: false,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -9280,6 +9281,7 @@ export const SnapshotRequest = {
       for (var i = 0; i < m.corrupt.length; ++i)
         CorruptPages.encode(m.corrupt[i], w.uint32(58).fork(), q + 1).ldelim()
     }
+    if (m.sharesRanges != null && m.sharesRanges !== false) w.uint32(64).bool(m.sharesRanges)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9350,6 +9352,12 @@ export const SnapshotRequest = {
           if (u !== 2) break
           if (!(m.corrupt && m.corrupt.length)) m.corrupt = []
           m.corrupt.push(CorruptPages.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 8: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.sharesRanges = v
+          else m.sharesRanges = false
           continue
         }
       }
@@ -9601,6 +9609,7 @@ export const SnapshotPages = {
     codec: 0,
     data: EMPTY_BYTES,
     checksum: 0,
+    shared: [],
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -9625,6 +9634,10 @@ export const SnapshotPages = {
     if (m.codec != null && m.codec !== 0) w.uint32(56).uint32(m.codec)
     if (m.data != null && m.data.length) w.uint32(66).bytes(m.data)
     if (m.checksum != null && m.checksum !== 0) w.uint32(72).uint32(m.checksum)
+    if (m.shared != null && m.shared.length) {
+      for (var i = 0; i < m.shared.length; ++i)
+        SharedRange.encode(m.shared[i], w.uint32(82).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -9717,6 +9730,84 @@ export const SnapshotPages = {
           if (u !== 0) break
           if ((v = r.uint32())) m.checksum = v
           else m.checksum = 0
+          continue
+        }
+        case 10: {
+          if (u !== 2) break
+          if (!(m.shared && m.shared.length)) m.shared = []
+          m.shared.push(SharedRange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const SharedRange = {
+  create: () => ({ pgno: 0, throughPgno: 0, source: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.pgno != null && m.pgno !== 0) w.uint32(8).uint32(m.pgno)
+    if (m.throughPgno != null && m.throughPgno !== 0) w.uint32(16).uint32(m.throughPgno)
+    if (
+      m.source != null &&
+      (typeof m.source === 'object' ? m.source.low || m.source.high : m.source !== 0)
+    )
+      w.uint32(24).uint64(m.source)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || SharedRange.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.pgno = v
+          else m.pgno = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.uint32())) m.throughPgno = v
+          else m.throughPgno = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.source = v
+          else m.source = 0
           continue
         }
       }

@@ -13,6 +13,7 @@ import {
 } from '../../../packages/quorumlite/src/backup/backup-file.ts'
 import { ByteReader } from '../../../packages/quorumlite/src/backup/byte-reader.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { blockKey, rootsOnDisk } from '../../support/page-damage.ts'
 
 async function setUp(nodes: number) {
   const limits = { evictIdleMs: 1_000, checkpointIntervalMs: 1_000 }
@@ -47,6 +48,26 @@ test('a backup has evicted databases, and nothing of later writes, drops and che
   await cluster.run(client.dropDatabase('copy'))
   await cluster.run(cluster.node(0).server.replica.checkpoint())
   expect((await read(stream)).records.equals(before.records)).toBe(true)
+})
+
+test('the garbage collection keeps the pages of a backup until it ends', async () => {
+  const { cluster, client, read } = await setUp(1)
+  const { disk } = cluster.machines[0]!
+  await cluster.run(client.execute('insert into t values (randomblob(2000000))'))
+  const before = await read()
+  const stream = streamBackup(client, { window: 1 })
+  await cluster.run(stream.head())
+  const exists = (key: Uint8Array): boolean => disk.readDurable('blocks', key) !== undefined
+  const roots: Uint8Array[] = []
+  for (let round = 0; round < 2; round++) {
+    roots.push(blockKey(rootsOnDisk(disk).get(1)!.block))
+    await cluster.run(client.execute('update t set a = randomblob(length(a))'))
+    await cluster.run(cluster.node(0).server.replica.checkpoint())
+  }
+  await cluster.until(() => !exists(roots[1]!), 'a collection')
+  expect((await read(stream)).records.equals(before.records)).toBe(true)
+  await cluster.run(client.execute('update t set a = randomblob(length(a))'))
+  await cluster.until(() => !exists(roots[0]!), 'a collection after the backup')
 })
 
 test('a follower includes the last acknowledged write, and without a majority makes only stale backups', async () => {

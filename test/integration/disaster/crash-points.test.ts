@@ -1,7 +1,9 @@
 import type { Client } from '@quorumlite/client'
+import type { SimulatedDisk } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import { LogReplay } from '../../../packages/node/src/offline/log-replay.ts'
+import { LogReplay } from '../../../packages/node/src/lifecycle/log-replay.ts'
 import { InlineCluster } from '../../support/inline-cluster.ts'
+import { blockKey, rootsOnDisk } from '../../support/page-damage.ts'
 import { recoverMachine, withStorage } from './support.ts'
 
 /** A checkpoint runs almost all the time, and most commits have fragments. */
@@ -45,6 +47,12 @@ function contentOf(cluster: InlineCluster): string {
   return [...databases.all()].map(({ name, checksum }) => `${name} ${checksum}`).join()
 }
 
+/** Whether there are blocks above the roots of the last checkpoint. */
+function hasUnfinishedCheckpoint(disk: SimulatedDisk): boolean {
+  const lastBlock = Math.max(0, ...[...rootsOnDisk(disk).values()].map(({ block }) => block))
+  return disk.readDurable('blocks', blockKey(lastBlock + 1)) !== undefined
+}
+
 test('a node that has crashed at any step is recovered with all acknowledged writes', async () => {
   const reference = await start()
   const contents = [contentOf(reference.cluster)]
@@ -57,7 +65,12 @@ test('a node that has crashed at any step is recovered with all acknowledged wri
     const { cluster, client, disk } = await start()
     let stepsLeft = step
     disk.onStep = () => {
-      if (--stepsLeft === 0) cluster.crash(0, 'any')
+      // Few steps lie between the blocks of a checkpoint and its roots: a stride may miss them all.
+      const isWanted =
+        unfinishedCheckpoints === 0 && acknowledged > 2 && hasUnfinishedCheckpoint(disk)
+      if (--stepsLeft !== 0 && !isWanted) return
+      disk.onStep = undefined
+      cluster.crash(0, 'any')
     }
     for (acknowledged = 0; acknowledged < WRITES.length; acknowledged++) {
       const write = WRITES[acknowledged]!(client)
@@ -65,8 +78,7 @@ test('a node that has crashed at any step is recovered with all acknowledged wri
     }
     disk.onStep = undefined
     cluster.crash(0)
-    if (await withStorage(cluster, 0, (storage) => storage.group(1).checkpointTarget))
-      unfinishedCheckpoints++
+    if (hasUnfinishedCheckpoint(disk)) unfinishedCheckpoints++
     await recoverMachine(cluster, 0)
     await cluster.startNode(0)
     const possible = contents.slice(acknowledged, acknowledged + 2)

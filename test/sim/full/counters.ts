@@ -104,6 +104,7 @@ const ALL_COUNTERS: readonly string[] = [
 
 /** Met by few seeds, since several events have to coincide. All others are met by at least a tenth of the seeds. */
 export const RARE_COUNTERS: readonly string[] = [
+  'bit flip in a map',
   'crash at conflict',
   'snapshot into a longer log',
   'snapshot refused',

@@ -2,6 +2,7 @@
 
 import { DEFAULT_TIMING, type RaftTiming } from '@quorumlite/node'
 import type { SeededRandom } from '../random.ts'
+import { FAN_OUTS } from './checks/block-checker.ts'
 import type { ScenarioName } from './faults/fault-injector.ts'
 import type { InlineNodeOptions } from '../../support/inline-cluster.ts'
 
@@ -111,6 +112,7 @@ export interface FullPlan {
   readonly thinkMs: number
   readonly node: InlineNodeOptions
   readonly pipeline: boolean
+  readonly fanOut: number
 }
 
 export function drawPlan(random: SeededRandom): FullPlan {
@@ -167,5 +169,6 @@ export function drawPlan(random: SeededRandom): FullPlan {
       timing: random.pick([DEFAULT_TIMING, COARSE_TIMING]),
     },
     pipeline: random.chance(0.9),
+    fanOut: random.pick(FAN_OUTS),
   }
 }

@@ -13,6 +13,7 @@ import { Machines, type ReplicaState } from './cluster/machines.ts'
 import { NodeObserver } from './cluster/node-observer.ts'
 import { createSharedMemory } from './cluster/shared-memory.ts'
 import { createTracedClock } from './cluster/traced-clock.ts'
+import { EarlyCollections } from './faults/early-collections.ts'
 import { FaultInjector, PLENTY_BYTES } from './faults/fault-injector.ts'
 import { checkFrozenMachine } from './faults/frozen-machine.ts'
 import { MessageReplay } from './faults/message-replay.ts'
@@ -34,6 +35,7 @@ const BURST_MS = 100
 const RUN_MS_MIN = 60_000
 /** Gives the replayed messages a separate random sequence. */
 const REPLAY_SEED_OFFSET = 0x5eed
+const COLLECTION_SEED_OFFSET = 0xb10c
 
 export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
   const coverage = new Coverage()
@@ -51,18 +53,31 @@ export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
     rateMax: Math.max(...plan.rates),
   })
   const replay = new MessageReplay(new SeededRandom(seed + REPLAY_SEED_OFFSET), coverage)
+  const collections = new EarlyCollections(
+    clock,
+    new SeededRandom(seed + COLLECTION_SEED_OFFSET),
+    (i) => run?.checkpoint(i),
+  )
   const cluster = await InlineCluster.start({
     seed,
     clock,
     nodes: plan.nodes,
     node: plan.node,
     pipeline: plan.pipeline,
+    fanOut: plan.fanOut,
+    onDisk: (machine, disk) => {
+      collections.onDisk(machine, disk)
+      observer.onDisk(machine, disk)
+    },
     machineClock: (clusterClock, i) => new MachineClock(clusterClock, plan.rates[i]!),
     diskDelayMs: () => plan.diskMs,
     createMemory: createSharedMemory,
     observer: {
       onTransport: (machine, transport) => observer.onTransport(machine, transport),
-      onStorage: (machine, storage) => observer.onStorage(machine, storage),
+      onStorage: (machine, storage) => {
+        observer.onStorage(machine, storage)
+        collections.onStorage(machine, storage)
+      },
       onNode: (machine, node) => {
         observer.onNode(machine, node)
         replay.onNode(machine, node)
@@ -128,9 +143,13 @@ class FullRun {
       coverage: this.#coverage,
       replay: this.#replay,
       load: workload,
+      requestCollection: (i) => this.#observer.requestCollection(i),
       repeatsRequests: faults.includes('repeat requests'),
     })
-    if (faults.includes('transfer')) this.#observer.onSnapshot = () => injector.onSnapshot()
+    this.#observer.onSnapshot = (i) => {
+      if (faults.includes('transfer')) injector.onSnapshot()
+      if (faults.includes('reset connections')) injector.breakSnapshot(i)
+    }
     this.#observer.onRaftEvent = (i, event) => injector.onRaftEvent(i, event)
     await this.#injectFaults(injector, workload)
     await this.#recover(injector, workload)
@@ -180,6 +199,10 @@ class FullRun {
     }
   }
 
+  async checkpoint(machine: number): Promise<void> {
+    await this.#cluster.machines[machine]!.node?.server.replica.checkpoint()
+  }
+
   /** At every event: replicas with the same applied index must have the same checksums. */
   compareReplicas(): void {
     for (const [i, { node }] of this.#cluster.machines.entries()) {
@@ -200,7 +223,12 @@ class FullRun {
   #throwViolations(): void {
     this.#machines.refresh()
     this.#observer.pollStatus(this.#cluster.running())
+    const { statuses } = this.#machines
     const violations = [...this.#observer.violations, ...this.#machines.violations]
+    for (const { machine, message } of this.#observer.corruptSnapshots) {
+      if (!statuses[machine]!.isDamaged)
+        violations.push(`snapshot on machine ${machine}: ${message}`)
+    }
     if (violations.length > 0) throw new Error(violations.join('\n'))
   }
 

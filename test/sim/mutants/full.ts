@@ -149,8 +149,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a checkpoint omits the pages of some databases': [
     CHECKPOINTER,
-    'const others = versions.filter((version) => !isCreated(version))',
-    'const others = versions.filter((version) => !isCreated(version) && version.database > 2)',
+    'writer.keepOnly(new Set(byId.keys()))',
+    'writer.keepOnly(new Set([...byId.keys()].filter((database) => database !== 2)))',
   ],
   'a checkpoint is taken inside a fragmented commit': [
     'node/src/replica/checkpoint/checkpointer.ts',
@@ -222,22 +222,10 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     'return { session: id, sequenceNumber: this.number, lowWatermark }',
     'return { session: id, sequenceNumber: this.#session.acquire(), lowWatermark: lowWatermark * 0 }',
   ],
-  'a checkpoint is finished before its pages are stored': [
-    CHECKPOINTER,
-    '      await storage.beginCheckpoint(checkpoint.index)\n',
-    '      await storage.beginCheckpoint(checkpoint.index)\n      await storage.finishCheckpoint(checkpoint)\n      await storage.beginCheckpoint(checkpoint.index)\n',
-  ],
   'a checkpoint pairs its state with pages of a later log position': [
-    [
-      CHECKPOINTER,
-      "pinned: sql.request({ kind: 'pinDatabases', pin }, 'pinned'),\n",
-      'pinned: this.#options.storage\n        .beginCheckpoint(state.appliedIndex)\n        .then(() => sql.request({ kind: "pinDatabases", pin }, "pinned")),\n',
-    ],
-    [
-      CHECKPOINTER,
-      '      await storage.beginCheckpoint(checkpoint.index)\n      const others',
-      '      const others',
-    ],
+    CHECKPOINTER,
+    "pinned: sql.request({ kind: 'pinDatabases', pin }, 'pinned'),\n",
+    "pinned: new Promise<void>((resolve) => void this.#options.clock.setTimer(1, resolve))\n        .then(() => sql.request({ kind: 'pinDatabases', pin }, 'pinned')),\n",
   ],
   'a log record is not shortened by a conflict inside it': [
     'storage/src/log/group-log.ts',
@@ -291,8 +279,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a database copy is taken later than its log entry': [
     'node/src/replica/apply/page-applier.ts',
-    "case 'copied':\n        queue.push(result, verify)\n",
-    "case 'copied':\n        queueMicrotask(() => queue.push(result, verify))\n",
+    "case 'copied':\n        queue.push(result)\n",
+    "case 'copied':\n        queueMicrotask(() => queue.push(result))\n",
   ],
   'no snapshot is sent while a fragmented commit is incomplete': [
     'node/src/replica/snapshot/snapshot-exchange.ts',

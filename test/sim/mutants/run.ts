@@ -1,6 +1,7 @@
 // Measures how many of the planted bugs the simulator finds.
 
 import { SeededRandom } from '../random.ts'
+import { BLOCK_MUTANTS } from './blocks.ts'
 import { CORE_MUTANTS } from './core.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
@@ -12,6 +13,7 @@ import { MutantWorkspace, type Verdict } from './workspace.ts'
 export const MUTANTS: readonly Mutant[] = [
   ...CORE_MUTANTS,
   ...FULL_MUTANTS,
+  ...BLOCK_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
 ]

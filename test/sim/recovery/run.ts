@@ -6,8 +6,10 @@ import assert from 'node:assert/strict'
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import type { Engine } from '@quorumlite/sqlite'
+import type { InlineClusterOptions } from '../../support/inline-cluster.ts'
 import { ListedCluster, type Server } from '../../support/listed-cluster.ts'
 import type { Coverage } from '../coverage.ts'
+import { checkBlocks, FAN_OUTS } from '../full/checks/block-checker.ts'
 import { createSharedMemory } from '../full/cluster/shared-memory.ts'
 import { createTracedClock } from '../full/cluster/traced-clock.ts'
 import { SeededRandom } from '../random.ts'
@@ -32,18 +34,22 @@ export class RecoveryRun {
   readonly #records: Records = { ledger: new Ledger(), revoked: new Map(), nextValue: 1 }
   /** By the peer ids of their clients. */
   readonly #applications = new Map<string, Application>()
+  readonly #violations: string[] = []
   #clients = 0
 
   constructor(seed: number, engine: Engine, trace: Trace, coverage: Coverage) {
     const random = new SeededRandom(seed)
     this.#random = random
     const diskMs = random.scale(0.1, 20)
-    const options = {
+    const options: InlineClusterOptions = {
       seed,
       nodes: random.pick([3, 3, 3, 3, 5]),
       clock: createTracedClock(trace, () => undefined),
       createMemory: createSharedMemory,
       diskDelayMs: () => random.next() * diskMs,
+      fanOut: random.pick(FAN_OUTS),
+      onDisk: (i, disk) =>
+        checkBlocks(disk, coverage, (what) => this.#violations.push(`machine ${i}: ${what}`)),
     }
     this.#cluster = new ListedCluster(options, random.pick(['addresses', 'names'] as const))
     const { clock, network } = this.#cluster.inline
@@ -74,6 +80,9 @@ export class RecoveryRun {
     } finally {
       for (const server of cluster.servers) cluster.kill(server)
     }
+    const damage = cluster.inline.events.filter(({ event }) => event.kind === 'damaged')
+    const violations = [...this.#violations, ...damage.map(({ event }) => event.message)]
+    assert(violations.length === 0, violations.join('\n'))
   }
 
   async #makeMistakes(): Promise<void> {

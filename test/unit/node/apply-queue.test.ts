@@ -15,7 +15,7 @@ function setUp(): {
   const done: number[] = []
   const commit = { kind: 'committed', database: { id: 1 }, pages: new Uint8Array(60) }
   const apply = (index: number): void => {
-    queue.push({ ...commit, fragmented: undefined } as never, true)
+    queue.push({ ...commit, fragmented: undefined } as never)
     queue.markApplied(index)
     queue.whenDrained(() => done.push(index))
   }

@@ -1,9 +1,7 @@
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
-import {
-  readChangedPages,
-  type ChangedDatabase,
-} from '../../../packages/node/src/replica/checkpoint/changed-page-reader.ts'
+import { readChangedPages } from '../../../packages/node/src/replica/checkpoint/changed-page-reader.ts'
+import type { ChangedDatabase } from '../../../packages/node/src/replica/checkpoint/checkpoint-plan.ts'
 
 const databaseOf = (database: number, pageCount: number): ChangedDatabase => ({
   database,
@@ -29,7 +27,8 @@ async function batchesOf(databases: readonly ChangedDatabase[]): Promise<string[
     assertWanted: () => undefined,
   }
   const batches: string[][] = []
-  for await (const pages of readChangedPages(options, 1, databases)) {
+  for await (const changes of readChangedPages(options, 1, databases)) {
+    const pages = changes.filter((change) => 'data' in change)
     batches.push(pages.map(({ database, pgno }) => `${database}.${pgno}`))
   }
   return batches
@@ -37,9 +36,12 @@ async function batchesOf(databases: readonly ChangedDatabase[]): Promise<string[
 
 test('pages of many small databases go to the disk together', async () => {
   const databases = Array.from({ length: 9 }, (_, i) => databaseOf(i + 1, 1))
+  // The truncation of each database counts as a change, too.
   expect(await batchesOf(databases)).toEqual([
-    ['1.1', '2.1', '3.1', '4.1'],
-    ['5.1', '6.1', '7.1', '8.1'],
+    ['1.1', '2.1'],
+    ['3.1', '4.1'],
+    ['5.1', '6.1'],
+    ['7.1', '8.1'],
     ['9.1'],
   ])
 })

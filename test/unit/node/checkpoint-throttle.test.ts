@@ -2,7 +2,7 @@ import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import type { Checkpointer } from '../../../packages/node/src/replica/checkpoint/checkpointer.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../packages/node/src/api/limits.ts'
-import { createCheckpointer } from './support/checkpointer.ts'
+import { createCheckpointer, createWriter, NO_CHECKSUM } from './support/checkpointer.ts'
 
 const BATCHES = 3
 
@@ -11,13 +11,8 @@ function busy(): { checkpointer: Checkpointer; clock: ReturnType<typeof createVi
   const clock = createVirtualClock()
   const done = (): Promise<void> => Promise.resolve()
   const storage = {
-    beginCheckpoint: done,
-    writeNewPages: done,
-    writePages: () => {
-      checkpointer.onApplied(1)
-      return Promise.resolve()
-    },
-    finishCheckpoint: done,
+    beginCheckpoint: () =>
+      createWriter({ write: () => Promise.resolve(checkpointer.onApplied(1)) }),
     lastIndex: () => 5,
     firstIndex: () => 1,
     indexBeforeBytes: () => 0,
@@ -26,7 +21,7 @@ function busy(): { checkpointer: Checkpointer; clock: ReturnType<typeof createVi
   const pages = Array.from({ length: DEFAULT_NODE_LIMITS.checkpointPagesPerBatch }, (_, i) => ({
     pgno: i + 1,
   }))
-  const databases = [{ database: 1, version: 1, pageCount: 1, checksum: '' }]
+  const databases = [{ database: 1, version: 1, pageCount: 1, checksum: NO_CHECKSUM }]
   const request = ({ kind, fromPgno }: { kind: string; fromPgno: number }): Promise<unknown> =>
     Promise.resolve(
       kind === 'pinDatabases'

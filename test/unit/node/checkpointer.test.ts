@@ -1,7 +1,14 @@
+import { checksumOf } from '@quorumlite/pages'
 import { createVirtualClock } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import type { StateMachine } from '../../../packages/node/src/replica/state-machine/state-machine.ts'
-import { createCheckpointer, createState } from './support/checkpointer.ts'
+import {
+  createCheckpointer,
+  createState,
+  createWriter,
+  NO_CHECKSUM,
+} from './support/checkpointer.ts'
+import { History, PagePeer } from './support/page-peer.ts'
 
 /** The last checkpoint has databases 1 and 2. `pin` sets the databases that the SQL worker pins for the next one. */
 async function setUp(): Promise<{
@@ -19,9 +26,12 @@ async function setUp(): Promise<{
   }
   const storage = {
     checkpoint: { index: 5 },
-    beginCheckpoint: note('begin'),
-    finishCheckpoint: note('finish'),
-    dropDatabasePages: (database: number) => note(`delete ${database}`)(),
+    beginCheckpoint: () => {
+      done.push('begin')
+      const keepOnly = (databases: ReadonlySet<number>): void =>
+        void done.push(`keep ${[...databases].join()}`)
+      return createWriter({ keepOnly, finish: note('finish') })
+    },
     lastIndex: () => 5,
     firstIndex: () => 1,
     indexBeforeBytes: () => 0,
@@ -31,7 +41,7 @@ async function setUp(): Promise<{
   const sql = {
     send: () => undefined,
     request: () => {
-      const content = { version: 7, pageCount: 1, checksum: '' }
+      const content = { version: 7, pageCount: 1, checksum: NO_CHECKSUM }
       const databases = pinned.map((database) => ({ database, ...content }))
       return Promise.resolve({ databases })
     },
@@ -57,7 +67,7 @@ test('a checkpoint deletes the pages of a database that was dropped', async () =
   pin([1])
   await checkpoint()
   expect(failures).toEqual([])
-  expect(done).toEqual(['begin', 'finish', 'delete 2'])
+  expect(done).toEqual(['begin', 'keep 1', 'finish'])
 })
 
 test('a checkpoint without one of its databases fails the node, and deletes nothing', async () => {
@@ -66,4 +76,39 @@ test('a checkpoint without one of its databases fails the node, and deletes noth
   await checkpoint()
   expect(failures).toMatchObject([{ message: /every database of its state/ }])
   expect(done).toEqual([])
+})
+
+test('a fork does not keep a page that its source has deleted and left as a hole', async () => {
+  const history = new History()
+  const source = history.create()
+  history.commit(source, 3, [1, 2, 3])
+  const peer = await new PagePeer(history, 4).open()
+  await peer.checkpoint()
+  const { pages: all } = await peer.group.inspectPages(undefined, 3)
+  const pages = all.filter(({ pgno }) => pgno !== 2)
+  const hash = pages.reduce((sum, page) => sum ^ Buffer.from(page.hash).readBigUInt64LE(), 0n)
+  const content = { pageCount: 3, checksum: checksumOf({ hash } as never) }
+  let databases: object[] = [{ database: source, version: 1 }]
+  const request = ({ kind, database, sinceVersion }: Record<string, unknown>): Promise<unknown> => {
+    if (kind === 'pinDatabases') return Promise.resolve({ databases })
+    // Only the source knows of the deletion.
+    const changed = database === source ? [{ pgno: 2 }] : []
+    return Promise.resolve({ pages: sinceVersion === 0 ? pages : changed, next: 0 })
+  }
+  const state = Object.assign(createState(), { appliedIndex: history.index, appliedTerm: 1 })
+  const sql = { send: () => undefined, request }
+  const checkpointer = createCheckpointer(createVirtualClock(), peer.group, sql, { state })
+  await checkpointer.adopt()
+  databases = [
+    { database: source, version: 3, ...content },
+    { database: 9, version: 2, ...content, origin: { database: source, version: 2 } },
+  ]
+  await checkpointer.checkpoint()
+  const written = (await peer.group.inspectPages(undefined, 9)).pages
+  expect(written.map(({ database, pgno }) => `${database}.${pgno}`)).toEqual([
+    '1.1',
+    '1.3',
+    '9.1',
+    '9.3',
+  ])
 })

@@ -1,4 +1,4 @@
-import type { StoredPage } from '@quorumlite/storage'
+import type { StoredPage } from '@quorumlite/pages'
 import { QuorumliteError, type ErrorCode } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
 import { EvictedDatabaseLoader } from '../../../packages/node/src/replica/checkpoint/evicted-database-loader.ts'

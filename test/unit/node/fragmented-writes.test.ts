@@ -107,7 +107,7 @@ describe('a commit that is larger than an entry', () => {
     expect(sent).toMatchObject([
       { kind: 'stageFragment', first: true },
       { kind: 'stageFragment', first: false },
-      { kind: 'applyStagedCommit', verify: true },
+      { kind: 'applyStagedCommit' },
     ])
   })
 

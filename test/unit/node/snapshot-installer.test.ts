@@ -7,7 +7,14 @@ import type { Checkpointer } from '../../../packages/node/src/replica/checkpoint
 import { DatabaseAvailability } from '../../../packages/node/src/replica/checkpoint/database-availability.ts'
 import { EvictedDatabaseLoader } from '../../../packages/node/src/replica/checkpoint/evicted-database-loader.ts'
 import { SnapshotInstaller } from '../../../packages/node/src/replica/snapshot/snapshot-installer.ts'
-import { CONF, SqlEvents, createCheckpointer, createState } from './support/checkpointer.ts'
+import {
+  CONF,
+  SqlEvents,
+  createCheckpointer,
+  createState,
+  createWriter,
+  NO_CHECKSUM,
+} from './support/checkpointer.ts'
 
 /** A checkpointer and an installer. The disk and the SQL worker record their commands and answer when the test allows it. */
 function setUp(): {
@@ -34,10 +41,14 @@ function setUp(): {
     yield []
   }
   const storage = {
-    beginCheckpoint: note('begin'),
-    writePages: note('pages'),
-    finishCheckpoint: note('finish'),
-    databasesWithPages: () => Promise.resolve([]),
+    beginCheckpoint: () => {
+      done.push('begin')
+      const write = async (changes: readonly unknown[]): Promise<void> => {
+        if (changes.length > 0) await note('pages')()
+      }
+      return createWriter({ write, finish: note('finish') })
+    },
+    databasesWithPages: () => [],
     lastIndex: () => 5,
     firstIndex: () => 1,
     compact: note('compact'),
@@ -50,7 +61,7 @@ function setUp(): {
     request: ({ kind }: { kind: string }) => {
       if (kind === 'pinDatabases') {
         return Promise.resolve({
-          databases: [{ database: 1, version: 1, pageCount: 1, checksum: '' }],
+          databases: [{ database: 1, version: 1, pageCount: 1, checksum: NO_CHECKSUM }],
         })
       }
       return new Promise((resolve) => {

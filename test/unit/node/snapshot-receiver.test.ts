@@ -29,8 +29,8 @@ beforeEach(async () => {
     hardState: { term: 1, vote: 0, commit: APPLIED },
     entries: [1, 2, 3, 4, 5].map((index) => ({ index, term: 1, type: 0, data: Buffer.of(1) })),
   })
-  await group.beginCheckpoint(3)
-  await group.finishCheckpoint({ index: 3, term: 1, confState: conf, state: STATE })
+  using writer = group.beginCheckpoint(3)
+  await writer.finish({ index: 3, term: 1, confState: conf, state: STATE })
   const state = new StateMachine(Buffer.alloc(16), Buffer.alloc(16))
   state.appliedIndex = APPLIED
   receiver = new SnapshotReceiver({
@@ -41,7 +41,6 @@ beforeEach(async () => {
     storage: group,
     clock,
     compression: inlineCompression,
-    checkpointer: { suspend: () => Promise.resolve(), resume: () => undefined },
     network: { openStream: () => Promise.reject(new Error('there is no peer')) },
   })
 })
@@ -103,7 +102,7 @@ async function stageSomePages(): Promise<void> {
   const data = new Uint8Array(4096)
   const pages = [{ pgno: 1, data, hash: new Uint8Array(8), changedIndex: 9 }]
   const encoder = new PageChunkEncoder(inlineCompression, [])
-  const chunk = await encoder.encode({ database: 1, throughPgno: 1, pages, absent: [] })
+  const chunk = await encoder.encode({ database: 1, throughPgno: 1, pages, shared: [], absent: [] })
   sender.send({ kind: 'pages', value: chunk })
   while ((receiver.progress?.pagesDone ?? 0) === 0) await nextTurn()
   await sender.breakOff()

@@ -21,6 +21,7 @@ const REQUEST = {
   restIndex: 0,
   corrupt: [],
   codecs: [],
+  sharesRanges: true,
 }
 
 /** A stream to the peer. `receive` delivers a frame of the peer. */
@@ -85,9 +86,7 @@ function emptyCheckpoint(): unknown {
   }
   return {
     checkpoint: { index: CHECKPOINT_INDEX, term: 1, confState, state },
-    next: () => Promise.resolve([]),
-    close: () => Promise.resolve(),
-    [Symbol.asyncDispose]: () => Promise.resolve(),
+    [Symbol.dispose]: () => undefined,
   }
 }
 

@@ -63,8 +63,8 @@ const COMMANDS: readonly SqlCommand[] = [
   },
   { kind: 'publishCommit', database: 1, speculation: 77 },
   { kind: 'abortSpeculation', database: 1, epoch: 4 },
-  { kind: 'applyCommit', database: 9, pages: bytes(300), verify: false },
-  { kind: 'applyCommit', database: 9, pages: bytes(17_000), verify: true },
+  { kind: 'applyCommit', database: 9, pages: bytes(300) },
+  { kind: 'applyCommit', database: 9, pages: bytes(17_000) },
   { kind: 'markApplied', index: 2 ** 40 },
   { kind: 'query', requestId: 5, database: 2, statement: bytes(30), stream: 4, principal: 3 },
   {

@@ -75,16 +75,10 @@ describe('an import', () => {
     using follower = await openWorker()
     follower.createDatabase()
     for (const { pages } of worker.of('executed')) {
-      if (pages.length > 0)
-        follower.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+      if (pages.length > 0) follower.post({ kind: 'applyCommit', database: MAIN, pages })
     }
     expect(await follower.rows('SELECT count(*) FROM person')).toEqual([[501]])
-    follower.post({
-      kind: 'verifyDatabase',
-      database: MAIN,
-      checksum: checksumAfter(next.executed),
-    })
-    await follower.runPending()
+    expect(await follower.verifiedChecksum()).toBe(checksumAfter(next.executed))
   })
 
   test('accepts a file that stock SQLite wrote', async () => {

@@ -1,14 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { PinnedPage } from '../../../packages/sql/src/protocol/page-messages.ts'
 import { packPages, type StoredPage } from '../../../packages/sql/src/protocol/page-batch.ts'
-import {
-  checksumAfter,
-  MAIN,
-  openWorker,
-  openLeader,
-  sql,
-  type TestWorker,
-} from './support/sql-worker.ts'
+import { MAIN, openWorker, openLeader, sql, type TestWorker } from './support/sql-worker.ts'
 
 let worker: TestWorker
 
@@ -66,14 +59,14 @@ function restore(
   into: TestWorker,
   pages: readonly PinnedPage[],
   pageCount: number,
-  checksum?: string,
+  checksum: string,
 ): void {
   const stored = pages.filter((page): page is StoredPage => page.data !== undefined)
   into.post({ kind: 'createDatabase', database: MAIN, name: 'main', family: MAIN })
   for (let at = 0; at < stored.length; at += 5) {
     into.post({ kind: 'restorePages', database: MAIN, pages: packPages(stored.slice(at, at + 5)) })
   }
-  into.post({ kind: 'finishRestore', database: MAIN, pageCount, ...(checksum && { checksum }) })
+  into.post({ kind: 'finishRestore', database: MAIN, pageCount, checksum })
 }
 
 describe('the first report', () => {
@@ -105,8 +98,7 @@ describe('pinned databases', () => {
     using copy = await openWorker()
     restore(copy, pages, pageCount, checksum)
     expect(await copy.rows('SELECT id, v FROM t')).toEqual(await worker.rows('SELECT id, v FROM t'))
-    copy.post({ kind: 'verifyDatabase', database: MAIN, checksum })
-    await copy.runPending()
+    expect(await copy.verifiedChecksum()).toBe(checksum)
   })
 
   test('keep the state at the time of the pin during later writes', async () => {
@@ -127,7 +119,7 @@ describe('pinned databases', () => {
       copy,
       worker.answer(part, 'pinnedPages').pages,
       pinned?.pageCount ?? 0,
-      pinned?.checksum,
+      pinned?.checksum ?? '',
     )
     expect(await copy.rows('SELECT count(*) FROM t')).toEqual([[20]])
   })
@@ -199,10 +191,10 @@ describe('pinned databases', () => {
 
 describe('restoring', () => {
   test('reports corruption if a page does not match its hash', async () => {
-    const { pages, pageCount } = await read(worker, 1, 0)
+    const { pages, pageCount, checksum } = await read(worker, 1, 0)
     pages[3]?.data?.fill(7, 100, 200)
     using copy = await openWorker()
-    restore(copy, pages, pageCount)
+    restore(copy, pages, pageCount, checksum)
     await copy.clock.advance(0)
     expect(copy.corruption?.code).toBe('DIVERGED')
   })
@@ -213,24 +205,6 @@ describe('restoring', () => {
     restore(copy, pages, pageCount, '0123456789abcdef')
     await copy.clock.advance(0)
     expect(copy.corruption?.code).toBe('DIVERGED')
-  })
-
-  test('accepts pages newer than the checkpoint if the log is then replayed without verification', async () => {
-    const before = await read(worker, 1, 0)
-    const { executed: first } = await worker.run('UPDATE t SET v = 1 WHERE id < 10')
-    const { executed: second } = await worker.run('DELETE FROM t WHERE id > 5')
-    await worker.runPending()
-    const after = await read(worker, 2, before.version)
-    // Some pages were written by an unfinished checkpoint, others not.
-    const ahead = new Map(before.pages.map((page) => [page.pgno, page]))
-    for (const page of after.pages.slice(0, 3)) ahead.set(page.pgno, page)
-    using copy = await openWorker()
-    restore(copy, [...ahead.values()], before.pageCount)
-    for (const { pages } of [first, second]) {
-      copy.post({ kind: 'applyCommit', database: MAIN, pages, verify: false })
-    }
-    copy.post({ kind: 'verifyDatabase', database: MAIN, checksum: checksumAfter(second) })
-    expect(await copy.rows('SELECT count(*) FROM t')).toEqual([[5]])
   })
 })
 
@@ -266,7 +240,7 @@ describe('memory', () => {
     follower.createDatabase()
     const apply = async (text: string): Promise<void> => {
       const { executed } = await leader.run(text)
-      follower.post({ kind: 'applyCommit', database: MAIN, pages: executed.pages, verify: true })
+      follower.post({ kind: 'applyCommit', database: MAIN, pages: executed.pages })
       await follower.clock.advance(0)
     }
     await apply('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')

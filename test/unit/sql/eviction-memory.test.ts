@@ -236,9 +236,9 @@ describe('when memory is short', () => {
     worker.answer(pin, 'pinned')
     const sources = (await pinnedDatabases()).filter(({ database }) => away.includes(database))
     // Copies are committed log entries and cannot be refused.
-    for (const { database: source, pageCount, checksum } of sources.slice(0, 5)) {
+    for (const { database: source, checksum } of sources.slice(0, 5)) {
       const copy = { database: 100 + source, name: `copy of ${source}`, family: source }
-      worker.post({ kind: 'copyDatabase', ...copy, source, pageCount, checksum, verify: true })
+      worker.post({ kind: 'copyDatabase', ...copy, source, checksum })
     }
     await runPending()
     const copied = sources.slice(0, 5).map(({ database }) => 100 + database)
@@ -254,11 +254,13 @@ describe('when memory is short', () => {
   test('databases are evicted at startup, before the first request, if they fill the memory', async () => {
     await begin({ memoryLimitBytes: 24 * MIB, limits: { evictIdleMs: 1e9 } })
     for (let database = 10; database < 22; database++) await create(database, 3)
+    const databases = await pinnedDatabases()
     worker.post({ kind: 'resetDatabases' })
-    for (const [database, { pages }] of disk) {
+    for (const { database, pageCount, checksum } of databases) {
+      const { pages } = disk.get(database)!
       worker.post({ kind: 'createDatabase', database, name: `name ${database}`, family: database })
       worker.post({ kind: 'restorePages', database, pages: packPages([...pages.values()]) })
-      worker.post({ kind: 'finishRestore', database, pageCount: Math.max(...pages.keys()) })
+      worker.post({ kind: 'finishRestore', database, pageCount, checksum })
     }
     worker.request({ kind: 'pinDatabases', pin: 80 })
     worker.post({ kind: 'unpinDatabases', pin: 80, durable: true })

@@ -2,14 +2,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { InlineDatabases } from '../../../packages/node/src/host/local-databases.ts'
 import {
   MAIN,
-  OTHER,
   batchOf,
   begin,
   evictBoth,
   copyDatabase,
   worker,
   load,
-  pinnedDatabases,
   query,
   runPending,
 } from './support/evictable-service.ts'
@@ -26,23 +24,6 @@ describe('a copy that waits for its source', () => {
     const requestId = worker.request({ kind: 'execute', database: 9, batch: insert })
     await runPending()
     expect(worker.answer(requestId, 'executed')).toMatchObject({ database: 9, epoch: 3 })
-  })
-})
-
-describe('a verification', () => {
-  test('is not reported as applied when the databases are discarded before it ran', async () => {
-    await evictBoth()
-    const { checksum } = (await pinnedDatabases()).find(({ database }) => database === MAIN)!
-    query()
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum })
-    worker.post({ kind: 'markApplied', index: 2 })
-    const scrub = worker.request({ kind: 'scrubMemory', pagesMax: 0 })
-    await worker.runPending()
-    worker.post({ kind: 'verifyDatabase', database: OTHER, checksum: '0123456789abcdef' })
-    await worker.clock.advance(0)
-    expect(worker.corruption?.code).toBe('DIVERGED')
-    expect(worker.of('applied')).toEqual([])
-    expect(worker.refusal(scrub).code).toBe('DIVERGED')
   })
 })
 

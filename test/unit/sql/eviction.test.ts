@@ -9,6 +9,7 @@ import {
   waitUntilIdle,
   begin,
   checkpoint,
+  copyDatabase,
   disk,
   evictBoth,
   evicted,
@@ -115,14 +116,10 @@ describe('an idle database', () => {
   })
 })
 
-test('a copy stays in memory until a checkpoint has it, even if an unfinished one left its pages on disk', async () => {
+test('a copy stays in memory until a checkpoint has it', async () => {
   await run('CREATE TABLE t (v)')
   await checkpoint()
-  worker.post({ kind: 'createDatabase', database: 9, name: '', family: 0 })
-  const pages = packPages([...disk.get(MAIN)!.pages.values()])
-  worker.post({ kind: 'restorePages', database: 9, pages })
-  const copy = { kind: 'copyDatabase', database: 9, name: 'copy', family: 1, source: MAIN } as const
-  worker.post({ ...copy, pageCount: 2, checksum: '', verify: false })
+  await copyDatabase(MAIN, 9)
   await waitUntilIdle()
   expect(evicted()).toEqual([MAIN, OTHER])
   await checkpoint()
@@ -184,7 +181,7 @@ describe('a command for an evicted database', () => {
     await checkpoint()
     await waitUntilIdle()
     expect(evicted()).toEqual([MAIN, OTHER])
-    worker.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+    worker.post({ kind: 'applyCommit', database: MAIN, pages })
     const after = query()
     const pinned = worker.request({ kind: 'pinDatabases', pin: 50 })
     await worker.runPending()
@@ -246,7 +243,7 @@ describe('a command for an evicted database', () => {
     await checkpoint()
     await waitUntilIdle()
     worker.post({ kind: 'markApplied', index: 1 })
-    worker.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+    worker.post({ kind: 'applyCommit', database: MAIN, pages })
     worker.post({ kind: 'markApplied', index: 2 })
     await worker.runPending()
     expect(worker.of('applied').map(({ index }) => index)).toEqual([1])
@@ -263,10 +260,8 @@ describe('a command for an evicted database', () => {
       family: 1,
       source: MAIN,
     } as const
-    const { checksum, pageCount } = (await pinnedDatabases()).find(
-      ({ database }) => database === MAIN,
-    )!
-    worker.post({ ...copy, pageCount, checksum, verify: true })
+    const { checksum } = (await pinnedDatabases()).find(({ database }) => database === MAIN)!
+    worker.post({ ...copy, checksum })
     const ofCopy = query(9)
     const pinned = worker.request({ kind: 'pinDatabases', pin: 60 })
     worker.post({ kind: 'dropDatabase', database: MAIN })
@@ -295,7 +290,7 @@ describe('a command for an evicted database', () => {
     const [{ load: number }] = pendingLoads() as [PagesRequested]
     const batch = batchOf('INSERT INTO t VALUES (9)')
     const insert = worker.request({ kind: 'execute', database: MAIN, batch })
-    worker.post({ kind: 'applyCommit', database: MAIN, pages: new Uint8Array(0), verify: true })
+    worker.post({ kind: 'applyCommit', database: MAIN, pages: new Uint8Array(0) })
     const pinned = worker.request({ kind: 'pinDatabases', pin: 61 })
     worker.post({ kind: 'resetDatabases' })
     await worker.runPending()
@@ -314,26 +309,6 @@ describe('a command for an evicted database', () => {
     await worker.runPending()
     expect(worker.refusal(late).code).toBe('ABORTED')
     expect(memory().pageBytes).toBe(4096)
-  })
-
-  test('needs no pages if it is a verification, unless other commands wait', async () => {
-    await evictBoth()
-    const { checksum } = (await pinnedDatabases()).find(({ database }) => database === MAIN)!
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum })
-    worker.post({ kind: 'markApplied', index: 1 })
-    await worker.runPending()
-    expect(worker.of('pagesRequested')).toEqual([])
-    query()
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum })
-    worker.post({ kind: 'markApplied', index: 2 })
-    await worker.runPending()
-    expect(worker.of('applied').map(({ index }) => index)).toEqual([1])
-    await load()
-    expect(worker.of('applied').map(({ index }) => index)).toEqual([1, 2])
-    await waitUntilIdle()
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum: '0123456789abcdef' })
-    await worker.clock.advance(0)
-    expect(worker.of('corruption').map(({ failure }) => failure.code)).toEqual(['DIVERGED'])
   })
 })
 
@@ -371,7 +346,7 @@ describe('loaded pages', () => {
   test('are shared with a copy of the database that has them', async () => {
     await run('CREATE TABLE t (v)')
     await run('INSERT INTO t VALUES (zeroblob(100000))')
-    const { checksum, pageCount } = (await pinnedDatabases())[0]!
+    const { checksum } = (await pinnedDatabases())[0]!
     const copy = {
       kind: 'copyDatabase',
       database: 9,
@@ -379,7 +354,7 @@ describe('loaded pages', () => {
       family: 1,
       source: MAIN,
     } as const
-    worker.post({ ...copy, pageCount, checksum, verify: true })
+    worker.post({ ...copy, checksum })
     await checkpoint()
     const { pageBytes } = memory()
     expect(pageBytes).toBeLessThan(200_000)

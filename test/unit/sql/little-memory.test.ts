@@ -13,7 +13,7 @@ async function replicate(
   const { pages, speculation, isFragmented } = executed
   if (!isFragmented) {
     if (speculation > 0) {
-      follower.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+      follower.post({ kind: 'applyCommit', database: MAIN, pages })
     }
     return leader.publish(executed)
   }
@@ -24,7 +24,7 @@ async function replicate(
     if (fragment) {
       follower.post({ kind: 'stageFragment', database: MAIN, first, pages: fragment })
     } else {
-      follower.post({ kind: 'applyStagedCommit', database: MAIN, header: header!, verify: true })
+      follower.post({ kind: 'applyStagedCommit', database: MAIN, header: header! })
       return leader.publish(executed)
     }
   }

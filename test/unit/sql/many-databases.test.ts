@@ -66,14 +66,11 @@ describe('connections', () => {
   })
 
   test('are not needed to apply commits of other nodes', async () => {
-    await run(1, 'CREATE TABLE t (id INTEGER PRIMARY KEY)')
+    using leader = await openLeader()
+    const { pages } = (await leader.run('CREATE TABLE t (id INTEGER PRIMARY KEY)')).executed
     const before = connections()
-    for (let database = 2; database <= DATABASES; database++) {
-      worker.post({
-        kind: 'verifyDatabase',
-        database,
-        checksum: worker.of('started')[0]!.blankChecksum,
-      })
+    for (let database = 1; database <= DATABASES; database++) {
+      worker.post({ kind: 'applyCommit', database, pages })
     }
     await worker.runPending()
     expect(connections()).toBe(before)
@@ -88,7 +85,6 @@ describe('a copied database', () => {
     family: 1,
     source: 1,
     pageCount: 2,
-    verify: true,
   } as const
 
   async function checksum(): Promise<string> {

@@ -95,7 +95,7 @@ class Pair {
       this.log.push({ pages, checksum: checksumAfter(executed) })
       for (const [index, worker] of this.workers.entries()) {
         if (index === this.leader) worker.publish(executed)
-        else worker.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+        else worker.post({ kind: 'applyCommit', database: MAIN, pages })
       }
     }
   }
@@ -204,7 +204,7 @@ async function expectEqual(pair: Pair): Promise<void> {
   }
   const checksum = pair.log.at(-1)?.checksum ?? ''
   for (const worker of pair.workers) {
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum })
+    expect(await worker.verifiedChecksum(20)).toBe(checksum)
     const check = worker.query('PRAGMA integrity_check')
     await pair.clock.advance(20)
     worker.expectHealthy()
@@ -213,7 +213,7 @@ async function expectEqual(pair: Pair): Promise<void> {
     using replica = await openWorker()
     replica.createDatabase()
     for (const { pages } of pair.log) {
-      replica.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+      replica.post({ kind: 'applyCommit', database: MAIN, pages })
     }
     const dump = 'SELECT * FROM account ORDER BY id'
     const here = worker.query(dump)

@@ -159,17 +159,15 @@ describe('aborting', () => {
       kind: 'applyCommit',
       database: MAIN,
       pages: created.executed.pages,
-      verify: true,
     })
     follower.execute('INSERT INTO t VALUES (1)')
     await follower.runPending()
     follower.post(
       { kind: 'abortSpeculation', database: MAIN, epoch: 1 },
-      { kind: 'applyCommit', database: MAIN, pages: foreign.pages, verify: true },
+      { kind: 'applyCommit', database: MAIN, pages: foreign.pages },
     )
     expect(await follower.rows('SELECT v FROM t')).toEqual([[7]])
-    follower.post({ kind: 'verifyDatabase', database: MAIN, checksum: checksumAfter(foreign) })
-    await follower.runPending()
+    expect(await follower.verifiedChecksum()).toBe(checksumAfter(foreign))
   })
 
   test('a commit of another node that is applied without an abort fails the node', async () => {
@@ -179,7 +177,6 @@ describe('aborting', () => {
       kind: 'applyCommit',
       database: MAIN,
       pages: executed(requestId).pages,
-      verify: true,
     })
     await worker.clock.advance(0)
     expect(worker.failure?.code).toBe('NODE_FAILED')
@@ -240,7 +237,7 @@ describe('divergence', () => {
     using other = await openLeader()
     await other.run('CREATE TABLE other (v)')
     const { executed: foreign } = await other.run('INSERT INTO other VALUES (7)')
-    worker.post({ kind: 'applyCommit', database: MAIN, pages: foreign.pages, verify: true })
+    worker.post({ kind: 'applyCommit', database: MAIN, pages: foreign.pages })
     await worker.clock.advance(0)
     expect(worker.corruption?.code).toBe('DIVERGED')
   })
@@ -250,16 +247,17 @@ describe('divergence', () => {
     await worker.runPending()
     worker.post({ kind: 'abortSpeculation', database: MAIN, epoch: 1 })
     const pages = executed(requestId).pages.slice(0, -1)
-    worker.post({ kind: 'applyCommit', database: MAIN, pages, verify: true })
+    worker.post({ kind: 'applyCommit', database: MAIN, pages })
     await worker.clock.advance(0)
     expect(worker.failure?.code).toBe('NODE_FAILED')
   })
 
-  test('a checksum that does not match is reported as corruption', async () => {
+  test('a copy whose checksum does not match is reported as corruption', async () => {
     const { executed: last } = await worker.run([sql('INSERT INTO t VALUES (1)')])
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum: checksumAfter(last) })
+    const copy = { kind: 'copyDatabase', source: MAIN, family: MAIN } as const
+    worker.post({ ...copy, database: 2, name: 'a', checksum: checksumAfter(last) })
     await worker.runPending()
-    worker.post({ kind: 'verifyDatabase', database: MAIN, checksum: '0123456789abcdef' })
+    worker.post({ ...copy, database: 3, name: 'b', checksum: '0123456789abcdef' })
     await worker.clock.advance(0)
     expect(worker.corruption?.code).toBe('DIVERGED')
   })

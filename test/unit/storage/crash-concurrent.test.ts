@@ -1,5 +1,5 @@
-// Several groups append, write checkpoints and compact their logs concurrently, with small
-// segments, crashes and disk errors.
+// Several groups append, write checkpoints, compact their logs and collect garbage concurrently,
+// with small segments, crashes and disk errors.
 
 import type { Entry, HardState } from '@quorumlite/raft'
 import { type GroupStorage, type NodeStorage, openStorage } from '@quorumlite/storage'
@@ -7,6 +7,8 @@ import { createSimulatedDisk } from '@quorumlite/testing'
 import { expect, it } from 'vitest'
 
 import { seededRandom } from './fixtures.ts'
+import { pagesOf, pageWrite } from './model.ts'
+import { writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 import { seeds } from '../../support/seed.ts'
 
 const LIVES = 8
@@ -39,7 +41,7 @@ class GroupLife {
     expect(found, 'the acknowledged log, with or without the interrupted append').toBeDefined()
     this.#log = { ...found!, hardState: group.initialState().hardState }
     this.#possible = []
-    this.#target = Math.max(group.checkpointTarget ?? 0, group.checkpoint?.index ?? 0)
+    this.#target = group.checkpoint?.index ?? 0
   }
 
   async appendMore(group: GroupStorage, isOver: () => boolean): Promise<void> {
@@ -85,17 +87,36 @@ class GroupLife {
   }
 
   async checkpoint(group: GroupStorage, isOver: () => boolean): Promise<void> {
+    await expectPages(group)
     while (!isOver()) {
       await new Promise((resolve) => setImmediate(resolve))
       const { commit } = this.#log.hardState
       if (commit <= this.#target || this.#random.integer(3) > 0) continue
       this.#target = commit
-      await group.beginCheckpoint(commit)
       const { confState } = group.initialState()
       const state = new Uint8Array(3)
-      await group.finishCheckpoint({ index: commit, term: group.term(commit), confState, state })
+      const checkpoint = { index: commit, term: group.term(commit), confState, state }
+      // Page 1 stays as the first checkpoint wrote it.
+      const pages = [
+        ...(group.checkpoint ? [] : [pageWrite('1/1', 0)]),
+        pageWrite('1/5', commit % 256),
+      ]
+      await writeCheckpoint(group, checkpoint, pages)
+      await expectPages(group)
       await group.compact(commit - this.#random.integer(3))
     }
+  }
+}
+
+async function expectPages(group: GroupStorage): Promise<void> {
+  const index = group.checkpoint?.index
+  expect([...(await pagesOf(group)).values()]).toEqual(index ? [0, index % 256] : [])
+}
+
+async function collect(group: GroupStorage, isOver: () => boolean): Promise<void> {
+  while (!isOver()) {
+    await new Promise((resolve) => setImmediate(resolve))
+    if (!(await group.collectGarbage())) group.requestCollection()
   }
 }
 
@@ -145,13 +166,19 @@ async function live(seed: number): Promise<void> {
       disk.counters.steps > endsAt + 200
     try {
       const segmentBytes = 4096 * (1 + random.integer(3))
-      const opened = await openStorage({ ...disk.open(), segmentBytes, logCacheBytes: 500 })
+      const opened = await openStorage({
+        ...disk.open(),
+        segmentBytes,
+        logCacheBytes: 500,
+        fanOut: 2,
+      })
       storage = opened
       const work = groups.flatMap((group, i) => {
         const own = opened.group(i + 1)
         group.recover(own)
         return [group.appendMore(own, isOver), group.checkpoint(own, isOver)]
       })
+      work.push(collect(opened.group(1), isOver))
       for (const each of work) each.catch(() => (isWrong = true))
       const outcomes = await Promise.allSettled(work)
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason

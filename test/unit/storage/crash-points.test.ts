@@ -13,26 +13,32 @@ import {
   lastIndexOf,
   lastTermOf,
   pageKey,
+  verifyCollection,
   verifyGroup,
 } from './model.ts'
 import {
   abandonInstall,
   append,
   beginCheckpoint,
+  collect,
   commit,
   compact,
-  dropDatabase,
   finishCheckpoint,
   install,
   installChanges,
+  installSuspended,
+  pin,
+  replaceDatabase,
+  suspendInstall,
+  unpin,
   vote,
   writePages,
 } from './operations.ts'
 
 type Step = (model: Model) => Operation
 
-/** A segment has space for a few records. */
-const SEGMENT_BYTES = 512
+/** A segment has space for a few records, and page maps have several levels. */
+const SMALL = { segmentBytes: 512, fanOut: 2 }
 
 function changes(
   ...pages: [number, number, number | undefined][]
@@ -62,10 +68,16 @@ const SCRIPT: readonly Step[] = [
   (m) => commit(m, 11),
   (m) => beginCheckpoint(m, 8),
   (m) => writePages(m, changes([1, 1, 13], [1, 2, undefined], [1, 3, 14])),
-  (m) => dropDatabase(m, 2),
+  (m) => replaceDatabase(m, 3, 1),
+  (m) => replaceDatabase(m, 2),
+  pin,
   (m) => writePages(m, changes([3, 1, 31])),
   (m) => finishCheckpoint(m, 2),
+  (m) => collect(m, Infinity),
+  unpin,
   (m) => compact(m, 8),
+  (m) => suspendInstall(m, 20, changes([1, 5, 71])),
+  (m) => collect(m, Infinity),
   (m) => abandonInstall(m, 5),
   (m) => beginCheckpoint(m, 10),
   (m) => writePages(m, changes([1, 1, 15])),
@@ -86,6 +98,11 @@ const SCRIPT: readonly Step[] = [
   (m) => append(m, 75, 1, 14),
   (m) => install(m, 80, lastTermOf(m), 43),
   (m) => append(m, 81, 1, 15),
+  (m) => suspendInstall(m, 90, changes([1, 1, 81], [2, 2, undefined])),
+  (m) => collect(m, 2),
+  (m) => suspendInstall(m, 91, changes([2, 9, 82])),
+  (m) => installSuspended(m, 91, lastTermOf(m)),
+  (m) => collect(m, Infinity),
 ]
 
 function createDisk(): SimulatedDisk {
@@ -102,7 +119,7 @@ async function live(
   let model = EMPTY_MODEL
   let operation: Operation | undefined
   try {
-    const storage = await openStorage({ ...disk.open(), segmentBytes: SEGMENT_BYTES })
+    const storage = await openStorage({ ...disk.open(), ...SMALL })
     for (const step of SCRIPT) {
       operation = step(model)
       await operation.run(storage)
@@ -128,29 +145,17 @@ async function crashAt(number: number, loss: CrashLoss): Promise<void> {
   const { acknowledged, interrupted } = await live(disk)
   expect(disk.counters.crashes).toBe(1)
   disk.onStep = undefined
-  const recovered = await openStorage({ ...disk.open(), segmentBytes: SEGMENT_BYTES })
+  const recovered = await openStorage({ ...disk.open(), ...SMALL })
   const model = await verifyGroup(recovered.group(GROUP), acknowledged, interrupted)
-  // The storage can be used after the crash, and obsolete rows are deleted.
+  // The storage can be used after the crash, and no garbage stays.
   const next = append(model, lastIndexOf(model) + 1, 2, 99)
   await next.run(recovered)
-  await recovered.settled()
+  await verifyCollection(recovered.group(GROUP), disk)
   await recovered.close()
-  const again = await openStorage({ ...disk.open(), segmentBytes: SEGMENT_BYTES })
+  const again = await openStorage({ ...disk.open(), ...SMALL })
   await verifyGroup(again.group(GROUP), next.after)
   await again.close()
-  // A snapshot that was being received can be resumed.
-  const staged = (await countRows(disk, 0x10, 4)) > 0
-  if (!staged) expect(await countRows(disk, 0x10, 3)).toBe(next.after.pages.size)
   expect(disk.counters.unsyncedMax).toBe(1)
-}
-
-/** Counts the rows of one kind in all groups and generations. See docs/formats.md. */
-async function countRows(disk: SimulatedDisk, prefix: number, kind: number): Promise<number> {
-  const level = disk.openLevel()
-  await level.open()
-  const keys = await level.keys().all()
-  await level.close()
-  return keys.filter((key) => key[0] === prefix && key[5] === kind).length
 }
 
 describe('crashes at each step of each write', () => {
@@ -158,7 +163,7 @@ describe('crashes at each step of each write', () => {
     const disk = createDisk()
     const { acknowledged, interrupted } = await live(disk)
     expect(interrupted).toBeUndefined()
-    const storage = await openStorage({ ...disk.open(), segmentBytes: SEGMENT_BYTES })
+    const storage = await openStorage({ ...disk.open(), ...SMALL })
     await verifyGroup(storage.group(GROUP), acknowledged)
     await storage.close()
     expect(disk.counters.unsyncedMax).toBe(1)

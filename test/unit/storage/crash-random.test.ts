@@ -13,17 +13,24 @@ import {
   lastIndexOf,
   lastTermOf,
   pageKey,
+  verifyCollection,
   verifyGroup,
 } from './model.ts'
 import {
+  type Changes,
   abandonInstall,
   append,
   beginCheckpoint,
+  collect,
   commit,
   compact,
-  dropDatabase,
   finishCheckpoint,
   install,
+  installSuspended,
+  pin,
+  replaceDatabase,
+  suspendInstall,
+  unpin,
   vote,
   writePages,
 } from './operations.ts'
@@ -41,7 +48,7 @@ function between(random: Random, low: number, high: number): number {
 function nextOperation(model: Model, random: Random): Operation {
   const salt = random.integer(256)
   const last = lastIndexOf(model)
-  const floor = Math.max(model.hardState.commit, model.target ?? 0)
+  const floor = Math.max(model.hardState.commit, model.unfinished?.index ?? 0)
   const checkpointed = model.checkpoint?.index ?? 0
   const choices: (() => Operation | undefined)[] = [
     () => append(model, last + 1, between(random, 1, 5), salt),
@@ -50,16 +57,30 @@ function nextOperation(model: Model, random: Random): Operation {
     () => vote(model, between(random, 1, 3)),
     () => commit(model, between(random, model.hardState.commit, last)),
     () => {
-      const lowest = Math.max(checkpointed, model.target ?? 1)
+      const lowest = Math.max(checkpointed, model.unfinished?.index ?? 1)
       const { commit: highest } = model.hardState
       return highest < lowest || highest === 0
         ? undefined
         : beginCheckpoint(model, between(random, Math.max(1, lowest), highest))
     },
-    () => (model.target === undefined ? undefined : randomPages(model, random)),
-    () => (model.target === undefined ? undefined : randomPages(model, random)),
-    () => (model.target === undefined ? undefined : finishCheckpoint(model, salt)),
-    () => (model.target === undefined ? undefined : dropDatabase(model, between(random, 1, 2))),
+    () => model.unfinished && writePages(model, randomChanges(random)),
+    () => model.unfinished && writePages(model, randomChanges(random)),
+    () => model.unfinished && finishCheckpoint(model, salt),
+    () =>
+      model.unfinished &&
+      replaceDatabase(model, between(random, 1, 3), [1, 2, undefined][salt % 3]),
+    () => collect(model, between(random, 1, 4)),
+    () => collect(model, 1),
+    () => (model.checkpoint && model.pinned.length < 2 ? pin(model) : undefined),
+    () => (model.pinned.length > 0 && salt % 3 === 0 ? unpin(model) : undefined),
+    () =>
+      salt % 2 === 0
+        ? suspendInstall(model, between(random, checkpointed + 1, last + 5), randomChanges(random))
+        : undefined,
+    () =>
+      model.suspended && salt % 4 === 0
+        ? installSuspended(model, last + 9, lastTermOf(model) + 1)
+        : undefined,
     () => (checkpointed === 0 ? undefined : compact(model, between(random, 0, checkpointed))),
     () =>
       random.integer(6) === 0
@@ -73,13 +94,13 @@ function nextOperation(model: Model, random: Random): Operation {
   }
 }
 
-function randomPages(model: Model, random: Random): Operation {
+function randomChanges(random: Random): Changes {
   const changes = new Map<string, number | undefined>()
   for (let i = between(random, 1, 6); i > 0; i--) {
-    const key = pageKey(between(random, 1, 2), between(random, 1, 8))
+    const key = pageKey(between(random, 1, 2), between(random, 1, 20))
     changes.set(key, random.integer(4) === 0 ? undefined : random.integer(256))
   }
-  return writePages(model, changes)
+  return changes
 }
 
 async function live(seed: number): Promise<void> {
@@ -88,7 +109,7 @@ async function live(seed: number): Promise<void> {
   let model = EMPTY_MODEL
   let interrupted: Operation | undefined
   for (let life = 0; life <= CRASHES_PER_SEED; life++) {
-    const crashAtStep = disk.counters.steps + between(random, 1, 120)
+    const crashAtStep = disk.counters.steps + between(random, 1, 160)
     disk.onStep = ({ number }) => {
       if (number === crashAtStep) disk.crash('any')
     }
@@ -96,9 +117,12 @@ async function live(seed: number): Promise<void> {
     try {
       const logCacheBytes = random.integer(2) * 200
       const segmentBytes = 512 * between(random, 1, 4)
-      const storage = await openStorage({ ...disk.open(), logCacheBytes, segmentBytes })
+      // Only that of the first start counts.
+      const fanOut = between(random, 2, 4)
+      const storage = await openStorage({ ...disk.open(), logCacheBytes, segmentBytes, fanOut })
       model = await verifyGroup(storage.group(GROUP), model, interrupted)
       interrupted = undefined
+      if (random.integer(3) === 0) await verifyCollection(storage.group(GROUP), disk)
       while (disk.counters.crashes === crashes) {
         if (random.integer(40) === 0) {
           await storage.close()

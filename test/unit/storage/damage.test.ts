@@ -2,18 +2,17 @@
 // without an error.
 
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { cp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { basename, join, relative } from 'node:path'
 
-import { openStorage, type GroupStorage } from '@quorumlite/storage'
+import { openStorage } from '@quorumlite/storage'
 import { ClassicLevel } from 'classic-level'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 
 import { seededRandom, temporaryDirectory } from './fixtures.ts'
 import { logFragments } from './leveldb-log.ts'
 import { filesOf, flipBit, IDENTITY, liveForImages, verdictOn, verifyLife } from './life.ts'
-import { type Model, GROUP } from './model.ts'
+import type { Model } from './model.ts'
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
 let model: Model
@@ -21,7 +20,7 @@ let model: Model
 let closedImage: string
 /** After a power failure immediately after the last append. */
 let crashImage: string
-/** All rows are in tables. */
+/** All rows and blocks are in tables. */
 let tablesImage: string
 
 beforeAll(async () => {
@@ -32,6 +31,7 @@ beforeAll(async () => {
   crashImage = images.crashed
   tablesImage = join(directory.location, 'tables')
   await compactEverything(images.location)
+  await compactEverything(join(images.location, 'blocks'))
   await cp(images.location, tablesImage, { recursive: true })
 })
 
@@ -176,41 +176,6 @@ describe('damage in tables and metadata', () => {
     expect(message).toMatch(/the record at offset \d+ of .*\.log is corrupt/)
   })
 
-  it('a corrupt page that was written again does not prevent a later start', async () => {
-    const location = join(directory.location, 'rewritten')
-    const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [] }
-    const checkpoint = { index: 1, term: 1, confState: { ...confState, autoLeave: false } }
-    const hash = new Uint8Array(8)
-    const pages = [1, 2, 3].map((pgno) => ({ database: 1, pgno, data: randomBytes(4096), hash }))
-    const write = async (group: GroupStorage, written: typeof pages): Promise<void> => {
-      await group.beginCheckpoint(1)
-      await group.writePages(written)
-      await group.finishCheckpoint({ ...checkpoint, state: new Uint8Array(1) })
-    }
-    await using first = await openStorage({ location })
-    await first.group(GROUP).append({ entries: [{ index: 1, term: 1, type: 0, data: hash }] })
-    await write(first.group(GROUP), pages)
-    await first.close()
-    await compactEverything(location)
-
-    await using second = await openStorage({ location })
-    const group = second.group(GROUP)
-    for (const file of await filesOf(location, /\.ldb$/)) {
-      const at = (await readFile(file)).indexOf(pages[1]!.data)
-      if (at > 0) await flipBit(file, at + 100, 3)
-    }
-    const { corrupt } = await group.inspectPages(undefined, 10)
-    expect(corrupt).toEqual([{ database: 1, pgno: 2 }])
-    await write(group, [pages[1]!])
-    group.reclaimReplacedPages(corrupt)
-    group.reclaimSpace(Infinity)
-    await second.settled()
-    await second.close()
-
-    await using third = await openStorage({ location })
-    expect((await third.group(GROUP).inspectPages(undefined, 10)).pages).toHaveLength(3)
-  })
-
   it('the directory can be opened after the bit is restored', async () => {
     const scratch = join(directory.location, 'scratch')
     await cp(closedImage, scratch, { recursive: true })
@@ -222,5 +187,55 @@ describe('damage in tables and metadata', () => {
     await flipBit(file, 200, 1)
     await verifyLife(scratch, model)
     await rm(scratch, { recursive: true })
+  })
+})
+
+describe('the files of the blocks', () => {
+  const FILES = [/\.log$/, /\.ldb$/, /^MANIFEST/, /^CURRENT$/]
+
+  /** Relative to the image, which has blocks in a table and in the log file. */
+  async function blockFile(pattern: RegExp): Promise<string> {
+    const [file] = await filesOf(join(closedImage, 'blocks'), pattern)
+    return relative(closedImage, file!)
+  }
+
+  it.each(FILES)('a flipped bit in %s never gives other pages', async (pattern) => {
+    const random = seededRandom(3)
+    const file = await blockFile(pattern)
+    const { length } = await readFile(join(closedImage, file))
+    let refused = 0
+    for (let at = 0; at < length; at += Math.ceil(length / 16)) {
+      const { verdict, message } = await judge(closedImage, (copy) =>
+        flipBit(join(copy, file), at, random.integer(8)),
+      )
+      expect(verdict, `byte ${at}: ${message}`).not.toBe('other error')
+      if (verdict === 'refused') refused++
+    }
+    expect(refused).toBeGreaterThan(0)
+  })
+
+  it.each(FILES)('a truncated %s is detected', async (pattern) => {
+    const file = await blockFile(pattern)
+    const { length } = await readFile(join(closedImage, file))
+    for (const left of [0, length >> 1]) {
+      const { verdict, message } = await judge(closedImage, (copy) =>
+        truncate(join(copy, file), left),
+      )
+      expect(verdict, `${left} bytes: ${message}`).toBe('refused')
+    }
+  })
+
+  it('a missing file or directory prevents the start, also the second time', async () => {
+    const location = join(directory.location, 'missing')
+    for (const file of [...(await Promise.all(FILES.map(blockFile))), 'blocks']) {
+      await cp(closedImage, location, { recursive: true })
+      await rm(join(location, file), { recursive: true })
+      for (let start = 0; start < 2; start++) {
+        await expect(openStorage({ location }), file).rejects.toMatchObject({
+          code: 'STORAGE_DAMAGED',
+        })
+      }
+      await rm(location, { recursive: true })
+    }
   })
 })

@@ -9,23 +9,25 @@ import { createSimulatedDisk } from '@quorumlite/testing'
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, it } from 'vitest'
 
+import { checkpointAt, collectAll, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 import { temporaryDirectory } from './fixtures.ts'
 import { IDENTITY } from './life.ts'
 import { entry, GROUP, pageKey, pageWrite } from './model.ts'
 
-async function withCheckpointBegun(storage: NodeStorage): Promise<void> {
+async function withEntries(storage: NodeStorage): Promise<void> {
   const group = storage.group(GROUP)
   await group.append({
     hardState: { term: 1, vote: 1, commit: 1 },
     entries: [entry(1, 1, 0), entry(2, 1, 0)],
   })
-  await group.beginCheckpoint(1)
 }
 
 describe('a failed sync', () => {
   it.each([
     { fault: 'EIO', code: 'NODE_FAILED', of: 'LevelDB' },
     { fault: 'ENOSPC', code: 'DISK_FULL', of: 'LevelDB' },
+    { fault: 'EIO', code: 'NODE_FAILED', of: 'the blocks' },
+    { fault: 'ENOSPC', code: 'DISK_FULL', of: 'the blocks' },
     { fault: 'EIO', code: 'NODE_FAILED', of: 'the journal' },
     { fault: 'ENOSPC', code: 'DISK_FULL', of: 'the journal' },
   ] as const)(
@@ -33,40 +35,38 @@ describe('a failed sync', () => {
     async ({ fault, code, of }) => {
       const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
       const storage = await openStorage({ ...disk.open() })
-      await withCheckpointBegun(storage)
+      await withEntries(storage)
       const group = storage.group(GROUP)
       const { syncs, writes } = disk.counters
       disk.failNextSync(fault)
       // Some of these wait when the write fails, the others begin later.
-      const outcomes = await Promise.allSettled(
-        of === 'LevelDB'
-          ? [group.writePages([pageWrite(pageKey(1, 1), 1)]), storage.writeIdentity(IDENTITY)]
-          : [
-              group.append({ entries: [entry(3, 1, 0)] }),
-              storage.group(2).append({ entries: [entry(1, 1, 0)] }),
-            ],
-      )
+      const checkpoint = (): Promise<void> =>
+        writeCheckpoint(group, checkpointAt(1, 1), [pageWrite(pageKey(1, 1), 1)])
+      const calls = {
+        LevelDB: () => [
+          storage.writeIdentity(IDENTITY),
+          writeCheckpoint(group, checkpointAt(1, 1)),
+        ],
+        'the blocks': () => [checkpoint(), checkpoint()],
+        'the journal': () => [
+          group.append({ entries: [entry(3, 1, 0)] }),
+          storage.group(2).append({ entries: [entry(1, 1, 0)] }),
+        ],
+      }
+      const outcomes = await Promise.allSettled(calls[of]())
       const { failed } = storage
       expect(failed).toMatchObject({ code, retryable: false })
       expect(failed?.cause).toBeInstanceOf(Error)
       for (const outcome of outcomes)
         expect(outcome).toEqual({ status: 'rejected', reason: failed })
       const staging = await group.beginInstall()
-      const checkpoint = {
-        index: 1,
-        term: 1,
-        confState: group.initialState().confState,
-        state: new Uint8Array(),
-      }
+      await staging.putPages([pageWrite(pageKey(1, 1), 1)])
       const commitOnly = { hardState: { term: 1, vote: 1, commit: 2 } }
       await expect(group.append(commitOnly)).rejects.toBe(failed)
       const later = await Promise.allSettled([
         group.append({ entries: [entry(3, 1, 0)] }),
-        group.beginCheckpoint(2),
-        group.writePages([pageWrite(pageKey(1, 1), 1)]),
-        group.finishCheckpoint(checkpoint),
-        group.dropDatabasePages(1).then(() => storage.writeIdentity(IDENTITY)),
-        staging.putPages([pageWrite(pageKey(1, 1), 1)]),
+        checkpoint(),
+        staging.finish(checkpointAt(1, 1)),
         storage.writeIdentity(IDENTITY),
       ])
       for (const outcome of later) expect(outcome).toEqual({ status: 'rejected', reason: failed })
@@ -87,13 +87,10 @@ describe('a failed sync', () => {
   it('in the background fails the storage too', async () => {
     const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
     const storage = await openStorage({ ...disk.open() })
-    await withCheckpointBegun(storage)
+    await withEntries(storage)
     const group = storage.group(GROUP)
-    const staging = await group.beginInstall()
-    await staging.putPages([pageWrite(pageKey(1, 1), 1)])
     disk.failNextSync('EIO')
-    await staging.abort()
-    await storage.settled()
+    await collectAll(group)
     expect(storage.failed).toMatchObject({ code: 'NODE_FAILED' })
     await expect(group.append({ entries: [entry(3, 1, 0)] })).rejects.toBe(storage.failed)
     await storage.close()
@@ -112,7 +109,7 @@ describe('a directory', () => {
     await using directory = await temporaryDirectory()
     const { location } = directory
     const storage = await openStorage({ location })
-    await withCheckpointBegun(storage)
+    await withEntries(storage)
     await expect(openStorage({ location })).rejects.toMatchObject({
       code: 'STORAGE_LOCKED',
       message: expect.stringContaining(location) as unknown,
@@ -134,14 +131,17 @@ describe('a directory', () => {
   })
 })
 
-it('a custom database with encodings other than bytes fails with INVALID_ARGUMENT', async () => {
-  const level = new MemoryLevel<Uint8Array, Uint8Array>({ keyEncoding: 'utf8' })
-  const { files } = createSimulatedDisk({ random: { next: () => 0.5 } }).open()
-  await expect(openStorage({ level, files })).rejects.toMatchObject({
-    code: 'INVALID_ARGUMENT',
-    hint: expect.stringContaining("keyEncoding: 'view'") as unknown,
-  })
-})
+it.each(['level', 'blocks'])(
+  'a custom database (%s) with encodings other than bytes fails with INVALID_ARGUMENT',
+  async (part) => {
+    const level = new MemoryLevel<Uint8Array, Uint8Array>({ keyEncoding: 'utf8' })
+    const parts = createSimulatedDisk({ random: { next: () => 0.5 } }).open()
+    await expect(openStorage({ ...parts, [part]: level })).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      hint: expect.stringContaining("keyEncoding: 'view'") as unknown,
+    })
+  },
+)
 
 function mountTmpfs(location: string, size: string): boolean {
   return spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', location]).status === 0

@@ -2,7 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { createSimulatedDisk } from '@quorumlite/testing'
+import type { PageMap, Subtree } from '@quorumlite/pages'
+import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { openStorage } from '@quorumlite/storage'
 import { MemoryLevel } from 'memory-level'
 import type { StorageFixture } from '../../conformance/storage-fixtures.ts'
@@ -33,17 +34,42 @@ export async function simulatedFixture(): Promise<StorageFixture> {
 }
 
 export async function memoryFixture(): Promise<StorageFixture> {
-  // Keeps its content when it is closed and opened again.
-  const level = new MemoryLevel<Uint8Array, Uint8Array>({
-    storeEncoding: 'view',
-    keyEncoding: 'view',
-    valueEncoding: 'view',
-  })
+  // They keep their content when they are closed and opened again.
+  const [level, blocks] = [memoryLevel(), memoryLevel()]
   const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   return {
-    open: (options = {}) => openStorage({ level, files: disk.open().files, ...options }),
+    open: (options = {}) => openStorage({ level, blocks, files: disk.open().files, ...options }),
     [Symbol.asyncDispose]: () => level.close(),
   }
+}
+
+function memoryLevel(): MemoryLevel<Uint8Array, Uint8Array> {
+  return new MemoryLevel({ storeEncoding: 'view', keyEncoding: 'view', valueEncoding: 'view' })
+}
+
+export function blockKey(block: number): Buffer {
+  const key = Buffer.alloc(6)
+  key.writeUIntBE(block, 0, 6)
+  return key
+}
+
+/** The numbers of the durable blocks, in order and without the census. */
+export function storedBlocks(disk: SimulatedDisk): number[] {
+  const blocks: number[] = []
+  disk.corrupt((key) => void blocks.push(Buffer.from(key).readUIntBE(0, 6)), 'blocks')
+  return blocks.filter((block) => block > 0)
+}
+
+/** The numbers of the blocks of these maps, in order. */
+export async function reachableBlocks(maps: readonly PageMap[]): Promise<number[]> {
+  const found = new Set<number>()
+  const visit = async (map: PageMap, tree: Subtree | undefined): Promise<void> => {
+    if (!tree || found.has(tree.block)) return
+    found.add(tree.block)
+    if (tree.depth > 0) for (const child of await map.children(tree)) await visit(map, child)
+  }
+  for (const map of maps) await visit(map, map.root)
+  return [...found].sort((a, b) => a - b)
 }
 
 /** A separate generator, so that a printed seed always replays the same test. */

@@ -14,12 +14,11 @@ const KINDS: Record<string, readonly number[]> = {
   directory: [0x01],
   write: [0x02],
   head: [0x10, 0, 0, 0, GROUP, 0],
-  checkpoint: [0x10, 0, 0, 0, GROUP, 1],
-  page: [0x10, 0, 0, 0, GROUP, 3],
-  staging: [0x10, 0, 0, 0, GROUP, 4],
+  checkpoint: [0x10, 0, 0, 0, GROUP, 5],
+  staging: [0x10, 0, 0, 0, GROUP, 6],
 }
 
-it('every kind of row has the bytes of format 3', async () => {
+it('every kind of row and block has the bytes of format 5', async () => {
   const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const random = { bytes: (count: number): Uint8Array => new Uint8Array(count).fill(7) }
   const storage = await openStorage({ ...disk.open(), random })
@@ -45,16 +44,19 @@ it('every kind of row has the bytes of format 3', async () => {
     }
     digests[kind] = hash.digest('hex').slice(0, 16)
   }
+  const blocks = createHash('sha256')
+  disk.corrupt((key, value) => void blocks.update(key).update(value), 'blocks')
+  digests['blocks'] = blocks.digest('hex').slice(0, 16)
   const journal = createHash('sha256')
   for (const { bytes } of disk.journal.values()) journal.update(bytes)
   digests['journal'] = journal.digest('hex').slice(0, 16)
   expect(digests).toEqual({
-    directory: 'ea24542f66ecc3ad',
-    write: 'd129c3f153fba080',
+    directory: '612ae2a12999adf5',
+    write: 'ea30233347c9418d',
     head: 'b7f31876fb5df9b3',
-    checkpoint: '5f3daf38e7eaea8f',
-    page: '7341a78d500fd738',
-    staging: '00a718615c5aaab1',
+    checkpoint: '6f57301fd99ed240',
+    blocks: 'a60a70d2085af3b6',
+    staging: 'f4651bd022c15f70',
     journal: '2575e648405dbff1',
   })
 })

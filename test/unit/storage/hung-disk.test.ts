@@ -2,6 +2,7 @@ import { openStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
 import { expect, test } from 'vitest'
 import { DiskQueue } from '../../../packages/storage/src/disk-queue.ts'
+import { checkpointAt, entriesOf, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
@@ -11,17 +12,22 @@ test('a hung disk holds three threads of the pool at most, and all operations en
   const disk = createSimulatedDisk({ random: { next: () => 0 }, schedule })
   await using storage = await openStorage(disk.open())
   const group = storage.group(1)
+  const page = { pgno: 1, data: new Uint8Array(4096), hash: new Uint8Array(8) }
+  await group.append({ entries: entriesOf(1, 1, 1) })
+  await writeCheckpoint(
+    group,
+    checkpointAt(1, 1),
+    [1, 2, 3, 4].map((database) => ({ ...page, database })),
+  )
   const operations: (() => void)[] = (hung = [])
   const reads = [1, 2, 3, 4].flatMap((database) => [
     group.readPages(database)[Symbol.asyncIterator]().next(),
     group.inspectPages(undefined, 1),
-    group.databasesWithPages(),
+    group.collectGarbage(),
   ])
-  const entries = [{ index: 1, term: 1, type: 0, data: new Uint8Array(1) } as const]
+  const entries = [{ index: 2, term: 1, type: 0, data: new Uint8Array(1) } as const]
   const append = group.append({ entries, hardState: { term: 1, vote: 0, commit: 0 } })
-  const write = group.writeNewPages(1, [
-    { database: 1, pgno: 1, data: new Uint8Array(4096), hash: new Uint8Array(8) },
-  ])
+  const write = writeCheckpoint(group, checkpointAt(1, 1), [{ ...page, database: 1 }])
   await turn()
   const count = operations.length
   hung = undefined

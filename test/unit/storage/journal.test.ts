@@ -141,8 +141,8 @@ async function appendUpTo(group: GroupStorage, index: number): Promise<void> {
 async function checkpointAt(group: GroupStorage, index: number): Promise<void> {
   const { confState } = group.initialState()
   await group.append({ hardState: { term: 1, vote: 1, commit: index } })
-  await group.beginCheckpoint(index)
-  await group.finishCheckpoint({ index, term: 1, confState, state: new Uint8Array() })
+  using writer = group.beginCheckpoint(index)
+  await writer.finish({ index, term: 1, confState, state: new Uint8Array() })
 }
 
 async function compactThrough(group: GroupStorage, index: number): Promise<void> {
@@ -157,14 +157,14 @@ describe('segments', () => {
       ['ENOSPC', false],
     ] as const) {
       const disk = createDisk()
-      const { level, files } = disk.open()
+      const { files, ...levels } = disk.open()
       const create = files.create.bind(files)
       let failures = 0
       files.create = (number, size, reuse) => {
         if (number === 1 || failures++ > 0) return create(number, size, reuse)
         return Promise.reject(Object.assign(new Error(code), { code }))
       }
-      await using storage = await openStorage({ level, files, ...SMALL })
+      await using storage = await openStorage({ ...levels, files, ...SMALL })
       const filled = appendUpTo(storage.group(GROUP), 20)
       if (isFinal) await expect(filled).rejects.toMatchObject({ code: 'NODE_FAILED' })
       else await filled
@@ -296,11 +296,12 @@ describe('segments', () => {
         return held
       }
     })
-    const marked = quiet.beginCheckpoint(1)
+    // Writes only the superblock.
+    const written = quiet.compact(0)
     await reached
     await quiet.append({ hardState: { term: 7, vote: 2, commit: 1 } })
     goOn()
-    await marked
+    await written
     await appendUpTo(storage.group(GROUP), 100)
     await compactThrough(storage.group(GROUP), 100)
     disk.crash('all')
@@ -352,7 +353,7 @@ it('a missing database is detected by its journal', async () => {
   await appendUpTo(storage.group(GROUP), 3)
   await storage.close()
   const { files } = disk.open()
-  await expect(openStorage({ level: createDisk().openLevel(), files })).rejects.toMatchObject({
+  await expect(openStorage({ ...createDisk().open(), files })).rejects.toMatchObject({
     code: 'STORAGE_DAMAGED',
     message: expect.stringContaining('it is empty, but segment 1 of the journal exists') as unknown,
   })

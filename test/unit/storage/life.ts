@@ -7,10 +7,11 @@ import { join } from 'node:path'
 
 import { type NodeStorage, openStorage } from '@quorumlite/storage'
 
-import { type Model, EMPTY_MODEL, GROUP, pageKey, pagesOf, verifyGroup } from './model.ts'
+import { type Model, EMPTY_MODEL, GROUP, pageKey, verifyGroup } from './model.ts'
 import {
   append,
   beginCheckpoint,
+  collect,
   commit,
   compact,
   finishCheckpoint,
@@ -33,20 +34,23 @@ export async function liveThrough(storage: NodeStorage): Promise<Model> {
     model = operation.after
   }
   const newPages = (salt: number): Map<string, number> =>
-    new Map(Array.from({ length: 40 }, (_, i) => [pageKey(1 + (i % 2), i + 1), (i * salt) % 256]))
+    new Map(
+      Array.from({ length: 40 }, (_, i) => [pageKey(1 + (i % 2), i + salt), (i * salt) % 256]),
+    )
   await storage.writeIdentity(IDENTITY)
   for (let i = 0; i < 6; i++) await run(append(model, 1 + 4 * i, 4, i))
   await run(commit(model, 14))
+  for (let i = 0; i < 2; i++) await storage.writeIdentity(IDENTITY)
   await run(beginCheckpoint(model, 12))
   await run(writePages(model, newPages(3)))
   await run(finishCheckpoint(model, 1))
-  // LevelDB changes to a new log file in the background, which contains the following writes.
   await run(compact(model, 10))
-  storage.group(GROUP).reclaimSpace(Infinity)
-  await storage.settled()
+  // The blocks so far move to a table, and later ones are in LevelDB's log file.
+  await run(collect(model, Infinity))
   await run(append(model, 22, 5, 77))
   await run(append(model, 27, 3, 5))
   await run(commit(model, 20))
+  for (let i = 0; i < 2; i++) await storage.writeIdentity(IDENTITY)
   await run(beginCheckpoint(model, 16))
   await run(writePages(model, newPages(5)))
   await run(finishCheckpoint(model, 2))
@@ -80,16 +84,12 @@ export async function liveForImages(root: string): Promise<LifeImages> {
   return { model, location, closed, crashed }
 }
 
-/** Compares the content of the directory with the model. Pages may be missing, but not differ. */
+/** Compares the content of the directory with the model. */
 export async function verifyLife(location: string, model: Model): Promise<void> {
   const storage = await openStorage({ location })
   try {
     assert.deepEqual(storage.identity, IDENTITY)
-    const group = storage.group(GROUP)
-    const pages = await pagesOf(group)
-    for (const [key, fill] of pages) assert.equal(fill, model.pages.get(key), `page ${key}`)
-    // The node detects missing pages with the checksum of the database.
-    await verifyGroup(group, { ...model, pages })
+    await verifyGroup(storage.group(GROUP), model)
   } finally {
     await storage.close()
   }

@@ -2,8 +2,21 @@
 
 import assert from 'node:assert/strict'
 
+import type { PageMap, PageWrite } from '@quorumlite/pages'
 import type { Entry, HardState } from '@quorumlite/raft'
-import type { GroupStorage, NodeStorage, PageWrite } from '@quorumlite/storage'
+import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { SimulatedDisk } from '@quorumlite/testing'
+
+import { collectAll } from '../../conformance/storage-fixtures.ts'
+import { reachableBlocks, storedBlocks } from './fixtures.ts'
+
+/** Maps "database/page number" to the byte that fills the page. */
+export type Pages = ReadonlyMap<string, number>
+
+interface PagesAt {
+  readonly index: number
+  readonly pages: Pages
+}
 
 export interface Model {
   readonly hardState: HardState
@@ -16,9 +29,13 @@ export interface Model {
   readonly checkpoint:
     | { readonly index: number; readonly term: number; readonly state: string }
     | undefined
-  readonly target: number | undefined
-  /** Maps "database/page number" to the byte that fills the page. */
-  readonly pages: ReadonlyMap<string, number>
+  /** Those of the checkpoint. */
+  readonly pages: Pages
+  /** A checkpoint that is being written. A restart ends it. */
+  readonly unfinished: PagesAt | undefined
+  /** Those of pinned checkpoints, the oldest first. A restart releases them. */
+  readonly pinned: readonly Pages[]
+  readonly suspended: PagesAt | undefined
 }
 
 export const EMPTY_MODEL: Model = {
@@ -28,8 +45,10 @@ export const EMPTY_MODEL: Model = {
   compactedTerm: 0,
   entries: [],
   checkpoint: undefined,
-  target: undefined,
   pages: new Map(),
+  unfinished: undefined,
+  pinned: [],
+  suspended: undefined,
 }
 
 /** One or several calls, and their expected result. */
@@ -37,11 +56,13 @@ export interface Operation {
   readonly name: string
   run(storage: NodeStorage): Promise<void>
   readonly after: Model
-  /** After a crash during the operation, some pages may be old and some new. */
-  readonly pagesMayMix: boolean
+  /** What a crash may leave, besides the states before and after. */
+  readonly between?: Model
 }
 
 export const GROUP = 1
+/** Operations use no others. */
+const DATABASES = [1, 2, 3, 7]
 
 export function lastIndexOf(model: Model): number {
   return model.compactedIndex + model.entries.length
@@ -77,9 +98,11 @@ export function pageWrite(key: string, fill: number | undefined): PageWrite {
 
 export async function pagesOf(group: GroupStorage): Promise<Map<string, number>> {
   const pages = new Map<string, number>()
-  for (const database of await group.databasesWithPages()) {
+  for (const database of group.databasesWithPages()) {
     for await (const batch of group.readPages(database)) {
       for (const { pgno, data, hash } of batch) {
+        const written = pageWrite(pageKey(database, pgno), data[0])
+        assert(Buffer.compare(data, written.data!) === 0, 'the page is intact')
         assert.equal(hash[0], data[0])
         pages.set(pageKey(database, pgno), data[0] as number)
       }
@@ -88,9 +111,36 @@ export async function pagesOf(group: GroupStorage): Promise<Map<string, number>>
   return pages
 }
 
+/** Of a checkpoint writer, a pinned checkpoint or a staged snapshot. */
+interface PageMaps {
+  mapOf(database: number): PageMap
+}
+
+export async function pagesIn(maps: PageMaps): Promise<Pages> {
+  const pages = new Map<string, number>()
+  for (const database of DATABASES) {
+    for await (const batch of maps.mapOf(database).pages()) {
+      for (const { pgno, data } of batch) pages.set(pageKey(database, pgno), data[0] as number)
+    }
+  }
+  return pages
+}
+
+/** Collects garbage in a storage without pins and writers, and throws if any is left. */
+export async function verifyCollection(group: GroupStorage, disk: SimulatedDisk): Promise<void> {
+  await collectAll(group)
+  using pinned = group.pinCheckpoint()
+  const staging = await group.resumeInstall()
+  const maps = [pinned, staging].flatMap((each) =>
+    each ? DATABASES.map((id) => each.mapOf(id)) : [],
+  )
+  assert.deepEqual(storedBlocks(disk), await reachableBlocks(maps))
+  await staging?.suspend()
+}
+
 /**
- * Throws unless the group has the state before the interrupted operation or after it. Returns the
- * state.
+ * Throws unless a group that was just opened has the state before the interrupted operation or
+ * after it. Returns the state.
  */
 export async function verifyGroup(
   group: GroupStorage,
@@ -98,20 +148,27 @@ export async function verifyGroup(
   interrupted?: Operation,
 ): Promise<Model> {
   const pages = await pagesOf(group)
-  const candidates = interrupted === undefined ? [before] : [before, interrupted.after]
+  const staging = await group.resumeInstall()
+  const suspended = staging && {
+    index: staging.coverage.ranges[0]?.index,
+    pages: await pagesIn(staging),
+  }
+  await staging?.suspend()
+  const candidates = [before, interrupted?.between, interrupted?.after].filter((each) => !!each)
   const failures: string[] = []
   for (const candidate of candidates) {
     try {
       verifyPosition(group, candidate)
-      const mixed = interrupted?.pagesMayMix === true
-      verifyPages(pages, mixed ? [before, interrupted.after] : [candidate])
+      assert.deepEqual(pages, candidate.pages)
+      assert.deepEqual(suspended, candidate.suspended)
       const { commit } = group.initialState().hardState
       verifyCommit(commit, before, interrupted?.after ?? before)
       return {
         ...candidate,
         hardState: { ...candidate.hardState, commit },
         durableCommit: commit,
-        pages,
+        unfinished: undefined,
+        pinned: [],
       }
     } catch (error) {
       failures.push((error as Error).message)
@@ -136,7 +193,6 @@ function verifyPosition(group: GroupStorage, model: Model): void {
       term: checkpoint.term,
       state: new TextDecoder().decode(checkpoint.state),
     },
-    target: group.checkpointTarget,
     entries: group
       .entries(group.firstIndex(), group.lastIndex() + 1, Number.MAX_SAFE_INTEGER)
       .map((found) => [found.index, found.term, group.term(found.index), [...found.data]]),
@@ -148,20 +204,8 @@ function verifyPosition(group: GroupStorage, model: Model): void {
     lastIndex: lastIndexOf(model),
     compactedTerm: model.compactedTerm,
     checkpoint: model.checkpoint,
-    target: model.target,
     entries: model.entries.map(({ index, term, data }) => [index, term, term, [...data]]),
   })
-}
-
-function verifyPages(found: ReadonlyMap<string, number>, allowed: readonly Model[]): void {
-  const keys = new Set([...found.keys(), ...allowed.flatMap(({ pages }) => [...pages.keys()])])
-  for (const key of keys) {
-    const values = allowed.map(({ pages }) => pages.get(key))
-    assert.ok(
-      values.includes(found.get(key)),
-      `page ${key}: ${found.get(key)} instead of ${values.join(' or ')}`,
-    )
-  }
 }
 
 /** A commit index that was not synced may be lost. It must not be newer than the expected one. */

@@ -1,18 +1,43 @@
 // Operations for crash tests, each with its expected result.
 
+import assert from 'node:assert/strict'
+
+import type { PageWrite } from '@quorumlite/pages'
 import type { Entry } from '@quorumlite/raft'
+import type { CheckpointWriter, NodeStorage, PinnedCheckpoint } from '@quorumlite/storage'
 
 import {
   type Model,
   type Operation,
+  type Pages,
   entry,
   GROUP,
   lastIndexOf,
   lastTermOf,
   pageKey,
+  pagesIn,
   pageWrite,
   termAt,
 } from './model.ts'
+
+/** Undefined deletes a page. */
+export type Changes = ReadonlyMap<string, number | undefined>
+
+const writers = new WeakMap<NodeStorage, CheckpointWriter>()
+const pins = new WeakMap<NodeStorage, PinnedCheckpoint[]>()
+
+function changed(pages: Pages, changes: Changes): Pages {
+  const result = new Map(pages)
+  for (const [key, fill] of changes) {
+    if (fill === undefined) result.delete(key)
+    else result.set(key, fill)
+  }
+  return result
+}
+
+function writesOf(changes: Changes): PageWrite[] {
+  return [...changes].map(([key, fill]) => pageWrite(key, fill))
+}
 
 /** Appends after `from - 1`, and replaces later entries. */
 export function append(model: Model, from: number, count: number, salt: number): Operation {
@@ -28,7 +53,6 @@ export function append(model: Model, from: number, count: number, salt: number):
     name: `append ${from}..${from + count - 1} of term ${term}`,
     run: (storage) => storage.group(GROUP).append({ hardState, entries }),
     after: { ...model, hardState, durableCommit: hardState.commit, entries: [...kept, ...entries] },
-    pagesMayMix: false,
   }
 }
 
@@ -42,7 +66,6 @@ export function vote(model: Model, candidate: number): Operation {
     name: `vote for ${candidate} in term ${hardState.term}`,
     run: (storage) => storage.group(GROUP).append({ hardState }),
     after: { ...model, hardState, durableCommit: hardState.commit },
-    pagesMayMix: false,
   }
 }
 
@@ -52,55 +75,92 @@ export function commit(model: Model, index: number): Operation {
     name: `commit ${index}`,
     run: (storage) => storage.group(GROUP).append({ hardState }),
     after: { ...model, hardState },
-    pagesMayMix: false,
   }
 }
 
-export function beginCheckpoint(model: Model, target: number): Operation {
+/** Cancels an unfinished one. */
+export function beginCheckpoint(model: Model, index: number): Operation {
   return {
-    name: `begin a checkpoint at ${target}`,
-    run: (storage) => storage.group(GROUP).beginCheckpoint(target),
-    after: { ...model, target, durableCommit: model.hardState.commit },
-    pagesMayMix: false,
+    name: `begin a checkpoint at ${index}`,
+    async run(storage) {
+      writers.get(storage)?.[Symbol.dispose]()
+      writers.set(storage, storage.group(GROUP).beginCheckpoint(index))
+    },
+    after: { ...model, unfinished: { index, pages: model.pages } },
   }
 }
 
-export function writePages(
-  model: Model,
-  changes: ReadonlyMap<string, number | undefined>,
-): Operation {
-  const pages = new Map(model.pages)
-  for (const [key, fill] of changes) {
-    if (fill === undefined) pages.delete(key)
-    else pages.set(key, fill)
-  }
-  const writes = [...changes].map(([key, fill]) => pageWrite(key, fill))
+export function writePages(model: Model, changes: Changes): Operation {
+  const { index, pages } = model.unfinished!
   return {
     name: `write ${changes.size} pages`,
-    run: (storage) => storage.group(GROUP).writePages(writes),
-    after: { ...model, pages },
-    pagesMayMix: true,
+    run: (storage) => writers.get(storage)!.write(writesOf(changes)),
+    after: { ...model, unfinished: { index, pages: changed(pages, changes) } },
   }
 }
 
-export function dropDatabase(model: Model, database: number): Operation {
-  const pages = new Map([...model.pages].filter(([key]) => !key.startsWith(`${database}/`)))
+/** Replaces the database with a fork of `source`, or drops it. */
+export function replaceDatabase(model: Model, database: number, source?: number): Operation {
+  const { index, pages: before } = model.unfinished!
+  const pages = new Map([...before].filter(([key]) => !key.startsWith(`${database}/`)))
+  for (const [key, fill] of before) {
+    const [id, pgno] = key.split('/').map(Number)
+    if (id === source) pages.set(pageKey(database, pgno!), fill)
+  }
   return {
-    name: `drop the pages of database ${database}`,
-    run: (storage) => storage.group(GROUP).dropDatabasePages(database),
-    after: { ...model, pages },
-    pagesMayMix: true,
+    name: `replace database ${database} with ${source ?? 'nothing'}`,
+    run: (storage) =>
+      writers.get(storage)!.write([{ database, pgno: 1, throughPgno: Infinity, source }]),
+    after: { ...model, unfinished: { index, pages } },
   }
 }
 
 export function finishCheckpoint(model: Model, salt: number): Operation {
-  const index = model.target as number
+  const { index, pages } = model.unfinished!
   const checkpoint = { index, term: termAt(model, index), state: `state ${index} ${salt}` }
+  const suspended = model.suspended && model.suspended.index >= index ? model.suspended : undefined
+  const durableCommit = model.hardState.commit
   return {
     name: `finish the checkpoint at ${index}`,
-    run: (storage) => storage.group(GROUP).finishCheckpoint(encoded(checkpoint)),
-    after: { ...model, checkpoint, target: undefined, durableCommit: model.hardState.commit },
-    pagesMayMix: false,
+    async run(storage) {
+      using writer = writers.get(storage)!
+      await writer.finish(encoded(checkpoint))
+    },
+    after: { ...model, checkpoint, pages, unfinished: undefined, suspended, durableCommit },
+  }
+}
+
+export function pin(model: Model): Operation {
+  return {
+    name: 'pin the checkpoint',
+    async run(storage) {
+      pins.set(storage, [...(pins.get(storage) ?? []), storage.group(GROUP).pinCheckpoint()!])
+    },
+    after: { ...model, pinned: [...model.pinned, model.pages] },
+  }
+}
+
+export function unpin(model: Model): Operation {
+  return {
+    name: 'read the oldest pinned checkpoint, and release it',
+    async run(storage) {
+      using pinned = pins.get(storage)!.shift()!
+      assert.deepEqual(await pagesIn(pinned), model.pinned[0])
+    },
+    after: { ...model, pinned: model.pinned.slice(1) },
+  }
+}
+
+export function collect(model: Model, steps: number): Operation {
+  return {
+    name: `collect garbage for ${steps} steps`,
+    async run(storage) {
+      const group = storage.group(GROUP)
+      group.requestCollection()
+      for (let left = steps; left > 0 && (await group.collectGarbage()); left--);
+      if (storage.failed) throw storage.failed
+    },
+    after: model,
   }
 }
 
@@ -118,7 +178,6 @@ export function compact(model: Model, through: number): Operation {
     name: `compact through ${through}`,
     run: (storage) => storage.group(GROUP).compact(through),
     after,
-    pagesMayMix: false,
   }
 }
 
@@ -138,7 +197,9 @@ export function install(model: Model, index: number, term: number, salt: number)
       await staging.putPages(writes.slice(0, 2))
       await staging.putPages(writes.slice(2))
       await staging.finish(encoded(checkpoint), hardState)
+      writers.get(storage)?.[Symbol.dispose]()
     },
+    between: { ...model, suspended: undefined },
     after: {
       hardState,
       durableCommit: index,
@@ -146,10 +207,11 @@ export function install(model: Model, index: number, term: number, salt: number)
       compactedTerm: term,
       entries: [],
       checkpoint,
-      target: undefined,
       pages,
+      unfinished: undefined,
+      pinned: model.pinned,
+      suspended: undefined,
     },
-    pagesMayMix: false,
   }
 }
 
@@ -160,14 +222,10 @@ export function installChanges(
   model: Model,
   index: number,
   term: number,
-  changes: ReadonlyMap<string, number | undefined>,
+  changes: Changes,
 ): Operation {
   const whole = install(model, index, term, 0)
-  const pages = new Map(model.pages)
-  for (const [key, fill] of changes) {
-    if (fill === undefined) pages.delete(key)
-    else pages.set(key, fill)
-  }
+  const pages = changed(model.pages, changes)
   const entries = model.entries.filter((entry) => entry.index > index)
   const keepsLog = index <= lastIndexOf(model) && termAt(model, index) === term
   return {
@@ -175,7 +233,7 @@ export function installChanges(
     async run(storage) {
       const group = storage.group(GROUP)
       const staging = await group.beginInstall({ merge: true })
-      const writes = [...changes].map(([key, fill]) => pageWrite(key, fill))
+      const writes = writesOf(changes)
       const half = Math.ceil(writes.length / 2)
       await staging.putPages(writes.slice(0, half), {
         through: writes[half - 1] as (typeof writes)[number],
@@ -190,7 +248,36 @@ export function installChanges(
       await staging.finish(encoded(checkpoint), whole.after.hardState)
     },
     after: { ...whole.after, entries: keepsLog ? entries : [], pages },
-    pagesMayMix: false,
+  }
+}
+
+/** Continues the suspended snapshot or begins one, and suspends it. */
+export function suspendInstall(model: Model, index: number, changes: Changes): Operation {
+  const merge = model.checkpoint !== undefined
+  const pages = changed(model.suspended?.pages ?? model.pages, changes)
+  return {
+    name: `stage a snapshot at ${index} and suspend it`,
+    async run(storage) {
+      const group = storage.group(GROUP)
+      const staging = (await group.resumeInstall()) ?? (await group.beginInstall({ merge }))
+      await staging.putPages(writesOf(changes), { through: { database: 9, pgno: 1 }, index })
+      await staging.suspend()
+      if (storage.failed) throw storage.failed
+    },
+    after: { ...model, suspended: { index, pages } },
+  }
+}
+
+export function installSuspended(model: Model, index: number, term: number): Operation {
+  const { after } = install(model, index, term, 0)
+  return {
+    name: `install the suspended snapshot at ${index}`,
+    async run(storage) {
+      const staging = await storage.group(GROUP).resumeInstall()
+      await staging!.finish(encoded(after.checkpoint!), after.hardState)
+      writers.get(storage)?.[Symbol.dispose]()
+    },
+    after: { ...after, pages: model.suspended!.pages },
   }
 }
 
@@ -202,8 +289,7 @@ export function abandonInstall(model: Model, salt: number): Operation {
       await staging.putPages([pageWrite(pageKey(7, 1), salt % 256), pageWrite(pageKey(7, 2), 1)])
       await staging.abort()
     },
-    after: model,
-    pagesMayMix: false,
+    after: { ...model, suspended: undefined },
   }
 }
 

@@ -5,26 +5,29 @@ import { type NodeStorage, type StorageLevel, openStorage } from '@quorumlite/st
 import { type SimulatedDisk, createSimulatedDisk } from '@quorumlite/testing'
 import { describe, expect, it } from 'vitest'
 
+import { collectAll, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
+import { blockKey, storedBlocks } from './fixtures.ts'
 import { IDENTITY, liveThrough } from './life.ts'
-import { type Model, GROUP, pagesOf } from './model.ts'
-import { beginCheckpoint } from './operations.ts'
+import { GROUP, pagesOf } from './model.ts'
 
 /** The beginning of the keys of each kind. See docs/formats.md. */
 const ROWS = {
   directory: [0x01],
   superblock: [0x10, 0, 0, 0, GROUP, 0],
-  checkpoint: [0x10, 0, 0, 0, GROUP, 1],
-  page: [0x10, 0, 0, 0, GROUP, 3],
+  checkpoint: [0x10, 0, 0, 0, GROUP, 5],
   write: [0x02],
 }
 
-async function lived(): Promise<{ disk: SimulatedDisk; model: Model }> {
+// An option of classic-level that abstract-level's types do not have.
+const SYNCED: object = { sync: true }
+
+async function lived(): Promise<{ disk: SimulatedDisk }> {
   const disk = createSimulatedDisk({ random: { next: () => 0.5 } })
   const storage = await openStorage({ ...disk.open() })
-  const model = await liveThrough(storage)
-  await storage.settled()
+  await liveThrough(storage)
+  await collectAll(storage.group(GROUP))
   await storage.close()
-  return { disk, model }
+  return { disk }
 }
 
 async function tamper(
@@ -68,8 +71,7 @@ describe('the checksum of a value includes its key and detects', () => {
   const names: Record<keyof typeof ROWS, RegExp> = {
     directory: /^the directory row is corrupt/,
     superblock: /^the superblock of group 1 is corrupt/,
-    checkpoint: /^the checkpoint of group 1, generation 0 is corrupt/,
-    page: /^page \d+ of database \d+, group 1, generation 0 is corrupt/,
+    checkpoint: /^the checkpoint of group 1 is corrupt/,
     write: /^write number row \d+ is corrupt/,
   }
 
@@ -92,7 +94,7 @@ describe('the checksum of a value includes its key and detects', () => {
               const at = Math.floor(value.length * place)
               value[at] = (value[at] as number) ^ 0x10
               return value
-            })
+            }, 'level')
           }
           flip()
           await expect(readAll(disk)).rejects.toMatchObject(refusal(names[kind]))
@@ -106,17 +108,43 @@ describe('the checksum of a value includes its key and detects', () => {
   it('a value under the key of another row of its kind', async () => {
     const { disk } = await lived()
     await tamper(disk, async (level) => {
-      const [first, second] = (await keysOf(level, ROWS.page)) as [Uint8Array, Uint8Array]
+      const [first, second] = (await keysOf(level, ROWS.write)) as [Uint8Array, Uint8Array]
       await level.put(first, (await level.get(second)) as Uint8Array)
     })
-    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^page 1 of database 1/))
+    await expect(readAll(disk)).rejects.toMatchObject(refusal(/^write number row 1 is corrupt/))
   })
 
   it('a value that is truncated', async () => {
     const { disk } = await lived()
-    disk.corrupt((key, value) => (key[5] === 3 ? value.subarray(0, 20) : undefined))
+    disk.corrupt((key, value) => (key[5] === 5 ? value.subarray(0, 20) : undefined), 'level')
     await expect(readAll(disk)).rejects.toMatchObject(refusal(/truncated/))
   })
+})
+
+it.each([
+  { how: 'has a flipped bit', change: (value: Uint8Array) => value.with(-1, value.at(-1)! ^ 1) },
+  { how: 'is truncated', change: (value: Uint8Array) => value.subarray(0, 32) },
+  { how: 'has the value of another one', change: (_: Uint8Array, other: Uint8Array) => other },
+  { how: 'is missing', change: () => undefined },
+])('any block that $how is detected when it is read', async ({ change }) => {
+  const { disk } = await lived()
+  const blocks = storedBlocks(disk)
+  const valueOf = (block: number): Uint8Array => disk.readDurable('blocks', blockKey(block))!
+  const put = async (block: number, value: Uint8Array | undefined): Promise<void> => {
+    await using level = disk.openLevel('blocks')
+    await (value ? level.put(blockKey(block), value, SYNCED) : level.del(blockKey(block), SYNCED))
+  }
+  expect(blocks.length).toBeGreaterThan(40)
+  for (const [i, block] of blocks.entries()) {
+    const value = valueOf(block)
+    await put(block, change(value, valueOf(blocks.at(i - 1)!)))
+    const message = new RegExp(
+      `^(page \\d+|the page map) of database [12] is corrupt: block ${block} `,
+    )
+    await expect(readAll(disk)).rejects.toMatchObject(refusal(message))
+    await put(block, value)
+  }
+  await readAll(disk)
 })
 
 describe('a missing row', () => {
@@ -163,16 +191,16 @@ describe('a missing row', () => {
 describe('an older version of a row', () => {
   async function replaced(
     kind: readonly number[],
-    change: (storage: NodeStorage, model: Model) => Promise<void>,
+    change: (storage: NodeStorage) => Promise<void>,
   ): Promise<SimulatedDisk> {
-    const { disk, model } = await lived()
+    const { disk } = await lived()
     const old = new Map<Uint8Array, Uint8Array>()
     await tamper(disk, async (level) => {
       for (const key of await keysOf(level, kind))
         old.set(key, (await level.get(key)) as Uint8Array)
     })
     const storage = await openStorage({ ...disk.open() })
-    await change(storage, model)
+    await change(storage)
     await storage.close()
     await tamper(disk, async (level) => {
       for (const [key, value] of old) {
@@ -188,9 +216,7 @@ describe('an older version of a row', () => {
   })
 
   it('the superblock', async () => {
-    const disk = await replaced(ROWS.superblock, (storage, model) =>
-      beginCheckpoint(model, model.hardState.commit).run(storage),
-    )
+    const disk = await replaced(ROWS.superblock, (storage) => storage.group(GROUP).compact(12))
     await expect(readAll(disk)).rejects.toMatchObject(
       refusal(/^the superblock of group 1 .* from write/),
     )
@@ -200,8 +226,7 @@ describe('an older version of a row', () => {
     const disk = await replaced(ROWS.checkpoint, async (storage) => {
       const group = storage.group(GROUP)
       const { index, term, confState } = group.checkpoint as NonNullable<typeof group.checkpoint>
-      await group.beginCheckpoint(index)
-      await group.finishCheckpoint({ index, term, confState, state: Uint8Array.of(1) })
+      await writeCheckpoint(group, { index, term, confState, state: Uint8Array.of(1) })
     })
     await expect(readAll(disk)).rejects.toMatchObject(refusal(/^the checkpoint .* from write/))
   })

@@ -4,10 +4,16 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { journalDirectory, openStorage, type JournalFiles } from '@quorumlite/storage'
+import {
+  inspectStorage,
+  journalDirectory,
+  openStorage,
+  type JournalFiles,
+} from '@quorumlite/storage'
 import { ClassicLevel } from 'classic-level'
 import { expect, it } from 'vitest'
 
+import { checkpointAt, collectAll, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 import { temporaryDirectory } from './fixtures.ts'
 import { logFragments } from './leveldb-log.ts'
 import { filesOf, IDENTITY, liveThrough, verifyLife } from './life.ts'
@@ -53,28 +59,27 @@ it('every write to LevelDB is one synced batch, and none overlaps another', asyn
   await using directory = await temporaryDirectory()
   const location = join(directory.location, 'data')
   const level = new RecordingLevel(location)
-  const storage = await openStorage({ level, files: await journalIn(directory.location) })
+  const blocks = new RecordingLevel(join(directory.location, 'blocks'))
+  const storage = await openStorage({ level, blocks, files: await journalIn(directory.location) })
   const model = await liveThrough(storage)
   const group = storage.group(GROUP)
-  await group.beginCheckpoint(16)
-  const pages = Array.from({ length: 200 }, (_, i) => pageWrite(pageKey(3, i + 1), 1))
-  // A checkpoint, an identity and an append run concurrently.
+  const pages = Array.from({ length: 5000 }, (_, i) => pageWrite(pageKey(3, i + 1), 1))
+  // A checkpoint, an identity, an append and a collection run concurrently.
   await Promise.all([
-    group.writePages(pages),
+    writeCheckpoint(group, checkpointAt(16, 1), pages),
     storage.writeIdentity(storage.identity as NonNullable<typeof storage.identity>),
     group.append({ entries: [entry(41, model.hardState.term, 1)] }),
-    group.dropDatabasePages(1),
+    collectAll(group),
   ])
   await storage.settled()
   const { syncedWrites, appends } = storage.counters
   await storage.close()
-  expect(level.otherWrites).toEqual([])
-  expect(level.written.every(({ overlapping }) => !overlapping)).toBe(true)
-  expect(level.written.map(({ options }) => options)).toEqual(
-    Array.from({ length: level.written.length }, () => ({ sync: true })),
-  )
+  for (const { otherWrites, written } of [level, blocks]) {
+    expect(otherWrites).toEqual([])
+    expect(written).toEqual(written.map(() => ({ options: { sync: true }, overlapping: false })))
+  }
   // Closing adds one write.
-  expect(level.written.length).toBe(syncedWrites - appends + 1)
+  expect(level.written.length + blocks.written.length).toBe(syncedWrites - appends + 1)
 })
 
 it('LevelDB makes one record of its log of each acknowledged write', async () => {
@@ -90,13 +95,13 @@ it('LevelDB makes one record of its log of each acknowledged write', async () =>
   await storage.close()
 })
 
-it('a database with many and compressed tables passes the check before opening', async () => {
+it('many and compressed tables pass the inspection, unless one has a flipped bit', async () => {
   await using directory = await temporaryDirectory()
   const location = join(directory.location, 'data')
   const storage = await openStorage({ location })
   const group = storage.group(GROUP)
   await liveThrough(storage)
-  await group.beginCheckpoint(20)
+  using writer = group.beginCheckpoint(20)
   for (let batch = 0; batch < 6; batch++) {
     const pages = Array.from({ length: 1000 }, (_, i) => {
       const data = new Uint8Array(4096)
@@ -108,13 +113,11 @@ it('a database with many and compressed tables passes the check before opening',
       }
       return { database: 4, pgno: 1 + batch * 1000 + i, data, hash: new Uint8Array(8) }
     })
-    await group.writePages(pages)
+    await writer.write(pages)
   }
-  await group.dropDatabasePages(1)
-  group.reclaimSpace(Infinity)
-  await storage.settled()
+  await writer.finish(checkpointAt(20, 1))
   await storage.close()
-  const tables = await filesOf(location, /\.ldb$/)
+  const tables = await filesOf(join(location, 'blocks'), /\.ldb$/)
   expect(tables.length).toBeGreaterThan(1)
   const bytes = tables.map((file) => statSync(file).size).reduce((sum, size) => sum + size)
   expect(bytes, 'files of this size are checked in a separate thread').toBeGreaterThan(
@@ -125,15 +128,15 @@ it('a database with many and compressed tables passes the check before opening',
   for await (const batch of again.group(GROUP).readPages(4)) count += batch.length
   expect(count).toBe(6000)
   await again.close()
+  expect((await inspectStorage(location)).findings).toEqual([])
 
-  const last = (await filesOf(location, /\.ldb$/)).at(-1)!
+  const last = (await filesOf(join(location, 'blocks'), /\.ldb$/)).at(-1)!
   const content = readFileSync(last)
   content[content.length >> 1]! ^= 1
   writeFileSync(last, content)
-  await expect(openStorage({ location })).rejects.toMatchObject({
-    code: 'STORAGE_DAMAGED',
-    message: expect.stringContaining(last),
-  })
+  expect((await inspectStorage(location)).findings).toMatchObject([
+    { code: 'STORAGE_DAMAGED', message: expect.stringContaining(last) },
+  ])
 })
 
 it('the test data for corruption is read back unchanged', async () => {

@@ -4,6 +4,7 @@ import { createSimulatedDisk } from '@quorumlite/testing'
 import { openStorage } from '@quorumlite/storage'
 import { expect, it } from 'vitest'
 
+import { checkpointAt, writeCheckpoint } from '../../conformance/storage-fixtures.ts'
 import { IDENTITY } from './life.ts'
 import { entry, GROUP } from './model.ts'
 
@@ -15,14 +16,14 @@ it('the ring wraps around, has a bounded size, and still detects a missing write
   const storage = await openStorage({ ...disk.open() })
   const quiet = storage.group(GROUP)
   await quiet.append({ entries: [entry(1, 1, 0)] })
-  await quiet.beginCheckpoint(1)
+  await writeCheckpoint(quiet, checkpointAt(1, 1))
   const writes = WRITE_RING + 100
   for (let number = 0; number < writes; number++) await storage.writeIdentity(IDENTITY)
   await storage.close()
 
   // A group whose last write number was overwritten in the ring is accepted.
   const again = await openStorage({ ...disk.open() })
-  expect(again.group(GROUP).checkpointTarget).toBe(1)
+  expect(again.group(GROUP).checkpoint?.index).toBe(1)
   await again.close()
 
   const level = disk.openLevel()

@@ -115,7 +115,7 @@ export interface DamagedEvent {
   readonly kind: 'damaged'
   readonly where: 'memory' | 'disk'
   readonly message: string
-  /** At most 64 pages that do not match their hashes. None: an entry of the log gave another result than on the leader. */
+  /** At most 64 pages that do not match their hashes; page 0 stands for the page map on disk. None: an entry of the log gave another result than on the leader. */
   readonly pages: readonly NamedPage[]
 }
 

@@ -30,7 +30,11 @@ export async function stopGracefully(
   // The timers of a replica end with it.
   const closed = new Promise<QuorumliteError>((resolve) => replica.beforeClose(resolve))
   const failure = await Promise.race([closed, drainClients(replica, listener, drainMs)])
-  if (!leave) return
+  if (!leave) {
+    // The next start then has no log to replay. The stop of the replica waits for the checkpoint.
+    if (!failure && drainMs > 0 && !replica.stalls.stall) void replica.checkpoint()
+    return
+  }
   const cause =
     failure ?? (await Promise.race([closed, leaveCluster(replica, network, leaveTimeoutMs)]))
   if (!cause) return

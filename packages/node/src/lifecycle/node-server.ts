@@ -26,6 +26,7 @@ import { AuditLog } from '../server/access/audit-log.ts'
 import { Logins } from '../server/access/logins.ts'
 import { TokenUses } from '../server/access/token-uses.ts'
 import { StreamListener } from '../server/stream-listener.ts'
+import { convertDirectory } from './convert-directory.ts'
 import { stopGracefully } from './graceful-stop.ts'
 import {
   assertCanStart,
@@ -47,6 +48,13 @@ export interface NodeServerEvents {
   readonly onHealth?: (health: NodeHealth) => void
   /** Ends the wait of a node with an empty directory for the others. */
   readonly signal?: AbortSignal | undefined
+}
+
+const CONVERTING: NodeHealth = {
+  live: true,
+  ready: false,
+  leader: false,
+  reason: 'the node is converting its data directory',
 }
 
 /** A node without its SQL worker: data directory, network, replica and client streams, in the calling thread. */
@@ -91,6 +99,11 @@ export class NodeServer implements AsyncDisposable {
         if (listen.join() === options.listen.join()) throw cause
         // Another process has taken the port meanwhile.
         return platform.openTransport(options)
+      })
+      // After the checks, so that a start with wrong options leaves the way back open.
+      await convertDirectory(storage, (progress) => {
+        events.onHealth?.(CONVERTING)
+        events.onProgress?.(progress)
       })
       const clock = createScopedClock(platform.clock)
       const metrics = new MetricRegistry(options.metrics)

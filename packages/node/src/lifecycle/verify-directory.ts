@@ -1,4 +1,5 @@
 import { join as joinPath } from 'node:path'
+import { DamagedBlockError } from '@quorumlite/pages'
 import { createEngine, PageStoreError, type Engine } from '@quorumlite/sqlite'
 import {
   inspectStorage,
@@ -32,7 +33,7 @@ export interface VerifiedDatabase {
   /** According to the checkpoint. */
   readonly checksum: string
   /**
-   * Whether the pages match the checksum. `replay`: a checkpoint was interrupted, so some pages may
+   * Whether the pages match the checksum. `replay`: release 0.2 was stopped during a checkpoint, so some pages may
    * be newer than the tables. Only a start, which replays the log, can verify them.
    */
   readonly content: 'matches' | 'differs' | 'replay'
@@ -105,14 +106,14 @@ async function verifyDatabases(
   report: (error: unknown) => void,
   onProgress?: (progress: InspectionProgress) => void,
 ): Promise<void> {
-  const { checkpoint, checkpointTarget } = group
+  const { checkpoint, interruptedCheckpoint } = group
   if (!checkpoint) return
   const all = [...StateMachine.decode(checkpoint.state).databases.all()]
   const total = all.reduce((pages, { pageCount }) => pages + pageCount, 0)
   using engine = await createEngine()
   for (const database of all) {
     const { name, checksum } = database
-    const exact = checkpointTarget === undefined
+    const exact = interruptedCheckpoint === undefined
     const { pages, isSound } = await verifyPages(engine, group, database, exact, report, (read) =>
       onProgress?.({ phase: 'databases', done: content.pages + read, total }),
     )
@@ -135,6 +136,8 @@ async function verifyPages(
   report: (error: unknown) => void,
   onRead: (pages: number) => void,
 ): Promise<{ pages: number; isSound: boolean }> {
+  using pinned = group.pinCheckpoint()!
+  const map = pinned.mapOf(id)
   const store = engine.createStore(`verify-${id}`)
   const writer = store.restore()
   let pages = 0
@@ -143,9 +146,18 @@ async function verifyPages(
     isSound = false
     report(damagedDatabase(name, why, cause))
   }
+  const onDamaged = (error: DamagedBlockError): void => {
+    isSound = false
+    report(error)
+  }
   try {
-    for await (const batch of group.readPages(id)) {
-      for (const { pgno, data, hash } of batch) {
+    for await (const entries of map.entries()) {
+      for (const page of await map.inspect(entries)) {
+        if (page instanceof DamagedBlockError) {
+          onDamaged(page)
+          continue
+        }
+        const { pgno, data, hash } = page
         try {
           writer.put(pgno, data, hash)
         } catch (cause) {
@@ -153,7 +165,7 @@ async function verifyPages(
           onCorrupt(`page ${pgno} does not match its hash`, cause)
         }
       }
-      pages += batch.length
+      pages += entries.length
       onRead(pages)
     }
     if (!exact || !isSound) return { pages, isSound }
@@ -166,6 +178,10 @@ async function verifyPages(
         cause,
       )
     }
+    return { pages, isSound }
+  } catch (cause) {
+    if (!(cause instanceof DamagedBlockError)) throw cause
+    onDamaged(cause)
     return { pages, isSound }
   } finally {
     if (!store.closed) store[Symbol.dispose]()

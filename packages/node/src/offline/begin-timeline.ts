@@ -20,8 +20,8 @@ import {
 import { FIRST_GROUP, TIMELINE_GAP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
-import { installState, setOnlyVoter, type InstallOptions } from './install-state.ts'
-import { LogReplay } from './log-replay.ts'
+import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
+import { LogReplay } from '../lifecycle/log-replay.ts'
 
 export interface TimelineOptions extends InstallOptions {
   /**
@@ -45,6 +45,7 @@ export async function beginTimeline(
   random: Random,
   options: TimelineOptions = {},
 ): Promise<StateMachine> {
+  await storage.convert()
   await adoptTimeline(storage)
   const { nodeId, timeline: last, forks = [], recovery, members, end } = storage.identity!
   const group = storage.group(FIRST_GROUP)

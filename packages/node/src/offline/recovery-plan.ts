@@ -10,7 +10,7 @@ import {
 import { currentIdentity, isUnused } from '../formation/timeline-state.ts'
 import { FIRST_GROUP } from '../replica/replica.ts'
 import { isJoinToken } from '../replica/state-machine/access-table.ts'
-import { LogReplay } from './log-replay.ts'
+import { LogReplay } from '../lifecycle/log-replay.ts'
 
 /** The data directory of a stopped member. */
 export interface Survivor {

@@ -16,7 +16,7 @@ import { AccessTable } from '../replica/state-machine/access-table.ts'
 import { DatabaseCatalog } from '../replica/state-machine/database-catalog.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { KEY_FILE, SEED_DIRECTORY, STORAGE_DIRECTORY } from '../lifecycle/data-directory.ts'
-import { installState, setOnlyVoter, type InstallOptions } from './install-state.ts'
+import { installState, setOnlyVoter, type InstallOptions } from '../lifecycle/install-state.ts'
 
 /** The content with which a new cluster begins. Databases are in the order of their ids. */
 export interface Seed extends Pick<

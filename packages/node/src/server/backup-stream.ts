@@ -45,26 +45,21 @@ export class BackupStream {
     await new Promise<void>((resolve, reject) =>
       reads.wait({ consistency, stalenessMaxMs: 0 }, timeoutMs, resolve, reject),
     )
-    const pinned = await snapshots.pinCheckpoint(stale ? 0 : state.appliedIndex)
-    try {
-      const position = reads.positionAt(pinned.checkpoint.index)
-      const { bytesTotal, chunks } = await this.#responder.stream.tasks.run(() =>
-        encodeBackup(pinned),
-      )
-      let offset = 0
-      for await (const data of chunks) {
-        this.#stallCheck?.cancel()
-        await this.#waitForCredit()
-        if (this.#hasFailed) return
-        this.#credit--
-        const last = offset + data.length === bytesTotal
-        const value = { offset, data, last, bytesTotal, position, nodeId }
-        await this.#responder.sendChunk({ kind: 'exportChunk', value })
-        offset += data.length
-      }
-    } finally {
-      // Fails only if the node is ending, and must not cause a response after the last one.
-      await pinned.close().catch(() => undefined)
+    using pinned = await snapshots.pinCheckpoint(stale ? 0 : state.appliedIndex)
+    const position = reads.positionAt(pinned.checkpoint.index)
+    const { bytesTotal, chunks } = await this.#responder.stream.tasks.run(() =>
+      encodeBackup(pinned),
+    )
+    let offset = 0
+    for await (const data of chunks) {
+      this.#stallCheck?.cancel()
+      await this.#waitForCredit()
+      if (this.#hasFailed) return
+      this.#credit--
+      const last = offset + data.length === bytesTotal
+      const value = { offset, data, last, bytesTotal, position, nodeId }
+      await this.#responder.sendChunk({ kind: 'exportChunk', value })
+      offset += data.length
     }
   }
 

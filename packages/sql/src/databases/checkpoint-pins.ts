@@ -6,12 +6,13 @@ import {
   type PinnedVersion,
 } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import type { PinnedPage, PinnedDatabase } from '../protocol/page-messages.ts'
+import type { ForkOrigin, PinnedPage, PinnedDatabase } from '../protocol/page-messages.ts'
 
 /** A store, and what is added to its versions in checkpoints. */
 export interface PinnableStore {
   readonly store: PageStore
   readonly versionOffset: number
+  readonly origin: ForkOrigin | undefined
 }
 
 interface Pinned extends PinnableStore {
@@ -150,13 +151,19 @@ export class CheckpointPins {
   }
 }
 
-function pinStore({ store, versionOffset }: PinnableStore): Pinned {
-  return { store, versionOffset, pinned: store.pin() }
+function pinStore({ store, versionOffset, origin }: PinnableStore): Pinned {
+  return { store, versionOffset, origin, pinned: store.pin() }
 }
 
-function describe(database: number, { pinned, versionOffset }: Pinned): PinnedDatabase {
+function describe(database: number, { pinned, versionOffset, origin }: Pinned): PinnedDatabase {
   const { version, pageCount, checksum } = pinned
-  return { database, version: versionOffset + version, pageCount, checksum }
+  return {
+    database,
+    version: versionOffset + version,
+    pageCount,
+    checksum,
+    ...(origin && { origin }),
+  }
 }
 
 const HASH_BYTES = 8

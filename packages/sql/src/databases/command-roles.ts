@@ -4,7 +4,7 @@ import type { SqlCommand } from '../protocol/messages.ts'
 export type CommandRole =
   /** Runs at once, whatever is evicted. */
   | 'independent'
-  /** Reports that everything before it succeeded: waits for verifications and large commits. */
+  /** Reports that everything before it succeeded: waits for large commits. */
   | 'confirmation'
   /** Refused if too many commands wait. */
   | 'read'
@@ -33,7 +33,6 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'restorePages':
     case 'finishRestore':
     case 'dropDatabase':
-    case 'verifyDatabase':
     case 'publishCommit':
     case 'applyCommit':
     case 'stageFragment':
@@ -41,7 +40,6 @@ export function roleOf(command: SqlCommand): CommandRole {
     case 'discardStagedCommit':
     case 'abortSpeculation':
       return 'change'
-    case 'discardUnfinishedRestores':
     case 'setSizeLimit':
     case 'resetDatabases':
     case 'setLeadership':

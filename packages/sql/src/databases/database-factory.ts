@@ -5,6 +5,7 @@ import type {
   CopyDatabaseCommand,
   CreateDatabaseCommand,
 } from '../protocol/replication-messages.ts'
+import type { ForkOrigin } from '../protocol/page-messages.ts'
 import { unpackPages, type PageBatch } from '../protocol/page-batch.ts'
 import { ConnectionPool } from '../reader/connection-pool.ts'
 import { DatabaseWriter, type WriterCounters } from '../writer/database-writer.ts'
@@ -16,8 +17,6 @@ import type { Databases } from './databases.ts'
 interface Restore {
   readonly name: string
   readonly family: number
-  /** The highest page number so far. */
-  lastPgno: number
   readonly store: PageStore
   readonly writer: RestoreWriter
 }
@@ -32,6 +31,7 @@ interface OpenOptions {
   readonly name: string
   readonly family: number
   readonly versionOffset?: number
+  readonly origin?: ForkOrigin
   readonly counters?: WriterCounters
 }
 
@@ -53,13 +53,10 @@ export class DatabaseFactory {
 
   /** With `page1` the database is complete, otherwise its pages follow. */
   create({ database, name, family, page1 }: Omit<CreateDatabaseCommand, 'kind'>): void {
-    // The log is replayed from before the creation: restored pages of a later state are useless.
-    if (page1) this.#discard(database)
     assert(!this.#databases.find(database) && !this.#restores.has(database), `${database} is new`)
     this.#restores.set(database, {
       name,
       family,
-      lastPgno: 0,
       ...this.#createStore(database, family),
     })
     if (!page1) return
@@ -68,36 +65,25 @@ export class DatabaseFactory {
   }
 
   /** Copies the committed version of `source`. */
-  copy(command: CopyDatabaseCommand): void {
-    const { database, name, family, source, pageCount, checksum, verify } = command
-    const ahead = this.#restores.get(database)
-    if (ahead && !verify) {
-      this.#restores.set(database, { ...ahead, name, family })
-      return this.#finishRestore(database, Math.max(pageCount, ahead.lastPgno), undefined)
+  copy({ database, name, family, source, checksum }: CopyDatabaseCommand): void {
+    const { store, versionOffset } = this.#databases.get(source)
+    if (store.checksum !== checksum) {
+      throw diverged(source, `its checksum is ${store.checksum} instead of ${checksum}`)
     }
-    this.#discard(database)
-    const { store } = this.#databases.get(source)
     const copy = this.#services.memory.retry(() => store.fork(this.#newStoreName(database)))
-    if (verify && copy.checksum !== checksum) {
-      throw diverged(source, `its checksum is ${copy.checksum} instead of ${checksum}`)
-    }
-    this.#open(database, copy, { name, family })
-  }
-
-  isRestoring(database: number): boolean {
-    return this.#restores.has(database)
+    const origin = { database: source, version: versionOffset + store.committedVersion }
+    this.#open(database, copy, { name, family, versionOffset, origin })
   }
 
   restorePages(database: number, pages: PageBatch): void {
     const restore = this.#getRestore(database)
     for (const { pgno, data, hash } of unpackPages(pages)) {
       this.#services.memory.retry(() => restore.writer.put(pgno, data, hash))
-      restore.lastPgno = Math.max(restore.lastPgno, pgno)
     }
   }
 
   /** The restored pages are those of the last checkpoint. */
-  finishRestore(database: number, pageCount: number, checksum: string | undefined): void {
+  finishRestore(database: number, pageCount: number, checksum: string): void {
     this.#finishRestore(database, pageCount, checksum)
     const { pins, sweeps } = this.#databases
     const restored = this.#databases.get(database)
@@ -105,9 +91,10 @@ export class DatabaseFactory {
     restored.lastUse = sweeps - IDLE_SWEEPS
   }
 
-  /** Frees restored pages of databases that the log does not have, except those that are `wanted`. */
-  discardUnfinished(isWanted: (database: number) => boolean = () => false): void {
-    for (const database of this.#restores.keys()) if (!isWanted(database)) this.#discard(database)
+  /** Frees the pages of databases that are being restored. */
+  discardUnfinished(): void {
+    for (const { store } of this.#restores.values()) store[Symbol.dispose]()
+    this.#restores.clear()
   }
 
   /** Begins to load the pages of an evicted database. */
@@ -132,7 +119,7 @@ export class DatabaseFactory {
   }
 
   #open(id: number, store: PageStore, options: OpenOptions): void {
-    const { name, family, versionOffset = 0, counters } = options
+    const { name, family, versionOffset = 0, origin, counters } = options
     this.#databases.add(id, {
       name,
       family,
@@ -140,6 +127,7 @@ export class DatabaseFactory {
       writer: new DatabaseWriter(this.#services, { id, name }, store, counters),
       readers: new ConnectionPool(store, this.#services.limits),
       versionOffset,
+      origin,
       lastUse: 0,
       remotePinsTaken: 0,
       isKept: false,
@@ -155,11 +143,6 @@ export class DatabaseFactory {
   /** Reports of slow statements take the database from this name. */
   #newStoreName(database: number): string {
     return `${database}.${++this.#storeCount}`
-  }
-
-  #discard(database: number): void {
-    this.#restores.get(database)?.store[Symbol.dispose]()
-    this.#restores.delete(database)
   }
 
   #getRestore(database: number): Restore {

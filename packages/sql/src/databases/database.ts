@@ -1,4 +1,5 @@
 import type { PageStore } from '@quorumlite/sqlite'
+import type { ForkOrigin } from '../protocol/page-messages.ts'
 import type { ConnectionPool } from '../reader/connection-pool.ts'
 import type { DatabaseWriter, WriterCounters } from '../writer/database-writer.ts'
 
@@ -12,6 +13,7 @@ export interface Database {
   readonly readers: ConnectionPool
   /** Added to versions of the store in checkpoints, whose versions continue after an eviction. */
   readonly versionOffset: number
+  readonly origin: ForkOrigin | undefined
   /** The eviction sweep in which it was used last. */
   lastUse: number
   /** `remotePinsTaken` of the store at the last sweep. It changes when a reader thread uses the database. */

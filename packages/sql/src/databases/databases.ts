@@ -140,14 +140,11 @@ export class Databases {
     this.#connected.disconnect(database)
   }
 
-  /** Compares content and page hashes with the checksum in the log. @throws QuorumliteError DIVERGED */
-  verify(id: number, checksum: string): void {
+  /** Compares the pages with their hashes, and those with the checksum. @throws QuorumliteError, PageStoreError DIVERGED */
+  verify(id: number): void {
     const { store } = this.get(id)
     const corrupt = store.verify()
     if (corrupt.length > 0) throw diverged(id, `page ${corrupt[0]} does not match its hash`)
-    if (store.checksum !== checksum) {
-      throw diverged(id, `its checksum is ${store.checksum} instead of ${checksum}`)
-    }
   }
 
   #touch(database: Database): void {

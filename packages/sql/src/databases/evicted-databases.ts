@@ -10,7 +10,6 @@ import type {
   LoadPagesCommand,
   ReserveMemoryCommand,
 } from '../protocol/page-messages.ts'
-import type { CopyDatabaseCommand } from '../protocol/replication-messages.ts'
 import type { WriterCounters } from '../writer/database-writer.ts'
 import { commitBytesOf, databaseOf, roleOf, type CommandRole } from './command-roles.ts'
 import type { DatabaseFactory, LoadingStore } from './database-factory.ts'
@@ -56,11 +55,9 @@ export interface EvictedDatabasesOptions {
 export class EvictedDatabases {
   readonly #options: EvictedDatabasesOptions
   readonly #byId = new Map<number, Absent>()
-  /** Held `verifyDatabase` commands. */
-  #verifications = 0
   /** Bytes of held commits. */
   #heldBytes = 0
-  /** Commands that wait until no verification is held, and until `#heldBytes` is below its limit. */
+  /** Commands that wait until `#heldBytes` is below its limit. */
   #confirmations: SqlCommand[] = []
   #loads = 0
   /** Pages that were requested and have not arrived. */
@@ -98,8 +95,7 @@ export class EvictedDatabases {
       this.#refuse(command, tooMany(absent.held.length))
       return true
     }
-    if (command.kind === 'copyDatabase' && !this.#holdCopy(command)) return false
-    if (command.kind === 'verifyDatabase') this.#verifications++
+    if (command.kind === 'copyDatabase') this.#holdCopy(command.database)
     absent.held.push(command)
     this.#heldBytes += commitBytesOf(command)
     this.#load(database, absent)
@@ -175,12 +171,6 @@ export class EvictedDatabases {
     this.#release(database, absent)
   }
 
-  /** The database is a copy whose source is absent. */
-  isPendingCopy(database: number): boolean {
-    const absent = this.#byId.get(database)
-    return absent !== undefined && !absent.evicted
-  }
-
   /**
    * Databases without held changes are as the last checkpoint has them, and need no pin. The others
    * are pinned when they are loaded and have run the commands held so far: `pending` counts them.
@@ -223,7 +213,6 @@ export class EvictedDatabases {
       this.#remove(database, absent)
       if (absent.evicted) this.#options.databases.dropEvicted(database, absent.evicted.name)
     }
-    this.#verifications = 0
     this.#heldBytes = 0
     for (const command of this.#confirmations.splice(0)) this.#refuse(command, why)
   }
@@ -239,24 +228,14 @@ export class EvictedDatabases {
         this.#options.databases.dropEvicted(database, evicted.name)
         this.#remove(database, absent)
         return true
-      case 'verifyDatabase':
-        // Page hashes are compared whenever a database is loaded.
-        if (evicted.checksum === command.checksum) return true
-        throw diverged(
-          database,
-          `its checksum is ${evicted.checksum} instead of ${command.checksum}`,
-        )
       default:
         return false
     }
   }
 
-  /** Returns false if the copy does not need its source, because its own pages were restored. */
-  #holdCopy({ database, verify }: CopyDatabaseCommand): boolean {
-    if (!verify && this.#options.factory.isRestoring(database)) return false
+  #holdCopy(database: number): void {
     const counters = { epoch: 0, speculations: 0 }
     this.#byId.set(database, { evicted: undefined, counters, load: undefined, held: [] })
-    return true
   }
 
   #holdConfirmation(command: SqlCommand): boolean {
@@ -266,7 +245,7 @@ export class EvictedDatabases {
   }
 
   get #mayConfirm(): boolean {
-    return this.#verifications === 0 && this.#heldBytes <= this.#options.limits.heldBytesMax
+    return this.#heldBytes <= this.#options.limits.heldBytesMax
   }
 
   #runConfirmations(): void {
@@ -327,7 +306,6 @@ export class EvictedDatabases {
 
   /** Called command by command: confirmations may run only after the last one. */
   #countReleased(command: SqlCommand): void {
-    if (command.kind === 'verifyDatabase') this.#verifications--
     this.#heldBytes -= commitBytesOf(command)
   }
 

@@ -48,7 +48,6 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.u8(Tag.applyCommit)
         writer.number(command.database)
         writer.bytes(command.pages)
-        writer.flag(command.verify)
         return true
       case 'markApplied':
         writer.u8(Tag.markApplied)
@@ -92,7 +91,6 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           kind: 'applyCommit',
           database: reader.number(),
           pages: reader.bytes(),
-          verify: reader.flag(),
         }
       case Tag.markApplied:
         return { kind: 'markApplied', index: reader.number() }

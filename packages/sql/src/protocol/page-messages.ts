@@ -49,8 +49,17 @@ export interface PinnedDatabase {
   readonly version: number
   readonly pageCount: number
   readonly checksum: string
+  /**
+   * For a fork: its source, and the version that this had then. The versions of the fork continue
+   * those of the source.
+   */
+  readonly origin?: ForkOrigin | undefined
   /** The pages are not in memory, and those on disk are current. */
   readonly evicted?: true
+}
+export interface ForkOrigin {
+  readonly database: number
+  readonly version: number
 }
 export interface PinnedPages {
   readonly kind: 'pinnedPages'

@@ -30,8 +30,6 @@ export interface ApplyCommitCommand {
   readonly database: number
   /** Encoded page records. */
   readonly pages: Uint8Array
-  /** False during recovery, when pages may be ahead of the log. */
-  readonly verify: boolean
 }
 /**
  * Stages a fragment of a commit of another node. Readers do not see it. No other commit of the
@@ -49,7 +47,6 @@ export interface ApplyStagedCommitCommand {
   readonly kind: 'applyStagedCommit'
   readonly database: number
   readonly header: Uint8Array
-  readonly verify: boolean
 }
 /** The other fragments will not come, because the leader has changed. */
 export interface DiscardStagedCommitCommand {
@@ -117,10 +114,8 @@ export type DatabaseCommand =
   | CopyDatabaseCommand
   | RestorePagesCommand
   | FinishRestoreCommand
-  | DiscardUnfinishedRestoresCommand
   | DropDatabaseCommand
   | ResetDatabasesCommand
-  | VerifyDatabaseCommand
   | SetSizeLimitCommand
   | MeasureMemoryCommand
 
@@ -135,21 +130,15 @@ export interface CreateDatabaseCommand {
   readonly family: number
   readonly page1?: Uint8Array
 }
-/**
- * Copies the committed content of `source`. During recovery (`verify` is false) restored pages may
- * be ahead of the log, and `source` may have changed: if the copy itself has restored pages, it
- * gets those.
- */
+/** Copies the committed content of `source`. Another checksum is reported as `corruption`. */
 export interface CopyDatabaseCommand {
   readonly kind: 'copyDatabase'
   readonly database: number
   readonly name: string
   readonly family: number
   readonly source: number
-  readonly pageCount: number
   /** 16 hex digits. */
   readonly checksum: string
-  readonly verify: boolean
 }
 /** Pages of a new database, from a checkpoint or a snapshot. */
 export interface RestorePagesCommand {
@@ -161,12 +150,8 @@ export interface FinishRestoreCommand {
   readonly kind: 'finishRestore'
   readonly database: number
   readonly pageCount: number
-  /** 16 hex digits. Absent if pages may be ahead of the checkpoint: `verifyDatabase` follows. */
-  readonly checksum?: string
-}
-/** Frees restored pages of databases that the log does not have. */
-export interface DiscardUnfinishedRestoresCommand {
-  readonly kind: 'discardUnfinishedRestores'
+  /** 16 hex digits. Another checksum is reported as `corruption`. */
+  readonly checksum: string
 }
 /** Drops a database. Its requests and transactions fail. */
 export interface DropDatabaseCommand {
@@ -176,12 +161,6 @@ export interface DropDatabaseCommand {
 /** Drops all databases and their size limits. The only command that runs after `corruption`. */
 export interface ResetDatabasesCommand {
   readonly kind: 'resetDatabases'
-}
-/** Compares the committed state with the checksum in the log. A difference is reported as `corruption`. */
-export interface VerifyDatabaseCommand {
-  readonly kind: 'verifyDatabase'
-  readonly database: number
-  readonly checksum: string
 }
 export interface SetSizeLimitCommand {
   readonly kind: 'setSizeLimit'

@@ -319,11 +319,11 @@ export class SqlService {
       case 'publishCommit':
         return databases.get(command.database).writer.publish(command.speculation)
       case 'applyCommit':
-        return databases.get(command.database).writer.apply(command.pages, command.verify)
+        return databases.get(command.database).writer.apply(command.pages)
       case 'stageFragment':
         return databases.get(command.database).writer.stageFragment(command.pages, command.first)
       case 'applyStagedCommit':
-        return databases.get(command.database).writer.applyStaged(command.header, command.verify)
+        return databases.get(command.database).writer.applyStaged(command.header)
       case 'discardStagedCommit':
         return databases.get(command.database).writer.discardStaged()
       case 'encodeFragment':
@@ -350,8 +350,6 @@ export class SqlService {
       case 'copyDatabase':
         this.#factory.copy(command)
         return this.#evicted.onCopied(command.database)
-      case 'discardUnfinishedRestores':
-        return this.#factory.discardUnfinished((database) => this.#evicted.isPendingCopy(database))
       case 'restorePages':
         return this.#factory.restorePages(command.database, command.pages)
       case 'finishRestore':
@@ -370,8 +368,6 @@ export class SqlService {
         return this.#evicted.reserveMemory(command)
       case 'checkpointFinished':
         return this.#onCheckpointFinished()
-      case 'verifyDatabase':
-        return databases.verify(command.database, command.checksum)
       case 'setSizeLimit':
         return this.#sizeLimits.set(command.database, command.pagesMax)
       case 'measureMemory': {
@@ -492,6 +488,6 @@ export class SqlService {
     if (this.#engine.traps === this.#verifiedTraps) return
     this.#verifiedTraps = this.#engine.traps
     const databases = this.#databases
-    for (const [id, { store }] of databases.entries()) databases.verify(id, store.checksum)
+    for (const [id] of databases.entries()) databases.verify(id)
   }
 }

@@ -171,9 +171,9 @@ export class DatabaseWriter implements TransactionHost {
   }
 
   /** Applies the commit of another node. */
-  apply(pages: Uint8Array, verify: boolean): void {
+  apply(pages: Uint8Array): void {
     assert(!this.isSpeculative && !this.#transaction, 'speculative commits are aborted before')
-    this.services.memory.retry(() => this.store.apply(pages, { verify }))
+    this.services.memory.retry(() => this.store.apply(pages))
     this.#speculation.reset()
   }
 
@@ -190,9 +190,9 @@ export class DatabaseWriter implements TransactionHost {
   }
 
   /** Publishes the staged fragments as one commit. */
-  applyStaged(header: Uint8Array, verify: boolean): void {
+  applyStaged(header: Uint8Array): void {
     assert(!this.isSpeculative && !this.#transaction, 'speculative commits are aborted before')
-    this.services.memory.retry(() => this.store.applyStaged(header, { verify }))
+    this.services.memory.retry(() => this.store.applyStaged(header))
     this.#isStaging = false
     this.#speculation.reset()
   }

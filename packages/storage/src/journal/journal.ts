@@ -57,7 +57,6 @@ export class Journal {
   #lastTrim: Promise<unknown> = Promise.resolve()
   #closed = false
   #records = 0
-  #writtenBytes = 0
 
   constructor(options: {
     readonly files: JournalFiles
@@ -110,11 +109,6 @@ export class Journal {
     return this.#records
   }
 
-  /** Size of the records written since the start. */
-  get writtenBytes(): number {
-    return this.#writtenBytes
-  }
-
   /** Resolves when the record is durable. Records are written one at a time, in the order of the calls. */
   append(fields: Omit<RecordFields, 'number' | 'levelWrite'>): Promise<WrittenRecord> {
     const append = this.#lastAppend.then(() => this.#disk.run('append', () => this.#append(fields)))
@@ -139,7 +133,6 @@ export class Journal {
       this.#lastRecord = number
       this.#lastSegment = segment
       this.#records += 1
-      this.#writtenBytes += bytes.length
       if (writer.end > this.#segmentBytes) this.#sizes.set(segment, writer.end)
       if (writer.end > this.#segmentBytes / 2) this.#prepareNextSegment()
       return { number, segment, offset, byteLength: bytes.length, bytes }

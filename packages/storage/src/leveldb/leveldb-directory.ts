@@ -13,11 +13,16 @@ import { checkTables } from './table-check.ts'
 /**
  * Throws STORAGE_DAMAGED if LevelDB would lose acknowledged writes by opening this directory, or if
  * a table is corrupt. Accepts a directory that is empty or does not exist. Reads every file once.
+ * Without `readsTables`, it only checks that the tables exist and have their sizes.
  */
-export async function verifyLevelDirectory(location: string): Promise<void> {
+export async function verifyLevelDirectory(
+  location: string,
+  { readsTables = true }: { readonly readsTables?: boolean } = {},
+): Promise<void> {
   const before = await fingerprint(location)
   try {
-    await verifyFiles(location)
+    const tables = await verifyFiles(location, rethrow)
+    if (readsTables) await verifyTables(location, tables, rethrow)
   } catch (error) {
     // If the files changed meanwhile, another process is writing them, and they are not corrupt.
     if ((await fingerprint(location)) !== before) throw locked(location, error)
@@ -32,38 +37,49 @@ export async function inspectLevelFiles(
   onFile: (done: number, total: number) => void,
 ): Promise<{ readonly fingerprint: string; readonly tables: readonly string[] }> {
   const before = await fingerprint(location)
-  const tables = await verifyFiles(location, onError, onFile).catch((error: unknown) => {
+  try {
+    const tables = await verifyFiles(location, onError)
+    await verifyTables(location, tables, onError, onFile)
+    return { fingerprint: before, tables }
+  } catch (error) {
     onError(error)
-    return []
-  })
-  return { fingerprint: before, tables }
+    return { fingerprint: before, tables: [] }
+  }
 }
 
-async function verifyFiles(
-  location: string,
-  onError: (error: unknown) => void = rethrow,
-  onFile: (done: number, total: number) => void = () => undefined,
-): Promise<string[]> {
+/** Verifies all files but the tables, and returns the names of those. */
+async function verifyFiles(location: string, onError: (error: unknown) => void): Promise<string[]> {
   const names = await list(location)
   if (!names.includes('CURRENT')) {
     const orphan = names.find((name) => /\.(ldb|sst|log)$/.test(name))
     if (orphan === undefined) return []
     throw corrupted(`file CURRENT in ${location}`, `it is missing, but ${orphan} exists`)
   }
-  const { logNumber, tableNumbers } = await readCurrentManifest(location)
+  const { logNumber, tableSizes } = await readCurrentManifest(location)
   await verifyLogs(location, names, logNumber)
   const tables: string[] = []
-  for (const number of tableNumbers) {
+  for (const [number, size] of tableSizes) {
     const stem = String(number).padStart(6, '0')
     const name = names.find(
       (candidate) => candidate === `${stem}.ldb` || candidate === `${stem}.sst`,
     )
     if (name === undefined) {
       onError(corrupted(`table ${stem}.ldb in ${location}`, 'it is missing'))
+    } else if ((await stat(join(location, name))).size < size) {
+      onError(corrupted(`table ${join(location, name)}`, `it has less than its ${size} bytes`))
     } else {
       tables.push(name)
     }
   }
+  return tables
+}
+
+async function verifyTables(
+  location: string,
+  tables: readonly string[],
+  onError: (error: unknown) => void,
+  onFile: (done: number, total: number) => void = () => undefined,
+): Promise<void> {
   let checked = 0
   for await (const { file, corruption } of checkTables(
     tables.map((name) => join(location, name)),
@@ -71,7 +87,6 @@ async function verifyFiles(
     if (corruption !== undefined) onError(corrupted(`table ${file}`, corruption))
     onFile(++checked, tables.length)
   }
-  return tables
 }
 
 function rethrow(error: unknown): never {

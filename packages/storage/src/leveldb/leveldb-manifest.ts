@@ -6,7 +6,8 @@ import { readVarint } from './varint.ts'
 export interface Manifest {
   /** The oldest log file whose content is not in tables yet; 0 if the database was never written to. */
   readonly logNumber: number
-  readonly tableNumbers: readonly number[]
+  /** In bytes, by the numbers of the tables. */
+  readonly tableSizes: ReadonlyMap<number, number>
   /** An invalid edit. LevelDB silently drops it if it is the last one. */
   readonly corruption: LogCorruption | undefined
 }
@@ -29,18 +30,18 @@ const FIELDS: Readonly<Record<number, string>> = {
 
 export function readManifest(bytes: Uint8Array): Manifest {
   const { records, corruption } = readLevelLog(bytes)
-  const tables = new Map<string, number>()
+  const tables = new Map<string, [number: number, size: number]>()
   let logNumber = 0
   for (const record of records) {
     for (const { tag, numbers } of readEdit(record)) {
-      const [first = 0, number = 0] = numbers
+      const [first = 0, number = 0, size = 0] = numbers
       // An edit that moves a table to another level contains both a deletion and a new file.
       if (tag === LOG_NUMBER) logNumber = first
       else if (tag === DELETED_FILE) tables.delete(`${first}/${number}`)
-      else if (tag === NEW_FILE) tables.set(`${first}/${number}`, number)
+      else if (tag === NEW_FILE) tables.set(`${first}/${number}`, [number, size])
     }
   }
-  return { logNumber, tableNumbers: [...new Set(tables.values())], corruption }
+  return { logNumber, tableSizes: new Map(tables.values()), corruption }
 }
 
 function* readEdit(edit: Uint8Array): Generator<{ tag: number; numbers: readonly number[] }> {

@@ -70,7 +70,6 @@ export function assertAppend(
   const [first] = entries
   if (first === undefined) return
   assert(first.index > known.commit, 'committed entries are never replaced')
-  assert(first.index > superblock.checkpointTarget, 'entries of a checkpoint are never replaced')
   assert(first.index > superblock.compactedIndex, 'compacted entries are never replaced')
   assert(first.index <= superblock.lastIndex + 1, 'the log has no gaps')
   let expected = first.index

@@ -12,8 +12,11 @@ import { corrupted } from '../errors.ts'
 import { describeKey, directoryKey } from './keys.ts'
 
 const FORMAT = 3
-/** The same layout, for the directory row from cluster version 2 on. Releases that know only version 1 refuse it. */
+// The same layout, for the directory row. Each keeps out the releases that do not know it.
+/** From cluster version 2 on. */
 export const UPGRADED_FORMAT = 4
+/** Pages are in blocks. */
+export const BLOCKS_FORMAT = 5
 const FORMAT_OFFSET = 4
 const WRITE_NUMBER_OFFSET = 8
 
@@ -55,7 +58,9 @@ export function verifyRow(
   }
   const format = bytes[FORMAT_OFFSET]
   const isKnown =
-    format === FORMAT || (format === UPGRADED_FORMAT && Buffer.compare(key, directoryKey()) === 0)
+    format === FORMAT ||
+    ((format === UPGRADED_FORMAT || format === BLOCKS_FORMAT) &&
+      Buffer.compare(key, directoryKey()) === 0)
   if (!isKnown) throw unknownFormat(describeKey(key), format ?? 0, FORMAT)
   // Checked after the format, because rows of another format may be shorter.
   if (isShort) throw truncated(key, bytes)

@@ -1,21 +1,22 @@
 // The keys of all rows. Integers are big-endian, so that LevelDB's bytewise order is the numeric
-// order. Checkpoint and page keys contain a generation: a snapshot is staged under a new one, and
-// one write to the superblock switches to it.
+// order.
 
 import assert from 'node:assert/strict'
 
 import { corrupted } from '../errors.ts'
 
 const PREFIX = { directory: 0x01, write: 0x02, group: 0x10 } as const
-// 2 was used for log entries, before the journal existed.
-const KIND = { superblock: 0, checkpoint: 1, page: 3, staging: 4 } as const
-
-/** Rows that belong to one generation of a group. */
-export type GenerationKind = 'checkpoint' | 'page'
-export const GENERATION_KINDS: readonly GenerationKind[] = ['checkpoint', 'page']
+// Kinds 1 to 4 are rows of release 0.2, which are deleted after the conversion.
+const KIND = {
+  superblock: 0,
+  oldCheckpoint: 1,
+  oldPage: 3,
+  oldStaging: 4,
+  checkpoint: 5,
+  staging: 6,
+} as const
 
 export const GROUP_ID_MAX = 0xffff_fffe
-export const GENERATION_MAX = 0xffff_ffff
 
 /** At or above `gte` and below `lt`. */
 export interface KeyRange {
@@ -23,8 +24,8 @@ export interface KeyRange {
   readonly lt: Uint8Array
 }
 
-export interface PageName {
-  readonly kind: 'page'
+interface OldPageName {
+  readonly kind: 'oldPage'
   readonly group: number
   readonly generation: number
   readonly database: number
@@ -34,10 +35,12 @@ export interface PageName {
 export type RowName =
   | { readonly kind: 'directory' }
   | { readonly kind: 'write'; readonly slot: number }
-  | { readonly kind: 'superblock'; readonly group: number }
-  | { readonly kind: 'staging'; readonly group: number }
-  | { readonly kind: 'checkpoint'; readonly group: number; readonly generation: number }
-  | PageName
+  | {
+      readonly kind: 'superblock' | 'checkpoint' | 'staging' | 'oldStaging'
+      readonly group: number
+    }
+  | { readonly kind: 'oldCheckpoint'; readonly group: number; readonly generation: number }
+  | OldPageName
 
 export function directoryKey(): Uint8Array {
   return Uint8Array.of(PREFIX.directory)
@@ -66,37 +69,27 @@ export function stagingKey(group: number): Uint8Array {
   return groupKey(group, KIND.staging)
 }
 
-export function checkpointKey(group: number, generation: number): Uint8Array {
-  return groupKey(group, KIND.checkpoint, generation)
+export function checkpointKey(group: number): Uint8Array {
+  return groupKey(group, KIND.checkpoint)
 }
 
-export function pageKey(
-  group: number,
-  generation: number,
-  database: number,
-  pgno: number,
-): Uint8Array {
-  return groupKey(group, KIND.page, generation, high(database), low(database), pgno)
+export function oldCheckpointKey(group: number, generation: number): Uint8Array {
+  return groupKey(group, KIND.oldCheckpoint, generation)
 }
 
-/** Rows of one kind with generations from `generation` up to but not including `end`. */
-export function generationRange(
-  group: number,
-  kind: GenerationKind,
-  generation: number,
-  end: number = generation + 1,
-): KeyRange {
-  const lt =
-    end <= GENERATION_MAX ? groupKey(group, KIND[kind], end) : groupKey(group, KIND[kind] + 1)
-  return { gte: groupKey(group, KIND[kind], generation), lt }
+export function oldPageKey({ group, generation, database, pgno }: OldPageName): Uint8Array {
+  return groupKey(group, KIND.oldPage, generation, high(database), low(database), pgno)
 }
 
-/** The pages of one database. */
-export function pageRange(group: number, generation: number, database: number): KeyRange {
+export function oldPageRange(group: number, generation: number): KeyRange {
   return {
-    gte: pageKey(group, generation, database, 0),
-    lt: pageKey(group, generation, database + 1, 0),
+    gte: groupKey(group, KIND.oldPage, generation),
+    lt: groupKey(group, KIND.oldPage, generation + 1),
   }
+}
+
+export function oldRowRange(group: number): KeyRange {
+  return { gte: groupKey(group, KIND.oldCheckpoint), lt: groupKey(group, KIND.checkpoint) }
 }
 
 /** Undefined if no row has such a key. */
@@ -108,24 +101,25 @@ export function parseKey(bytes: Uint8Array): RowName | undefined {
   if (bytes.length < 6 || bytes[0] !== PREFIX.group) return undefined
   const group = readU32(bytes, 1)
   const kind = bytes[5]
-  if (kind === KIND.superblock && bytes.length === 6) return { kind: 'superblock', group }
-  if (kind === KIND.staging && bytes.length === 6) return { kind: 'staging', group }
+  for (const name of ['superblock', 'checkpoint', 'staging', 'oldStaging'] as const) {
+    if (kind === KIND[name] && bytes.length === 6) return { kind: name, group }
+  }
   if (bytes.length < 10) return undefined
   const generation = readU32(bytes, 6)
-  if (kind === KIND.checkpoint && bytes.length === 10) {
-    return { kind: 'checkpoint', group, generation }
+  if (kind === KIND.oldCheckpoint && bytes.length === 10) {
+    return { kind: 'oldCheckpoint', group, generation }
   }
-  if (kind === KIND.page && bytes.length === 22) {
+  if (kind === KIND.oldPage && bytes.length === 22) {
     const database = readU64(bytes, 10)
-    return { kind: 'page', group, generation, database, pgno: readU32(bytes, 18) }
+    return { kind: 'oldPage', group, generation, database, pgno: readU32(bytes, 18) }
   }
   return undefined
 }
 
 /** Throws STORAGE_DAMAGED if the key is not that of a page. */
-export function parsePageKey(bytes: Uint8Array): PageName {
+export function parseOldPageKey(bytes: Uint8Array): OldPageName {
   const name = parseKey(bytes)
-  if (name?.kind !== 'page') throw unexpectedKey(bytes)
+  if (name?.kind !== 'oldPage') throw unexpectedKey(bytes)
   return name
 }
 
@@ -144,10 +138,13 @@ export function describeKey(bytes: Uint8Array): string {
     case 'superblock':
       return `the superblock of group ${name.group}`
     case 'staging':
+    case 'oldStaging':
       return `the staging row of group ${name.group}`
     case 'checkpoint':
+      return `the checkpoint of group ${name.group}`
+    case 'oldCheckpoint':
       return `the checkpoint of group ${name.group}, generation ${name.generation}`
-    case 'page':
+    case 'oldPage':
       return `page ${name.pgno} of database ${name.database}, group ${name.group}, generation ${name.generation}`
     case undefined:
       return `the unknown key ${Buffer.from(bytes).toString('hex')}`

@@ -1,6 +1,6 @@
 // Reads rows from LevelDB. Errors of LevelDB become QuorumliteErrors that name the row.
 
-import { readFailed } from '../errors.ts'
+import { corrupted, readFailed } from '../errors.ts'
 import type { RowStore } from './row-store.ts'
 import { type KeyRange, describeKey } from './keys.ts'
 
@@ -15,6 +15,13 @@ export async function getRow(level: RowStore, key: Uint8Array): Promise<Uint8Arr
   } catch (error) {
     throw readFailed(describeKey(key), error)
   }
+}
+
+/** Throws STORAGE_DAMAGED if there is no such row. */
+export async function getRequiredRow(level: RowStore, key: Uint8Array): Promise<Uint8Array> {
+  const bytes = await getRow(level, key)
+  if (bytes === undefined) throw corrupted(describeKey(key), 'it is missing')
+  return bytes
 }
 
 export async function firstKey(level: RowStore, range: KeyRange): Promise<Uint8Array | undefined> {
@@ -33,11 +40,10 @@ export async function* readRange(
 export async function* readBatches(
   level: RowStore,
   range: KeyRange,
-  rowsMax: number = READ_ROWS,
 ): AsyncGenerator<[Uint8Array, Uint8Array][]> {
   const iterator = level.iterator({ ...range, ...READ_AHEAD })
   const read = (): Promise<[Uint8Array, Uint8Array][]> => {
-    const rows = iterator.nextv(rowsMax).catch((error: unknown) => {
+    const rows = iterator.nextv(READ_ROWS).catch((error: unknown) => {
       throw readFailed(`a row after ${describeKey(range.gte)}`, error)
     })
     // The caller may stop before it awaits this batch. Otherwise the error is thrown below.

@@ -10,11 +10,11 @@ interface RangeOptions {
   readonly gte?: Uint8Array
   readonly lt?: Uint8Array
   readonly limit?: number
+  readonly reverse?: boolean
 }
 
-export interface RowIterator {
+interface RowIterator {
   nextv(rowsMax: number): Promise<Row[]>
-  all(): Promise<Row[]>
   close(): Promise<void>
 }
 
@@ -27,6 +27,7 @@ interface RowBatch {
 
 export interface RowStore {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   keys(range: RangeOptions): { all(): Promise<Uint8Array[]> }
   iterator(range: RangeOptions): RowIterator
   batch(): RowBatch
@@ -40,6 +41,7 @@ export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStor
   const level: RowStore = database
   return {
     get: (key) => disk.run('read', () => level.get(key)),
+    getMany: (keys) => disk.run('read', () => level.getMany(keys)),
     keys: (range) => {
       const keys = level.keys(range)
       return { all: () => disk.run('read', () => keys.all()) }
@@ -63,7 +65,6 @@ export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStor
 function queuedIterator(iterator: RowIterator, disk: DiskQueue): RowIterator {
   return {
     nextv: (rowsMax) => disk.run('read', () => iterator.nextv(rowsMax)),
-    all: () => disk.run('read', () => iterator.all()),
     close: () => iterator.close(),
   }
 }

@@ -1,16 +1,18 @@
-// Encodes and decodes all rows except the superblock: directory, write numbers, checkpoints, pages,
+// Encodes and decodes all rows except the superblock: directory, write numbers, checkpoints and
 // staged snapshots.
 
+import { decodeRoots, encodeRoots, type Roots } from '@quorumlite/pages'
 import type { ConfState, Index } from '@quorumlite/raft'
 import { FIRST_CLUSTER_VERSION } from '@quorumlite/wire'
 
 import { corrupted } from '../errors.ts'
 import type { Coverage } from '../snapshots/staged-ranges.ts'
 import type { JournalRange } from '../journal/journal-files.ts'
-import type { Checkpoint, NodeIdentity, StoredPage } from '../storage.ts'
+import type { Checkpoint, NodeIdentity } from '../storage.ts'
 import {
   addChecksum,
   allocateRow,
+  BLOCKS_FORMAT,
   readU64,
   ROW_HEADER_BYTES,
   UPGRADED_FORMAT,
@@ -22,12 +24,15 @@ import { checkpointKey, describeKey, directoryKey, stagingKey, writeKey } from '
 export interface DirectoryRow {
   readonly storageId: string
   readonly identity: NodeIdentity | undefined
+  /** Of the page maps. Undefined in a directory of release 0.2, whose pages are rows. */
+  readonly fanOut: number | undefined
   /** The journal's segments, and its last record when this row was written. */
   readonly journal: JournalRange & { readonly lastRecord: number }
 }
 
 /** Its format keeps an older release out also if the node has no state of the new version: a spare, or a founder that crashed. */
 export function encodeDirectory(row: DirectoryRow, writeNumber: number): Uint8Array {
+  if (row.fanOut) return encodeJson(directoryKey(), row, writeNumber, BLOCKS_FORMAT)
   const version = row.identity?.clusterVersion ?? row.identity?.foundingVersion
   const isUpgraded = version !== undefined && version > FIRST_CLUSTER_VERSION
   return encodeJson(directoryKey(), row, writeNumber, isUpgraded ? UPGRADED_FORMAT : undefined)
@@ -35,8 +40,8 @@ export function encodeDirectory(row: DirectoryRow, writeNumber: number): Uint8Ar
 
 export function decodeDirectory(bytes: Uint8Array): DirectoryRow & { writeNumber: number } {
   const { value, writeNumber } = decodeJson(directoryKey(), bytes)
-  const { storageId, identity, journal } = value as DirectoryRow
-  return { storageId, identity, journal, writeNumber }
+  const { storageId, identity, fanOut, journal } = value as DirectoryRow
+  return { storageId, identity, fanOut, journal, writeNumber }
 }
 
 /**
@@ -69,90 +74,77 @@ export function decodeWriteRow(key: Uint8Array, bytes: Uint8Array): WriteRow {
   return { number: writeNumber, owner: view.getUint32(ROW_HEADER_BYTES, true) }
 }
 
-const CHECKPOINT_FIELD_BYTES = 20
+export interface CheckpointRow {
+  readonly checkpoint: Checkpoint
+  readonly roots: Roots
+  /** Above all blocks that the roots reach. */
+  readonly nextBlock: number
+  /** See `GroupStorage.interruptedCheckpoint`; 0 if there is none. */
+  readonly interruptedIndex: Index
+}
+
+const CHECKPOINT_FIELD_BYTES = 40
 
 export function encodeCheckpoint(
   group: number,
-  generation: number,
-  checkpoint: Checkpoint,
+  { checkpoint, roots, nextBlock, interruptedIndex }: CheckpointRow,
   writeNumber: number,
-): { key: Uint8Array; bytes: Uint8Array } {
-  const key = checkpointKey(group, generation)
+): Uint8Array {
   const confState = new TextEncoder().encode(JSON.stringify(checkpoint.confState))
-  const { bytes, view } = allocateRow(
-    CHECKPOINT_FIELD_BYTES + confState.length + checkpoint.state.length,
-  )
+  const encodedRoots = encodeRoots(roots)
+  const { bytes: fields, view } = allocateRow(CHECKPOINT_FIELD_BYTES)
   writeU64(view, ROW_HEADER_BYTES, checkpoint.index)
   writeU64(view, ROW_HEADER_BYTES + 8, checkpoint.term)
-  view.setUint32(ROW_HEADER_BYTES + 16, confState.length, true)
-  bytes.set(confState, ROW_HEADER_BYTES + CHECKPOINT_FIELD_BYTES)
-  bytes.set(checkpoint.state, ROW_HEADER_BYTES + CHECKPOINT_FIELD_BYTES + confState.length)
-  addChecksum(key, bytes, writeNumber)
-  return { key, bytes }
-}
-
-export function decodeCheckpoint(
-  key: Uint8Array,
-  bytes: Uint8Array,
-): { checkpoint: Checkpoint; writeNumber: number } {
-  const { view, writeNumber } = verifyRow(key, bytes, CHECKPOINT_FIELD_BYTES)
-  const confStateOffset = ROW_HEADER_BYTES + CHECKPOINT_FIELD_BYTES
-  const stateOffset = confStateOffset + view.getUint32(ROW_HEADER_BYTES + 16, true)
-  const checkpoint: Checkpoint = {
-    index: readU64(view, ROW_HEADER_BYTES),
-    term: readU64(view, ROW_HEADER_BYTES + 8),
-    confState: parseJson(key, bytes.subarray(confStateOffset, stateOffset)) as ConfState,
-    state: bytes.slice(stateOffset),
-  }
-  return { checkpoint, writeNumber }
-}
-
-export const PAGE_HASH_BYTES = 8
-const PAGE_FIELD_BYTES = PAGE_HASH_BYTES + 8
-
-export interface PageFields {
-  readonly hash: Uint8Array
-  /** Empty in a staged snapshot if the page was deleted. */
-  readonly data: Uint8Array
-  readonly changedIndex: Index
-}
-
-/** A row that still needs `addChecksum`, because its write number is not known yet. Copies `data`. */
-export function allocatePageRow({ hash, data, changedIndex }: PageFields): Uint8Array {
-  const { bytes, view } = allocateRow(PAGE_FIELD_BYTES + data.length)
-  bytes.set(hash, ROW_HEADER_BYTES)
-  writeU64(view, ROW_HEADER_BYTES + PAGE_HASH_BYTES, changedIndex)
-  bytes.set(data, ROW_HEADER_BYTES + PAGE_FIELD_BYTES)
+  writeU64(view, ROW_HEADER_BYTES + 16, nextBlock)
+  writeU64(view, ROW_HEADER_BYTES + 24, interruptedIndex)
+  view.setUint32(ROW_HEADER_BYTES + 32, confState.length, true)
+  view.setUint32(ROW_HEADER_BYTES + 36, encodedRoots.length, true)
+  const bytes = Buffer.concat([fields, confState, encodedRoots, checkpoint.state])
+  addChecksum(checkpointKey(group), bytes, writeNumber)
   return bytes
 }
 
-/** The returned arrays are views of `bytes`. */
-export function decodePageRow(key: Uint8Array, pgno: number, bytes: Uint8Array): StoredPage {
-  const { view } = verifyRow(key, bytes, PAGE_FIELD_BYTES)
+export function decodeCheckpoint(
+  group: number,
+  bytes: Uint8Array,
+): CheckpointRow & { readonly writeNumber: number } {
+  const key = checkpointKey(group)
+  const { view, writeNumber } = verifyRow(key, bytes, CHECKPOINT_FIELD_BYTES)
+  const confStateOffset = ROW_HEADER_BYTES + CHECKPOINT_FIELD_BYTES
+  const rootsOffset = confStateOffset + view.getUint32(ROW_HEADER_BYTES + 32, true)
+  const stateOffset = rootsOffset + view.getUint32(ROW_HEADER_BYTES + 36, true)
   return {
-    pgno,
-    hash: bytes.subarray(ROW_HEADER_BYTES, ROW_HEADER_BYTES + PAGE_HASH_BYTES),
-    changedIndex: readU64(view, ROW_HEADER_BYTES + PAGE_HASH_BYTES),
-    data: bytes.subarray(ROW_HEADER_BYTES + PAGE_FIELD_BYTES),
+    checkpoint: {
+      index: readU64(view, ROW_HEADER_BYTES),
+      term: readU64(view, ROW_HEADER_BYTES + 8),
+      confState: parseJson(key, bytes.subarray(confStateOffset, rootsOffset)) as ConfState,
+      state: new Uint8Array(bytes.subarray(stateOffset)),
+    },
+    roots: decodeRoots(bytes.subarray(rootsOffset, stateOffset)),
+    nextBlock: readU64(view, ROW_HEADER_BYTES + 16),
+    interruptedIndex: readU64(view, ROW_HEADER_BYTES + 24),
+    writeNumber,
   }
 }
 
 /** A snapshot that is being received. */
 export interface StagingRow {
-  readonly generation: number
-  /** The generation that the staged pages will be merged into. Undefined if the snapshot replaces all pages. */
-  readonly mergesInto: number | undefined
+  readonly roots: Roots
+  /** Above all blocks that the roots reach. */
+  readonly nextBlock: number
   readonly coverage: Coverage
 }
 
 export function encodeStaging(group: number, row: StagingRow, writeNumber: number): Uint8Array {
-  return encodeJson(stagingKey(group), row, writeNumber)
+  const roots = Buffer.from(encodeRoots(row.roots)).toString('base64')
+  return encodeJson(stagingKey(group), { ...row, roots }, writeNumber)
 }
 
 export function decodeStaging(group: number, bytes: Uint8Array): StagingRow {
-  const { generation, mergesInto, coverage } = decodeJson(stagingKey(group), bytes)
-    .value as StagingRow
-  return { generation, mergesInto, coverage }
+  const row = decodeJson(stagingKey(group), bytes).value as Omit<StagingRow, 'roots'> & {
+    readonly roots: string
+  }
+  return { ...row, roots: decodeRoots(Buffer.from(row.roots, 'base64')) }
 }
 
 function encodeJson(
@@ -173,7 +165,7 @@ function decodeJson(key: Uint8Array, bytes: Uint8Array): { value: unknown; write
   return { value: parseJson(key, bytes.subarray(ROW_HEADER_BYTES)), writeNumber }
 }
 
-function parseJson(key: Uint8Array, bytes: Uint8Array): unknown {
+export function parseJson(key: Uint8Array, bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes))
   } catch {

@@ -1,4 +1,4 @@
-// The superblock of a group: its hard state, and which rows hold the rest of its state. Every write
+// The superblock of a group: its hard state, and where its log and checkpoint are. Every write
 // of the group to LevelDB rewrites it. Newer records of the journal replace its hard state and last
 // index.
 
@@ -17,8 +17,6 @@ import { superblockKey } from './keys.ts'
 export interface Superblock {
   /** The LevelDB write that contains it; 0 if the group was never written. */
   readonly writeNumber: number
-  /** Generation of checkpoint and pages. */
-  readonly generation: number
   /** Generation of the log. It stays the same if the log continues after an installed snapshot. */
   readonly logGeneration: number
   readonly hardState: HardState
@@ -31,10 +29,6 @@ export interface Superblock {
   readonly journalRecord: number
   /** The LevelDB write that contains the checkpoint row; 0 if there is none. */
   readonly checkpointWrite: number
-  /** Index of the unfinished checkpoint; 0 if there is none. */
-  readonly checkpointTarget: Index
-  /** Generation whose pages belong to the checkpoint and are being moved into `generation`; 0 if there is none. */
-  readonly mergingGeneration: number
 }
 
 /** What a write to LevelDB may change. */
@@ -42,7 +36,6 @@ export type SuperblockChange = Partial<Omit<Superblock, 'writeNumber' | 'journal
 
 export const EMPTY_SUPERBLOCK: Superblock = {
   writeNumber: 0,
-  generation: 0,
   logGeneration: 0,
   hardState: { term: 0, vote: 0, commit: 0 },
   compactedIndex: 0,
@@ -50,13 +43,11 @@ export const EMPTY_SUPERBLOCK: Superblock = {
   lastIndex: 0,
   journalRecord: 0,
   checkpointWrite: 0,
-  checkpointTarget: 0,
-  mergingGeneration: 0,
 }
 
 const FIELD_BYTES = 88
+/** The gaps had fields in release 0.2. */
 const OFFSET = {
-  generation: ROW_HEADER_BYTES,
   logGeneration: ROW_HEADER_BYTES + 4,
   term: ROW_HEADER_BYTES + 8,
   vote: ROW_HEADER_BYTES + 16,
@@ -65,16 +56,12 @@ const OFFSET = {
   compactedTerm: ROW_HEADER_BYTES + 40,
   lastIndex: ROW_HEADER_BYTES + 48,
   checkpointWrite: ROW_HEADER_BYTES + 56,
-  checkpointTarget: ROW_HEADER_BYTES + 64,
   journalRecord: ROW_HEADER_BYTES + 72,
-  mergingGeneration: ROW_HEADER_BYTES + 80,
 } as const
 
 export function encodeSuperblock(group: number, superblock: Superblock): Uint8Array {
   const { bytes, view } = allocateRow(FIELD_BYTES)
-  view.setUint32(OFFSET.generation, superblock.generation, true)
   view.setUint32(OFFSET.logGeneration, superblock.logGeneration, true)
-  view.setUint32(OFFSET.mergingGeneration, superblock.mergingGeneration, true)
   writeU64(view, OFFSET.term, superblock.hardState.term)
   writeU64(view, OFFSET.vote, superblock.hardState.vote)
   writeU64(view, OFFSET.commit, superblock.hardState.commit)
@@ -82,7 +69,6 @@ export function encodeSuperblock(group: number, superblock: Superblock): Uint8Ar
   writeU64(view, OFFSET.compactedTerm, superblock.compactedTerm)
   writeU64(view, OFFSET.lastIndex, superblock.lastIndex)
   writeU64(view, OFFSET.checkpointWrite, superblock.checkpointWrite)
-  writeU64(view, OFFSET.checkpointTarget, superblock.checkpointTarget)
   writeU64(view, OFFSET.journalRecord, superblock.journalRecord)
   addChecksum(superblockKey(group), bytes, superblock.writeNumber)
   return bytes
@@ -92,7 +78,6 @@ export function decodeSuperblock(group: number, bytes: Uint8Array): Superblock {
   const { view, writeNumber } = verifyRow(superblockKey(group), bytes, FIELD_BYTES)
   return {
     writeNumber,
-    generation: view.getUint32(OFFSET.generation, true),
     logGeneration: view.getUint32(OFFSET.logGeneration, true),
     hardState: {
       term: readU64(view, OFFSET.term),
@@ -104,7 +89,5 @@ export function decodeSuperblock(group: number, bytes: Uint8Array): Superblock {
     lastIndex: readU64(view, OFFSET.lastIndex),
     journalRecord: readU64(view, OFFSET.journalRecord),
     checkpointWrite: readU64(view, OFFSET.checkpointWrite),
-    checkpointTarget: readU64(view, OFFSET.checkpointTarget),
-    mergingGeneration: view.getUint32(OFFSET.mergingGeneration, true),
   }
 }

@@ -1,184 +1,117 @@
-// Receives snapshots. Their pages are staged under a new generation, which nothing reads until
-// `finish` switches to it. A snapshot that was interrupted can be resumed, also after a restart.
+// Receives snapshots. Their pages make new roots, which nothing reads until `finish` switches to
+// them. A snapshot that was interrupted can be resumed, also after a restart.
 
 import assert from 'node:assert/strict'
 
+import {
+  type BlockStore,
+  type PageChange,
+  type PageMap,
+  type Roots,
+  RootWriter,
+} from '@quorumlite/pages'
 import type { HardState, Index } from '@quorumlite/raft'
-import { QuorumliteError } from '@quorumlite/wire'
 
 import type { GroupWriter } from '../group-writer.ts'
-import { type PageBatch, PageBatches } from '../pages/page-batches.ts'
-import { decodePage, isTombstone, readMergedPages, readPageRows } from '../pages/page-reading.ts'
-import type { SpaceReclaimer } from '../pages/space-reclaimer.ts'
-import { addChecksum } from '../rows/checksummed-row.ts'
-import { GENERATION_MAX, generationRange, pageKey, pageRange, stagingKey } from '../rows/keys.ts'
-import { readBatches } from '../rows/read-rows.ts'
-import type { RowStore } from '../rows/row-store.ts'
+import { stagingKey } from '../rows/keys.ts'
 import { type StagingRow, encodeStaging } from '../rows/rows.ts'
-import type { Checkpoint, PageWrite, SnapshotStaging, StoredPage } from '../storage.ts'
+import type { Checkpoint, SnapshotStaging } from '../storage.ts'
 import { type Coverage, type PagePosition, extendCoverage } from './staged-ranges.ts'
 
-/** Makes the staged pages the current ones. */
-type SwitchToStaged = (
-  staged: StagingRow,
-  checkpoint: Checkpoint,
-  hardState?: HardState,
-) => Promise<void>
+/** Makes these roots the current ones, and deletes the staging row. */
+type SwitchToStaged = (roots: Roots, checkpoint: Checkpoint, hardState?: HardState) => Promise<void>
 
-const MERGED_PAGES_PER_BATCH = 64
+/** In multiples of the fan-out: a crash loses 1 MiB of a transfer. */
+const UNSAVED_PAGES_MAX = 2
+/** The staging row has all roots. With many databases, it is written once in 75 times its size. */
+const UNSAVED_PAGES_PER_ROOT = 1
 
 export class SnapshotInstalls {
-  readonly #level: RowStore
-  readonly #writer: GroupWriter
-  readonly #reclaimer: SpaceReclaimer
+  readonly blocks: BlockStore
   readonly switchTo: SwitchToStaged
-  #nextGeneration: number
+  readonly #writer: GroupWriter
   #staging: Staging | undefined
-  /** The staging that is active or can be resumed. */
+  /** As on disk. */
   #row: StagingRow | undefined
+  #retained: Disposable | undefined
+  writtenPages = 0
 
   constructor(
-    level: RowStore,
+    blocks: BlockStore,
     writer: GroupWriter,
-    reclaimer: SpaceReclaimer,
-    recovered: { readonly nextGeneration: number; readonly staging: StagingRow | undefined },
+    row: StagingRow | undefined,
     switchTo: SwitchToStaged,
   ) {
-    this.#level = level
+    this.blocks = blocks
     this.#writer = writer
-    this.#reclaimer = reclaimer
-    this.#nextGeneration = recovered.nextGeneration
-    this.#row = recovered.staging
     this.switchTo = switchTo
+    this.adoptRow(row)
   }
 
   async begin(merge: boolean): Promise<SnapshotStaging> {
     this.#assertIdle()
-    const checkpointIndex = this.#writer.checkpoint?.index
-    assert(!merge || checkpointIndex !== undefined, 'changes are merged into a checkpoint')
-    assert(this.#nextGeneration <= GENERATION_MAX, 'generations are not exhausted')
-    const generation = this.#nextGeneration++
-    if (this.#row) await this.discard(this.#row)
-    return this.#stage({
-      generation,
-      mergesInto: merge ? this.#writer.superblock.generation : undefined,
-      coverage: { ranges: [], rest: merge ? (checkpointIndex ?? 0) : 0 },
-    })
+    await this.save(undefined)
+    const base = merge ? this.#writer.checkpoint : undefined
+    assert(!merge || base, 'changes are merged into a checkpoint')
+    const coverage = { ranges: [], rest: base?.checkpoint.index ?? 0 }
+    return (this.#staging = new Staging(this, base?.roots ?? new Map(), coverage))
   }
 
   async resume(): Promise<SnapshotStaging | undefined> {
     this.#assertIdle()
+    await this.discardIfOutdated()
     const row = this.#row
-    if (!row || row.coverage.ranges.length === 0) return undefined
-    const oldest = Math.min(...row.coverage.ranges.map(({ index }) => index))
-    const { superblock, checkpoint } = this.#writer
-    const fits = row.mergesInto === undefined || row.mergesInto === superblock.generation
-    if (fits && oldest >= (checkpoint?.index ?? 0)) return this.#stage(row)
-    // The node has written a newer checkpoint since.
-    await this.discard(row)
-    return undefined
+    return row && (this.#staging = new Staging(this, row.roots, row.coverage))
   }
 
-  /** Called when the switch has deleted the staging row. */
-  noteInstalled(): void {
-    this.#row = undefined
+  /** A suspended snapshot keeps old blocks, and is of no use once the node has a newer checkpoint. */
+  async discardIfOutdated(): Promise<void> {
+    if (!this.#row || this.#staging?.active) return
+    const oldest = Math.min(...this.#row.coverage.ranges.map(({ index }) => index))
+    if (oldest < (this.#writer.checkpoint?.checkpoint.index ?? 0)) await this.save(undefined)
   }
 
-  /**
-   * After a switch to a snapshot of changed pages: moves them from their staging generation into
-   * the current one. The superblock names the staging generation until this is done, so that the
-   * next start continues after a crash. Each page moves within one batch.
-   */
-  async completeMerge(): Promise<void> {
+  /** Replaces the staging row, or deletes it. */
+  async save(row: StagingRow | undefined): Promise<void> {
+    if (!row && !this.#row) return
     const { id } = this.#writer
-    const { generation, mergingGeneration } = this.#writer.superblock
-    if (mergingGeneration === 0) return
-    const range = generationRange(id, 'page', mergingGeneration)
-    for await (const rows of readBatches(this.#level, range, MERGED_PAGES_PER_BATCH)) {
-      await this.#writer.write('background', (batch) => {
-        for (const [key, bytes] of rows) {
-          const page = decodePage(key, bytes)
-          const target = pageKey(id, generation, page.database, page.pgno)
-          if (isTombstone(page)) {
-            batch.del(target)
-          } else {
-            const row = bytes.slice()
-            addChecksum(target, row, batch.number)
-            batch.put(target, row)
-          }
-          batch.del(key)
-        }
+    await this.#writer.write(
+      'background',
+      (batch) => {
+        if (row) batch.put(stagingKey(id), encodeStaging(id, row, batch.number))
+        else batch.del(stagingKey(id))
         return {}
-      })
-    }
-    await this.#writer.write('background', () => ({ mergingGeneration: 0 }))
-    this.#reclaimer.add(range)
-  }
-
-  /** `covered`: replaces the staging row in the last batch, when all pages that it describes are written. */
-  async putPages(
-    staged: StagingRow,
-    pages: readonly PageWrite[],
-    covered: StagingRow | undefined,
-    check: () => void,
-  ): Promise<void> {
-    const { id } = this.#writer
-    const deletion = staged.mergesInto === undefined ? 'delete' : 'tombstone'
-    const batches: PageBatch[] = [...new PageBatches(id, staged.generation, pages, 0, deletion)]
-    const last = batches.pop()
-    batches.push({
-      pageCount: last?.pageCount ?? 0,
-      putInto: (batch) => {
-        last?.putInto(batch)
-        if (covered) batch.put(stagingKey(id), encodeStaging(id, covered, batch.number))
       },
-    })
-    await this.#writer.writePages(batches, check)
-    if (covered) this.#row = covered
+      () => this.adoptRow(row),
+    )
   }
 
-  readPages(
-    { generation, mergesInto }: StagingRow,
-    database: number,
-  ): AsyncIterable<readonly StoredPage[]> {
-    const { id } = this.#writer
-    return mergesInto === undefined
-      ? readPageRows(this.#level, pageRange(id, generation, database))
-      : readMergedPages(this.#level, id, database, mergesInto, generation)
-  }
-
-  /** Deletes the staging row first, because it must not describe deleted pages. */
-  async discard({ generation, coverage }: StagingRow): Promise<void> {
-    this.#row = undefined
-    if (coverage.ranges.length > 0) {
-      await this.#writer.write('background', (batch) => {
-        batch.del(stagingKey(this.#writer.id))
-        return {}
-      })
-    }
-    this.#reclaimer.deleteGenerationLater(generation, ['page'])
+  /** Called when this row, or the deletion of the row, is durable. */
+  adoptRow(row: StagingRow | undefined): void {
+    using _replaced = this.#retained
+    this.#retained = row && this.blocks.retain(row.roots.values())
+    this.#row = row
   }
 
   #assertIdle(): void {
     assert(this.#staging?.active !== true, 'one snapshot is staged at a time')
   }
-
-  #stage(row: StagingRow): Staging {
-    this.#row = row
-    this.#staging = new Staging(this, row)
-    return this.#staging
-  }
 }
 
 class Staging implements SnapshotStaging {
   readonly #installs: SnapshotInstalls
-  readonly #puts = new Set<Promise<void>>()
-  #row: StagingRow
-  #state: 'open' | 'finishing' | 'ended' = 'open'
+  readonly #writer: RootWriter
+  #coverage: Coverage
+  #saved: { readonly coverage: Coverage; readonly pages: number; readonly roots: number }
+  /** Stays set if it fails: the roots are then in an unknown state. */
+  #put: Promise<void> | undefined
+  #state: 'open' | 'ending' | 'ended' = 'open'
 
-  constructor(installs: SnapshotInstalls, row: StagingRow) {
+  constructor(installs: SnapshotInstalls, roots: Roots, coverage: Coverage) {
     this.#installs = installs
-    this.#row = row
+    this.#writer = new RootWriter(installs.blocks, roots)
+    this.#coverage = coverage
+    this.#saved = { coverage, pages: 0, roots: roots.size }
   }
 
   get active(): boolean {
@@ -186,72 +119,88 @@ class Staging implements SnapshotStaging {
   }
 
   get merges(): boolean {
-    return this.#row.mergesInto !== undefined
+    return this.#coverage.rest > 0
   }
 
   get coverage(): Coverage {
-    return this.#row.coverage
+    return this.#coverage
   }
 
   async putPages(
-    pages: readonly PageWrite[],
+    changes: readonly PageChange[],
     covered?: { readonly through: PagePosition; readonly index: Index },
   ): Promise<void> {
-    this.#assertOpen()
-    const row = covered && {
-      ...this.#row,
-      coverage: extendCoverage(this.#row.coverage, covered.through, covered.index),
-    }
-    const put = this.#installs.putPages(this.#row, pages, row, () => {
-      if (this.#state !== 'open') throw aborted()
+    this.#assertIdle()
+    const { pages } = this.#writer
+    this.#put = this.#writer.write(changes).then(async () => {
+      this.#installs.writtenPages += this.#writer.pages - pages
+      if (!covered) return
+      this.#coverage = extendCoverage(this.#coverage, covered.through, covered.index)
+      if (this.#isSaveDue) await this.#save()
     })
-    this.#puts.add(put)
-    try {
-      await put
-      if (row) this.#row = row
-    } finally {
-      this.#puts.delete(put)
-    }
+    await this.#put
+    this.#put = undefined
   }
 
-  readPages(database: number): AsyncIterable<readonly StoredPage[]> {
-    this.#assertOpen()
-    return this.#installs.readPages(this.#row, database)
+  mapOf(database: number): PageMap {
+    return this.#writer.mapOf(database)
+  }
+
+  keepOnly(databases: ReadonlySet<number>): void {
+    this.#assertIdle()
+    this.#writer.keepOnly(databases)
   }
 
   async finish(checkpoint: Checkpoint, hardState?: HardState): Promise<void> {
-    this.#assertOpen()
-    assert(this.#puts.size === 0, 'all pages are written before the switch')
-    this.#state = 'finishing'
-    await this.#installs.switchTo(this.#row, checkpoint, hardState)
-    this.#state = 'ended'
+    this.#assertIdle()
+    await this.#end(async () => {
+      await this.#installs.switchTo(await this.#writer.persist(), checkpoint, hardState)
+    })
   }
 
   async suspend(): Promise<void> {
-    await this.#end()
+    // The storage reports a failed write itself.
+    await this.#end(async () => {
+      await this.#put
+      if (this.#coverage !== this.#saved.coverage) await this.#save()
+    }).catch(() => undefined)
   }
 
   async abort(): Promise<void> {
-    if (await this.#end()) await this.#installs.discard(this.#row)
+    await this.#end(async () => {
+      // The writer keeps its blocks until a staging row that is being written is deleted again.
+      await this.#put?.catch(() => undefined)
+      await this.#installs.save(undefined)
+    })
   }
 
-  /** Returns whether this call ended the staging. */
-  async #end(): Promise<boolean> {
-    if (this.#state !== 'open') return false
-    this.#state = 'ended'
-    // Waits for the batch that is being written, so that `discard` also deletes its pages. Later
-    // batches are rejected.
-    await Promise.allSettled(this.#puts)
-    return true
+  get #isSaveDue(): boolean {
+    const unsaved = this.#writer.pages - this.#saved.pages
+    if (unsaved < UNSAVED_PAGES_MAX * this.#installs.blocks.fanOut) return false
+    return unsaved >= UNSAVED_PAGES_PER_ROOT * this.#saved.roots
   }
 
-  #assertOpen(): void {
+  async #save(): Promise<void> {
+    const coverage = this.#coverage
+    const roots = await this.#writer.persist()
+    await this.#installs.save({ roots, nextBlock: this.#installs.blocks.nextBlock, coverage })
+    this.#saved = { coverage, pages: this.#writer.pages, roots: roots.size }
+  }
+
+  /** Only the first call does anything. */
+  async #end(work: () => Promise<void>): Promise<void> {
+    if (this.#state !== 'open') return
+    this.#state = 'ending'
+    try {
+      await work()
+    } finally {
+      this.#writer[Symbol.dispose]()
+      this.#state = 'ended'
+    }
+  }
+
+  #assertIdle(): void {
     assert(this.#state === 'open', 'the staging was neither finished nor aborted')
+    assert(!this.#put, 'earlier pages were written')
   }
-}
-
-function aborted(): QuorumliteError {
-  return new QuorumliteError('ABORTED', 'receiving the snapshot was aborted', {
-    hint: 'Begin again: nothing was kept.',
-  })
 }

@@ -45,7 +45,18 @@ export function extendCoverage(coverage: Coverage, through: PagePosition, index:
   return { ranges, rest: coverage.rest }
 }
 
-export function coveredIndex(coverage: Coverage, position: PagePosition): Index {
-  const range = coverage.ranges.find(({ through }) => comparePositions(through, position) >= 0)
-  return range?.index ?? coverage.rest
+/** The index to which all of these pages are current. */
+export function coveredIndex(
+  { ranges, rest }: Coverage,
+  database: number,
+  pgno: number,
+  throughPgno: number,
+): Index {
+  let lowest = Infinity
+  for (const { through, index } of ranges) {
+    if (comparePositions(through, { database, pgno }) < 0) continue
+    lowest = Math.min(lowest, index)
+    if (comparePositions(through, { database, pgno: throughPgno }) >= 0) return lowest
+  }
+  return Math.min(lowest, rest)
 }

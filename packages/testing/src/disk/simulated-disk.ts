@@ -1,5 +1,6 @@
 // A simulated disk, which loses unsynced writes at a crash. As in LevelDB, batches are atomic, and
 // a crash keeps a prefix of the unsynced ones, or any subset, as when LevelDB changes its log file.
+// Its two databases lose theirs independently.
 // The disk is deterministic: it uses only the given randomness and scheduler.
 
 import assert from 'node:assert/strict'
@@ -7,7 +8,7 @@ import { queueMicrotask } from '@quorumlite/runtime'
 
 import type { JournalFiles, StorageLevel } from '@quorumlite/storage'
 import { type FileDisk, FileStore, SimulatedFiles } from './simulated-journal-files.ts'
-import { SortedMap } from './sorted-map.ts'
+import { SortedMap, toByteString } from './sorted-map.ts'
 import { type BatchOperation, type DiskHandle, SimulatedLevel } from './simulated-leveldb.ts'
 
 export interface SimulatedDiskOptions {
@@ -32,13 +33,20 @@ export type CrashLoss = 'all' | 'none' | 'suffix' | 'any'
 
 export type DiskFault = 'EIO' | 'ENOSPC'
 
-export type DiskPart = 'journal' | 'level'
+export type DiskPart = 'journal' | LevelPart
+
+/** The database of rows, or that of blocks. */
+export type LevelPart = 'level' | 'blocks'
 
 export interface SimulatedDisk {
-  /** Database and files, for `openStorage`. */
-  open(): { readonly level: StorageLevel; readonly files: JournalFiles }
-  /** Returns a database that opens itself. Only one can be open at a time (LEVEL_LOCKED). */
-  openLevel(): StorageLevel
+  /** Databases and files, for `openStorage`. */
+  open(): {
+    readonly level: StorageLevel
+    readonly blocks: StorageLevel
+    readonly files: JournalFiles
+  }
+  /** Returns a database that opens itself. Only one of each part can be open at a time (LEVEL_LOCKED). Default: 'level'. */
+  openLevel(part?: LevelPart): StorageLevel
   /** Simulates a power failure: loses unsynced writes, and rejects all pending and later calls of open handles. Default: 'suffix'. */
   crash(loss?: CrashLoss): void
   /** Makes the next synced write fail. A crash may lose it. Undefined cancels the fault. */
@@ -51,8 +59,13 @@ export interface SimulatedDisk {
   onStep: ((step: WriteStep) => void | Promise<void>) | undefined
   /** The journal's files by number. Tests may corrupt them. */
   readonly journal: Map<number, { readonly bytes: Uint8Array }>
-  /** Replaces each stored value for which `change` returns another one. */
-  corrupt(change: (key: Uint8Array, value: Uint8Array) => Uint8Array | undefined): void
+  /** Replaces each durable value for which `change` returns another one. Default: in both databases. */
+  corrupt(
+    change: (key: Uint8Array, value: Uint8Array) => Uint8Array | undefined,
+    part?: LevelPart,
+  ): void
+  /** The value that would survive any crash. It must not be changed. */
+  readDurable(part: LevelPart, key: Uint8Array): Uint8Array | undefined
   readonly counters: SimulatedDiskCounters
 }
 
@@ -61,7 +74,7 @@ export interface SimulatedDiskCounters {
   readonly syncs: number
   readonly steps: number
   readonly crashes: number
-  /** Maximum number of unsynced writes at any time. */
+  /** Maximum number of unsynced writes of one database at any time. */
   readonly unsyncedMax: number
 }
 
@@ -80,6 +93,15 @@ class DiskError extends Error {
   }
 }
 
+class LevelContent {
+  /** Survives a crash. */
+  durable = new SortedMap()
+  /** Durable content and unsynced writes. */
+  content = new SortedMap()
+  unsynced: (readonly BatchOperation[])[] = []
+  isHeld = false
+}
+
 class Disk implements SimulatedDisk {
   readonly #random: { next(): number }
   readonly #schedule: (resume: () => void) => void
@@ -87,15 +109,10 @@ class Disk implements SimulatedDisk {
   onStep: ((step: WriteStep) => void | Promise<void>) | undefined
   brokenPart: DiskPart | undefined
   freeBytes: number = 2 ** 40
-  /** Survives a crash. */
-  #durable = new SortedMap()
-  /** Durable content and unsynced writes. */
-  #content = new SortedMap()
-  #unsynced: (readonly BatchOperation[])[] = []
+  readonly #levels = { level: new LevelContent(), blocks: new LevelContent() }
   readonly #files = new FileStore()
   #fault: DiskFault | undefined
   #epoch = 0
-  #held = false
 
   constructor({ random, schedule = queueMicrotask }: SimulatedDiskOptions) {
     this.#random = random
@@ -110,60 +127,75 @@ class Disk implements SimulatedDisk {
     return this.#files.contents
   }
 
-  open(): { level: StorageLevel; files: JournalFiles } {
+  open(): { level: StorageLevel; blocks: StorageLevel; files: JournalFiles } {
     return {
       level: this.openLevel(),
+      blocks: this.openLevel('blocks'),
       files: new SimulatedFiles(this.#files, this.#untilCrash('journal')),
     }
   }
 
-  openLevel(): StorageLevel {
-    return new SimulatedLevel(() => this.#acquire())
+  openLevel(part: LevelPart = 'level'): StorageLevel {
+    return new SimulatedLevel(() => this.#acquire(part))
   }
 
   crash(loss: CrashLoss = 'suffix'): void {
     this.#counters.crashes += 1
-    for (const operations of this.#survivors(loss)) apply(this.#durable, operations)
-    this.#unsynced = []
+    for (const level of Object.values(this.#levels)) {
+      for (const operations of this.#survivors(level, loss)) apply(level.durable, operations)
+      level.unsynced = []
+      level.content = new SortedMap(level.durable)
+      level.isHeld = false
+    }
     this.#files.crash(loss === 'all' || loss === 'none' ? loss : 'some', this.#random)
-    this.#content = new SortedMap(this.#durable)
     this.#fault = undefined
     this.brokenPart = undefined
     this.#epoch += 1
-    this.#held = false
   }
 
   failNextSync(fault: DiskFault | undefined): void {
     this.#fault = fault
   }
 
-  corrupt(change: (key: Uint8Array, value: Uint8Array) => Uint8Array | undefined): void {
-    for (const key of this.#durable.keys({}, Number.POSITIVE_INFINITY, false)) {
-      const value = this.#durable.get(key) as Uint8Array
-      const changed = change(new Uint8Array(Buffer.from(key, 'latin1')), value.slice())
-      if (changed === undefined) continue
-      for (const map of [this.#durable, this.#content]) map.set(key, changed)
+  corrupt(
+    change: (key: Uint8Array, value: Uint8Array) => Uint8Array | undefined,
+    part?: LevelPart,
+  ): void {
+    for (const { durable, content } of part ? [this.#levels[part]] : Object.values(this.#levels)) {
+      for (const key of durable.keys({}, Number.POSITIVE_INFINITY, false)) {
+        const value = durable.get(key) as Uint8Array
+        const changed = change(new Uint8Array(Buffer.from(key, 'latin1')), new Uint8Array(value))
+        if (changed === undefined) continue
+        // An unsynced write may have replaced or deleted it.
+        if (content.get(key) === value) content.set(key, changed)
+        durable.set(key, changed)
+      }
     }
   }
 
-  #survivors(loss: CrashLoss): (readonly BatchOperation[])[] {
-    if (loss === 'all') return []
-    if (loss === 'none') return this.#unsynced
-    if (loss === 'any') return this.#unsynced.filter(() => this.#random.next() < 0.5)
-    return this.#unsynced.slice(0, Math.floor(this.#random.next() * (this.#unsynced.length + 1)))
+  readDurable(part: LevelPart, key: Uint8Array): Uint8Array | undefined {
+    return this.#levels[part].durable.get(toByteString(key))
   }
 
-  #acquire(): DiskHandle {
-    if (this.#held) throw new DiskError('LEVEL_LOCKED', 'IO error: lock: already held')
-    this.#held = true
+  #survivors({ unsynced }: LevelContent, loss: CrashLoss): (readonly BatchOperation[])[] {
+    if (loss === 'all') return []
+    if (loss === 'none') return unsynced
+    if (loss === 'any') return unsynced.filter(() => this.#random.next() < 0.5)
+    return unsynced.slice(0, Math.floor(this.#random.next() * (unsynced.length + 1)))
+  }
+
+  #acquire(part: LevelPart): DiskHandle {
+    const level = this.#levels[part]
+    if (level.isHeld) throw new DiskError('LEVEL_LOCKED', 'IO error: lock: already held')
+    level.isHeld = true
     const epoch = this.#epoch
-    const disk = this.#untilCrash('level')
+    const disk = this.#untilCrash(part)
     return {
       ...disk,
-      content: () => this.#content,
-      write: (operations, sync) => disk.write(() => this.#write(operations), sync),
+      content: () => level.content,
+      write: (operations, sync) => disk.write(() => this.#write(level, operations), sync),
       release: () => {
-        if (this.#epoch === epoch) this.#held = false
+        if (this.#epoch === epoch) level.isHeld = false
       },
     }
   }
@@ -207,14 +239,13 @@ class Disk implements SimulatedDisk {
   }
 
   /** Returns a function that makes all writes to the database durable. */
-  #write(operations: readonly BatchOperation[]): () => void {
-    this.#unsynced.push(operations)
-    this.#counters.unsyncedMax = Math.max(this.#counters.unsyncedMax, this.#unsynced.length)
-    apply(this.#content, operations)
+  #write(level: LevelContent, operations: readonly BatchOperation[]): () => void {
+    level.unsynced.push(operations)
+    this.#counters.unsyncedMax = Math.max(this.#counters.unsyncedMax, level.unsynced.length)
+    apply(level.content, operations)
     return () => {
-      for (const unsynced of this.#unsynced) apply(this.#durable, unsynced)
-      this.#unsynced = []
-      assert(this.#durable.size === this.#content.size, 'all writes are durable')
+      for (const unsynced of level.unsynced.splice(0)) apply(level.durable, unsynced)
+      assert(level.durable.size === level.content.size, 'all writes are durable')
     }
   }
 

@@ -4,6 +4,7 @@ import type * as pb from '../../generated/messages.js'
 
 export type {
   CorruptPages,
+  SharedRange,
   SnapshotBegin,
   SnapshotEnd,
   SnapshotOffer,

@@ -86,19 +86,24 @@ function offer(random: Random, { raft }: Replica, { state }: Replica): SnapshotF
   const pageNumbers = [100_000]
   const [hashes, data] = [random.bytes(8), new Uint8Array(PAGE_BYTES)]
   const checksum = crc32(data, crc32(hashes, crc32(Uint32Array.from(pageNumbers))))
+  const shared = [{ pgno: 2, throughPgno: 9, source: 1 }]
   const chunk = { pageNumbers, changedIndexes: [1], hashes, codec: 0, data, checksum }
   return [
     { kind: 'offer', value: { group: 1, term: raft.term, from: raft.id } },
     { kind: 'begin', value: { metadata, state: state.encode(), pagesTotal: 1 } },
-    { kind: 'pages', value: { database: 1, throughPgno: 100_001, absent: [100_001], ...chunk } },
-    { kind: 'end', value: { pagesSent: 1 } },
+    {
+      kind: 'pages',
+      value: { database: 1, throughPgno: 100_001, absent: [100_001], shared: [], ...chunk },
+    },
+    { kind: 'pages', value: { database: 2, throughPgno: 100_000, absent: [], shared, ...chunk } },
+    { kind: 'end', value: { pagesSent: 2 } },
   ]
 }
 
 function request({ raft }: Replica): SnapshotFrame[] {
   const ranges = [{ database: 1, pgno: 1, index: 1 }]
   const corrupt = [{ database: 1, pageNumbers: [1] }]
-  const wanted = { ranges, corrupt, restIndex: 1, newestIndex: 1, codecs: [0] }
+  const wanted = { ranges, corrupt, restIndex: 1, newestIndex: 1, codecs: [0], sharesRanges: true }
   return [
     { kind: 'request', value: { group: 1, from: raft.id, ...wanted } },
     { kind: 'response', value: { accepted: true, reason: '', newestIndex: 0 } },

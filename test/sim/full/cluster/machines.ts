@@ -229,13 +229,15 @@ export class Machines {
       this.#coverage.count('machine started')
     }
     this.#handleFailures()
-    this.#checkStalls()
+    this.#checkEvents()
   }
 
-  /** Only a node that hangs may call itself stalled: no other fault and no load makes it so. */
-  #checkStalls(): void {
+  /** Only a node that hangs may call itself stalled: no other fault and no load makes it so. The same holds for damage. */
+  #checkEvents(): void {
     const { events, machines } = this.cluster
     for (const { machine, event } of events.slice(this.#handledEvents)) {
+      if (event.kind === 'damaged' && !this.statuses[machine]!.isDamaged)
+        this.violations.push(`machine ${machine} is damaged without a reason: ${event.message}`)
       if (event.kind === 'stallEnded') this.#coverage.count('stall ended')
       if (event.kind !== 'stalled') continue
       this.#coverage.count(`stalled ${event.part}`)

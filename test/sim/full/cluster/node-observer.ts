@@ -10,9 +10,11 @@ import {
   type Ready,
 } from '@quorumlite/raft'
 import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
+import type { SimulatedDisk } from '@quorumlite/testing'
 import type { ClusterObserver } from '../../../support/inline-cluster.ts'
 import { messageName } from '../../core/format.ts'
 import type { Coverage } from '../../coverage.ts'
+import { type BlockChecker, checkBlocks } from '../checks/block-checker.ts'
 import { DurabilityChecker, FIRST_GROUP } from '../checks/durability-checker.ts'
 import { checkRecordedResult, outcomesOf } from '../checks/recorded-results.ts'
 import { observeSnapshots } from './snapshot-observer.ts'
@@ -44,10 +46,13 @@ export class NodeObserver implements ClusterObserver {
   readonly #coverage: Coverage
   readonly #nodes: ObservedNode[] = []
   readonly #logs: GroupStorage[] = []
+  readonly #blocks: BlockChecker[] = []
   readonly #durability = new DurabilityChecker()
   readonly #violations: string[] = []
+  /** Transfers that ended because of wrong pages. The next one brings all pages, which would hide the cause. */
+  readonly corruptSnapshots: { readonly machine: number; readonly message: string }[] = []
   /** Called when a node begins to send a snapshot. */
-  onSnapshot: () => void = () => undefined
+  onSnapshot: (machine: number) => void = () => undefined
   onRaftEvent: (machine: number, event: RaftEvent) => void = () => undefined
 
   constructor(options: NodeObserverOptions) {
@@ -59,9 +64,21 @@ export class NodeObserver implements ClusterObserver {
     return [...this.#violations, ...this.#durability.violations]
   }
 
+  onDisk(machine: number, disk: SimulatedDisk): void {
+    this.#blocks[machine] = checkBlocks(disk, this.#coverage, (what) =>
+      this.#violations.push(`machine ${machine}: ${what}`),
+    )
+  }
+
+  /** The machine has to run. */
+  requestCollection(machine: number): void {
+    this.#logs[machine]!.requestCollection()
+  }
+
   onStorage(machine: number, storage: NodeStorage): void {
     this.#durability.onStorage(storage)
     this.#logs[machine] = storage.group(FIRST_GROUP)
+    this.#blocks[machine]!.observePins(storage.group(FIRST_GROUP))
   }
 
   onTransport(machine: number, transport: Parameters<ClusterObserver['onTransport']>[1]): void {
@@ -70,7 +87,8 @@ export class NodeObserver implements ClusterObserver {
         const state = this.#nodes[machine]?.replica.state
         return state !== undefined && !state.isAtCommitBoundary
       },
-      onBegin: () => this.onSnapshot(),
+      onBegin: () => this.onSnapshot(machine),
+      onCorrupt: (message) => this.corruptSnapshots.push({ machine, message }),
     })
   }
 
@@ -257,6 +275,7 @@ export const OBSERVER_COUNTERS: readonly string[] = [
   'candidate becomes leader',
   'checkpoint',
   'checkpoint running',
+  'collection deleted blocks',
   'follower becomes candidate',
   'follower becomes preCandidate',
   'fragmented commit begun',

@@ -9,6 +9,8 @@ export interface SnapshotEvents {
   readonly isCommitIncomplete: () => boolean
   /** Called before the first pages are sent. */
   readonly onBegin: () => void
+  /** This node has ended a transfer because pages do not match their checksums, or are missing. */
+  readonly onCorrupt: (message: string) => void
 }
 
 export function observeSnapshots(
@@ -22,6 +24,12 @@ export function observeSnapshots(
       const frame = decode(bytes)
       if (frame) count(frame, coverage, events)
       return send(bytes)
+    }
+    const abort = channel.abort.bind(channel)
+    channel.abort = (error) => {
+      const { code } = error as { code?: string }
+      if (code === 'DIVERGED' || code === 'STORAGE_DAMAGED') events.onCorrupt(error.message)
+      abort(error)
     }
   }
   const open = transport.open.bind(transport)
@@ -49,6 +57,8 @@ function count(frame: SnapshotFrame, coverage: Coverage, events: SnapshotEvents)
     coverage.count('snapshot begun')
     if (events.isCommitIncomplete()) coverage.count('snapshot of an older checkpoint')
     events.onBegin()
+  } else if (frame.kind === 'pages') {
+    coverage.count('shared range sent', frame.value.shared.length)
   } else if (frame.kind === 'end') {
     coverage.count('snapshot sent')
   } else if (frame.kind === 'response' && !frame.value.accepted) {
@@ -68,6 +78,7 @@ function decode(bytes: Uint8Array): SnapshotFrame | undefined {
 export const SNAPSHOT_COUNTERS: readonly string[] = [
   'full snapshot',
   'incremental snapshot',
+  'shared range sent',
   'snapshot begun',
   'snapshot of an older checkpoint',
   'snapshot refused',

@@ -7,7 +7,7 @@ import type { SeededRandom } from '../../random.ts'
 import { HANGING_MS, type Machines } from '../cluster/machines.ts'
 import type { RaftEvent } from '../cluster/node-observer.ts'
 import type { Fault } from '../plan.ts'
-import { crashInCheckpoint, failSyncs } from './disk-faults.ts'
+import { crashInCheckpoint, failSyncs, flipBit } from './disk-faults.ts'
 import { isolateLeader } from './isolated-leader.ts'
 import { laggingVoter } from './lagging-voter.ts'
 import { reelectLeader } from './leader-reelection.ts'
@@ -51,6 +51,8 @@ export interface FaultInjectorOptions {
   readonly coverage: Coverage
   readonly replay: MessageReplay
   readonly load: ClientLoad
+  /** Makes a pass of the garbage collection due on a machine that runs. */
+  readonly requestCollection: (machine: number) => void
   /** Whether new leaders get the latest requests again. */
   readonly repeatsRequests: boolean
 }
@@ -203,6 +205,21 @@ export class FaultInjector {
     if (this.#isOver || !random.chance(0.3)) return
     this.#machines.clock.setTimer(random.scale(2, 2_000), () => {
       if (!this.#isOver) this.#transferLeadership()
+    })
+  }
+
+  /** Machine `i` has begun to send a snapshot: sometimes its connections break, which leaves a staged one behind. */
+  breakSnapshot(i: number): void {
+    if (this.#isOver || !this.#random.chance(0.4)) return
+    const {
+      clock,
+      cluster: { network, machines },
+    } = this.#machines
+    clock.setTimer(this.#random.scale(1, 500), () => {
+      if (this.#isOver) return
+      this.#run('reset connections', () => {
+        for (const { peerId } of machines) network.resetConnections(machines[i]!.peerId, peerId)
+      })
     })
   }
 
@@ -405,10 +422,8 @@ export class FaultInjector {
     this.#coverage.count(how)
     machines.log(`${how} of machine ${i}`)
     this.#lost = i
-    machines.crash(i, 'all')
     if (how === 'bit flip') {
-      this.#flipOneBit(i)
-      await machines.start(i)
+      await this.#damage(i)
       machines.clock.setTimer(this.#random.between(500, 5_000), () => {
         if (!statuses[i]!.isRemoved) {
           statuses[i]!.isRemoved = true
@@ -417,28 +432,22 @@ export class FaultInjector {
         }
       })
     } else {
+      machines.crash(i, 'all')
       statuses[i]!.isRemoved = true
       this.#removeInBackground(i, nodeId)
     }
   }
 
-  #flipOneBit(i: number): void {
-    const random = this.#random
-    const values: Uint8Array[] = []
-    const { disk } = this.#machines.cluster.machines[i]!
-    disk.corrupt((_key, value) => {
-      values.push(value)
-      return undefined
-    })
-    if (values.length === 0) return
-    const target = random.below(values.length)
-    let n = 0
-    disk.corrupt((_key, value) => {
-      if (n++ !== target || value.length === 0) return undefined
-      value[random.below(value.length)]! ^= 1 << random.below(8)
-      return value
-    })
-    this.#machines.statuses[i]!.isDamaged = true
+  /** A node does not start with a damaged page map, so only one that runs can meet it in a collection. */
+  async #damage(i: number): Promise<void> {
+    const machines = this.#machines
+    if (this.#random.chance(0.35)) {
+      this.#run('bit flip in a map', () => flipBit(machines, i, this.#random, 'in a map'))
+      return this.#options.requestCollection(i)
+    }
+    machines.crash(i, 'all')
+    flipBit(machines, i, this.#random, 'anywhere')
+    await machines.start(i)
   }
 
   /** Removes the node from the cluster, and tries again until it succeeds. */

@@ -1,5 +1,6 @@
 import type { ConfState } from '@quorumlite/raft'
 import type { Clock } from '@quorumlite/runtime'
+import type { CheckpointWriter } from '@quorumlite/storage'
 import { expect } from 'vitest'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 import { MetricRegistry } from '../../../../packages/node/src/monitoring/metrics.ts'
@@ -21,6 +22,21 @@ export function createState(): StateMachine {
   state.appliedIndex = 5
   state.confState = CONF
   return state
+}
+
+/** That of a database without pages, which is all that `createWriter` has. */
+export const NO_CHECKSUM = '0'.repeat(16)
+
+/** A checkpoint writer that does nothing, except for these methods. */
+export function createWriter(methods: Partial<CheckpointWriter>): CheckpointWriter {
+  return {
+    write: () => Promise.resolve(),
+    mapOf: () => ({ root: undefined }) as never,
+    keepOnly: () => undefined,
+    finish: () => Promise.resolve(),
+    [Symbol.dispose]: () => undefined,
+    ...methods,
+  }
 }
 
 /** A checkpointer of node 1, without peers. `storage` and `sql` have only the methods that the test needs. */

@@ -191,7 +191,7 @@ export function applyAll(): void {
   while (applied < log.length) {
     const entry = { ...log[applied]!, type: EntryType.normal }
     const result = state.apply(entry, () => CONF)
-    pages.apply(entry, result, true)
+    pages.apply(entry, result)
     applied++
   }
 }

@@ -151,8 +151,8 @@ export async function pinnedDatabases(): Promise<readonly PinnedDatabase[]> {
 
 /** Copies the committed state of `source` to the new database `database`. */
 export async function copyDatabase(source: number, database: number): Promise<void> {
-  const { pageCount, checksum } = (await pinnedDatabases()).find((it) => it.database === source)!
+  const { checksum } = (await pinnedDatabases()).find((it) => it.database === source)!
   const name = `name ${database}`
   const copy = { kind: 'copyDatabase', database, name, family: 1, source } as const
-  worker.post({ ...copy, pageCount, checksum, verify: true })
+  worker.post({ ...copy, checksum })
 }

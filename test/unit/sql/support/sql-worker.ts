@@ -134,6 +134,18 @@ export class TestWorker implements Disposable {
     this.expectHealthy()
   }
 
+  /** The checksum of the committed pages, which are compared with their hashes first. */
+  async verifiedChecksum(waitMs = 0): Promise<string | undefined> {
+    const pin = 9_999
+    this.request({ kind: 'scrubMemory', pagesMax: 100_000 })
+    const requestId = this.request({ kind: 'pinDatabases', pin })
+    this.post({ kind: 'unpinDatabases', pin, durable: false })
+    await this.clock.advance(waitMs)
+    this.expectHealthy()
+    const { databases } = this.answer(requestId, 'pinned')
+    return databases.find(({ database }) => database === MAIN)?.checksum
+  }
+
   expectHealthy(): void {
     const failed = this.reports.find((report) => report.kind === 'sqlFailed')
     if (failed?.kind === 'sqlFailed') throw failureToError(failed.failure)

@@ -45,6 +45,7 @@ export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
       newestIndex: natural,
       codecs: list(uint32),
       corrupt: list(fc.record({ database: natural, pageNumbers: list(uint32) })),
+      sharesRanges: flag,
     }),
   ),
   frameOf(
@@ -63,6 +64,7 @@ export const snapshotFrame: Arbitrary<SnapshotFrame> = fc.oneof(
       pageNumbers: list(uint32),
       changedIndexes: list(natural),
       absent: list(uint32),
+      shared: list(fc.record({ pgno: uint32, throughPgno: uint32, source: natural })),
       hashes: bytes,
       codec: uint32,
       data: bytes,

@@ -2,7 +2,6 @@ import type { Entry, RawNode } from '@quorumlite/raft'
 import type { SqlClient } from '@quorumlite/sql'
 import type { EntryPayload } from '@quorumlite/wire'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
-import type { Restart } from '../checkpoint/restart.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
 import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
 import type { ApplyQueue } from './apply-queue.ts'
@@ -17,7 +16,6 @@ export interface ApplierOptions {
   readonly queue: ApplyQueue
   readonly admission: MemoryAdmission
   readonly leader: LeaderActivation
-  readonly restart: Restart
   readonly checkpointer: Checkpointer
   /** Called after entries were applied and before any of them is published. */
   readonly onStateChanged: (membersChanged: boolean) => void
@@ -69,7 +67,7 @@ export class Applier {
   }
 
   #run(): void {
-    const { raft, state, pages, queue, leader, restart, checkpointer } = this.#options
+    const { raft, state, pages, queue, leader, checkpointer } = this.#options
     leader.endIfLost()
     let membersChanged = false
     let count = 0
@@ -77,12 +75,11 @@ export class Applier {
       const payload = decodePayload(entry)
       if (!this.#admits(payload)) break
       const result = state.apply(entry, (change) => raft.applyConfChange(change), payload)
-      pages.apply(entry, result, restart.isVerifiable(entry.index))
+      pages.apply(entry, result)
       if (result.kind === 'configured') membersChanged = true
-      restart.onApplied(state)
       // After each entry: batches could always end inside a fragmented commit.
       this.#checkCommitBoundary()
-      if (restart.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
+      checkpointer.onApplied(entry.data.length)
       count++
     }
     if (count === 0) return
@@ -90,7 +87,6 @@ export class Applier {
     this.#options.onStateChanged(membersChanged)
     queue.markApplied(state.appliedIndex)
     leader.activate()
-    restart.checkFinished(state)
   }
 
   #admits(payload: EntryPayload | undefined): boolean {
@@ -127,8 +123,8 @@ export class Applier {
 
   /** The SQL worker needs a checkpoint to evict databases. It gets an answer even if no checkpoint can be made. */
   async #freeMemory(): Promise<void> {
-    const { restart, checkpointer, state, sql } = this.#options
-    if (restart.isConsistentAt(state.appliedIndex)) await checkpointer.checkpoint()
+    const { checkpointer, sql } = this.#options
+    await checkpointer.checkpoint()
     sql.send({ kind: 'checkpointFinished' })
   }
 }

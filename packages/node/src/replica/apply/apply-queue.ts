@@ -69,30 +69,29 @@ export class ApplyQueue {
     this.#staging.reset()
   }
 
-  /** `verify`: the pages are exactly those before the change, so that the SQL worker can check the result. */
-  push(change: DatabaseChange, verify: boolean): void {
-    if (this.#isOpen) this.replay(change, verify)
+  push(change: DatabaseChange): void {
+    if (this.#isOpen) this.replay(change)
   }
 
   /** Like `push`, also while the queue is closed: for the component that restores the databases. */
-  replay(change: DatabaseChange, verify: boolean): void {
+  replay(change: DatabaseChange): void {
     switch (change.kind) {
       case 'committed':
-        return this.#commit(change, verify)
+        return this.#commit(change)
       case 'fragment':
         this.#unmarkedBytes += change.pages.length
         return this.#staging.add(change.fragmented, change.pages)
       case 'limited':
         return this.#setSizeLimit(change.database, change.pagesMax)
       case 'copied': {
-        this.#sql.send(toCommand(change, verify))
+        this.#sql.send(toCommand(change))
         const { id, pagesMax } = change.database
         if (pagesMax > 0) this.#setSizeLimit(id, pagesMax)
         return
       }
       case 'created':
       case 'dropped':
-        return this.#sql.send(toCommand(change, verify))
+        return this.#sql.send(toCommand(change))
     }
   }
 
@@ -116,21 +115,18 @@ export class ApplyQueue {
     this.#onDrained = run
   }
 
-  #commit(
-    {
-      database: { id: database },
-      pages,
-      fragmented,
-    }: Extract<DatabaseChange, { kind: 'committed' }>,
-    verify: boolean,
-  ): void {
+  #commit({
+    database: { id: database },
+    pages,
+    fragmented,
+  }: Extract<DatabaseChange, { kind: 'committed' }>): void {
     if (!pages) return
     this.#unmarkedBytes += pages.length
-    if (fragmented) return this.#staging.complete(fragmented, pages.slice(), verify)
+    if (fragmented) return this.#staging.complete(fragmented, pages.slice())
     // Small commits are copied into the message anyway. The others must not be views of the log's
     // memory.
     const own = pages.length > PACKED_BYTES_MAX ? pages.slice() : pages
-    this.#sql.send({ kind: 'applyCommit', database, pages: own, verify })
+    this.#sql.send({ kind: 'applyCommit', database, pages: own })
   }
 
   #setSizeLimit(database: number, pagesMax: number): void {
@@ -157,15 +153,14 @@ export class ApplyQueue {
 
 function toCommand(
   change: Extract<DatabaseChange, { kind: 'created' | 'copied' | 'dropped' }>,
-  verify: boolean,
 ): CreateDatabaseCommand | CopyDatabaseCommand | DropDatabaseCommand {
-  const { id: database, name, family, pageCount, checksum } = change.database
+  const { id: database, name, family, checksum } = change.database
   switch (change.kind) {
     case 'created':
       return { kind: 'createDatabase', database, name, family, page1: change.page1.slice() }
     case 'copied': {
       const source = change.source.id
-      return { kind: 'copyDatabase', database, name, family, source, pageCount, checksum, verify }
+      return { kind: 'copyDatabase', database, name, family, source, checksum }
     }
     case 'dropped':
       return { kind: 'dropDatabase', database }

@@ -28,11 +28,11 @@ export class FragmentStaging {
     this.#send(database, pages)
   }
 
-  complete(commit: FragmentedCommit, header: Uint8Array, verify: boolean): void {
+  complete(commit: FragmentedCommit, header: Uint8Array): void {
     const { database, indexes } = commit
     this.#catchUp(commit, indexes.length)
     this.#staged.delete(database)
-    this.#sql.send({ kind: 'applyStagedCommit', database, header, verify })
+    this.#sql.send({ kind: 'applyStagedCommit', database, header })
   }
 
   /** The open commits of these databases will not be completed. */

@@ -22,13 +22,13 @@ export class PageApplier {
   }
 
   /** Called for every applied entry, in log order. Completes the proposal if this node made it. */
-  apply(entry: Entry, result: ApplyResult, verify: boolean): void {
+  apply(entry: Entry, result: ApplyResult): void {
     const own = this.#options.proposals.take(entry)
-    this.#applyPages(result, own?.execution, verify)
+    this.#applyPages(result, own?.execution)
     own?.onApplied(entry, result)
   }
 
-  #applyPages(result: ApplyResult, execution: Execution | undefined, verify: boolean): void {
+  #applyPages(result: ApplyResult, execution: Execution | undefined): void {
     const { sql, queue, state, epochs } = this.#options
     const isOwn = execution !== undefined && epochs.isCurrent(execution)
     queue.discardFragments(state.fragments.takeDiscarded())
@@ -42,20 +42,20 @@ export class PageApplier {
         }
         // Speculative commits of this leader are built on another version.
         if (epochs.term > 0) this.#abort(database)
-        return queue.push(result, verify)
+        return queue.push(result)
       }
       case 'fragment':
         // The SQL worker has the pages of its own commits already.
-        if (!isOwn) queue.push(result, verify)
+        if (!isOwn) queue.push(result)
         return
       case 'created':
       case 'copied':
-        queue.push(result, verify)
+        queue.push(result)
         return epochs.setSequence(result.database.id, result.database.sequence)
       case 'limited':
-        return queue.push(result, verify)
+        return queue.push(result)
       case 'dropped':
-        queue.push(result, verify)
+        queue.push(result)
         return epochs.delete(result.database.id)
       case 'rejected':
         // Later commits of the same epoch build on the rejected one. They will be rejected, too,

@@ -1,6 +1,7 @@
-import type { PageWrite } from '@quorumlite/storage'
+import type { PageChange, PageWrite } from '@quorumlite/pages'
 import type { Clock } from '@quorumlite/runtime'
-import type { PinnedDatabase, PinnedPage, PinnedPages, SqlClient } from '@quorumlite/sql'
+import type { PinnedPage, PinnedPages, SqlClient } from '@quorumlite/sql'
+import type { ChangedDatabase } from './checkpoint-plan.ts'
 
 export interface ChangedPageSource {
   readonly sql: Pick<SqlClient, 'request'>
@@ -8,11 +9,6 @@ export interface ChangedPageSource {
   readonly pagesPerBatch: number
   /** Called after each answer of the SQL worker. Throws if the pages are not needed any more. */
   readonly assertWanted: () => void
-}
-
-export interface ChangedDatabase extends PinnedDatabase {
-  /** The version that the disk has. */
-  readonly sinceVersion: number
 }
 
 /** An answer that takes longer came after a long statement. */
@@ -28,8 +24,8 @@ export async function* readChangedPages(
   source: ChangedPageSource,
   pin: number,
   databases: readonly ChangedDatabase[],
-): AsyncGenerator<readonly PageWrite[]> {
-  let batch: PageWrite[] = []
+): AsyncGenerator<readonly PageChange[]> {
+  let batch: PageChange[] = []
   for await (const pages of readAnswers(source, pin, databases)) {
     batch.push(...pages)
     if (batch.length < source.pagesPerBatch) continue
@@ -43,7 +39,7 @@ async function* readAnswers(
   { sql, clock, pagesPerBatch, assertWanted }: ChangedPageSource,
   pin: number,
   databases: readonly ChangedDatabase[],
-): AsyncGenerator<readonly PageWrite[]> {
+): AsyncGenerator<readonly PageChange[]> {
   let pagesMax = pagesPerBatch
   const read = async (position: number, fromPgno: number): Promise<PinnedPages> => {
     const { database, sinceVersion } = databases[position]!
@@ -57,8 +53,8 @@ async function* readAnswers(
   }
   let position = 0
   let reading = databases.length > 0 ? read(position, 1) : undefined
-  while (reading) {
-    const { database } = databases[position]!
+  for (let isFirst = true; reading;) {
+    const { database, base, pageCount } = databases[position]!
     const { pages, next }: PinnedPages = await reading
     assertWanted()
     if (next === 0) position++
@@ -66,7 +62,13 @@ async function* readAnswers(
     // while.
     reading = position < databases.length ? read(position, Math.max(1, next)) : undefined
     reading?.catch(() => undefined)
-    yield pages.map((page) => toPageWrite(database, page))
+    yield [
+      ...(isFirst && base ? [base] : []),
+      ...pages.map((page) => toPageWrite(database, page)),
+      // A fork does not know which pages its source had deleted.
+      ...(next === 0 ? [{ database, pgno: pageCount + 1, throughPgno: Infinity }] : []),
+    ]
+    isFirst = next === 0
   }
 }
 

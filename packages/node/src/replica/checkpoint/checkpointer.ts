@@ -1,5 +1,6 @@
 import assert from 'node:assert'
-import type { Checkpoint, GroupStorage, PagePosition, PageWrite } from '@quorumlite/storage'
+import { checksumOf, DamagedBlockError, type PageChange } from '@quorumlite/pages'
+import type { Checkpoint, CheckpointWriter, GroupStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import type { PinnedDatabase, SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -9,6 +10,7 @@ import type { Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { BackgroundThrottle } from './background-throttle.ts'
 import { readChangedPages, toPageWrite, type ChangedPageSource } from './changed-page-reader.ts'
+import { asWhole, planCheckpoint, type ChangedDatabase } from './checkpoint-plan.ts'
 import { CheckpointSchedule } from './checkpoint-schedule.ts'
 import type { LogRetention } from './log-retention.ts'
 
@@ -32,16 +34,8 @@ const PAUSE_MS_MAX = 1_000
 /** After this share of the log that starts the next checkpoint, the present one is late and takes no more pauses. */
 const LATE_LOG_RATIO = 1 / 4
 
-/**
- * LevelDB is asked to free deleted space if at most this much was written since the last check.
- * Under heavier writes, its own compaction does so: with 4 MiB/s to 100 MiB of pages, a directory
- * stayed at 300 to 560 MiB.
- */
-const SPACE_CHECK_MS = 5_000
-const SPACE_WRITTEN_BYTES_MAX = 4 << 20
-
 /** Components during whose work no checkpoint may be written. */
-export type Suspender = 'receiver' | 'install' | 'repair'
+export type Suspender = 'install' | 'repair'
 
 interface Urgency {
   /** False: the checkpoint may pause while clients write. Default: true. */
@@ -49,6 +43,7 @@ interface Urgency {
 }
 
 interface Rewrite {
+  /** Page 0 stands for the page map. */
   readonly pages: readonly PagePosition[]
   readonly onWritten: () => void
 }
@@ -58,8 +53,6 @@ interface Capture {
   readonly checkpoint: Checkpoint
   /** Ids of the databases in the tables. */
   readonly databases: readonly number[]
-  /** Databases that no checkpoint has yet. */
-  readonly created: ReadonlySet<number>
   readonly pin: number
   /** The pinned versions of the pages. */
   readonly pinned: Promise<{ readonly databases: readonly PinnedDatabase[] }>
@@ -77,7 +70,7 @@ export interface CheckpointMetrics {
 
 /**
  * Writes checkpoints: the pages that changed since the last one, read from a pinned version while
- * writes continue; then the tables and the log position in one batch. Afterwards the log is
+ * writes continue; then their roots, the tables and the log position in one batch. Afterwards the log is
  * truncated. The cost depends on what has changed.
  */
 export class Checkpointer {
@@ -88,15 +81,14 @@ export class Checkpointer {
   readonly #duration: Histogram
   /** Version of each database at the last completed checkpoint of this process. */
   #checkpointed = new Map<number, number>()
-  /** Databases with pages on disk that belong to no completed checkpoint. */
-  #unfinished = new Set<number>()
   #running: Promise<void> | undefined
   readonly #suspendedBy = new Set<Suspender>()
   #nextPin = 1
   readonly #written = { checkpoints: 0, checkpointPages: 0, checkpointBytes: 0 }
   #lastCheckpointMs = 0
   #rewrites: readonly Rewrite[] = []
-  #spaceCheckedMs = 0
+  /** Infinity while a step of the garbage collection runs. */
+  #nextCollectionMs = 0
 
   constructor(options: CheckpointerOptions) {
     this.#options = options
@@ -122,16 +114,14 @@ export class Checkpointer {
   /** Called after each applied entry. Starts a checkpoint when enough log has accumulated. */
   onApplied(logBytes: number): void {
     this.#schedule.onApplied(logBytes)
-    if (this.#schedule.isDueByLog || this.#isInterrupted()) void this.#start()
+    if (this.#schedule.isDueByLog) void this.#start()
   }
 
   /** Starts a checkpoint that is due by time, or for which enough log accumulated while the last one was written. */
   tick(): void {
-    this.#freeSpace()
+    void this.#collectGarbage()
     if (this.#rewrites.length > 0) void this.checkpoint()
-    if (this.#schedule.isDueByTime || this.#schedule.isDueByLog || this.#isInterrupted()) {
-      void this.#start()
-    }
+    if (this.#schedule.isDueByTime || this.#schedule.isDueByLog) void this.#start()
   }
 
   /** Starts a checkpoint of what is applied now, or joins the running one. Resolves when it has ended. */
@@ -160,13 +150,11 @@ export class Checkpointer {
 
   /**
    * The SQL worker was just filled with the pages on disk: they need not be written again. Has to
-   * be called before further entries are applied. `unfinished`: databases of which the disk has
-   * pages of an interrupted checkpoint only.
+   * be called before further entries are applied.
    */
-  async adopt(unfinished: readonly number[] = []): Promise<void> {
+  async adopt(): Promise<void> {
     const { sql } = this.#options
     this.#schedule.reset()
-    this.#unfinished = new Set(unfinished)
     const pin = this.#nextPin++
     const { databases } = await sql.request({ kind: 'pinDatabases', pin }, 'pinned')
     this.#checkpointed = versionsOf(databases)
@@ -186,7 +174,7 @@ export class Checkpointer {
 
   #start(): Promise<void> {
     if (this.#suspendedBy.size > 0) return Promise.resolve()
-    this.#running ??= this.#run()
+    this.#running ??= this.#runAndRepair()
       .catch((cause: unknown) => {
         if (!isAborted(cause)) this.#options.onFailure(cause)
       })
@@ -194,6 +182,23 @@ export class Checkpointer {
         this.#running = undefined
       })
     return this.#running
+  }
+
+  /**
+   * Begins again at once after a damaged page map: a node that is stopping has no further tick, and
+   * could not start from that map.
+   */
+  async #runAndRepair(): Promise<void> {
+    const damaged = new Set<number>()
+    while (this.#suspendedBy.size === 0) {
+      try {
+        return await this.#run()
+      } catch (cause) {
+        if (!(cause instanceof DamagedBlockError) || damaged.has(cause.database)) throw cause
+        damaged.add(cause.database)
+        this.#onDamagedMap(cause)
+      }
+    }
   }
 
   async #run(): Promise<void> {
@@ -235,131 +240,90 @@ export class Checkpointer {
         state: state.encode(),
       },
       databases: databases.map(({ id }) => id),
-      created: this.#createdSinceCheckpoint(state),
       pin,
       pinned: sql.request({ kind: 'pinDatabases', pin }, 'pinned'),
     }
   }
 
-  async #write({ checkpoint, databases, created, pin, pinned }: Capture): Promise<void> {
+  async #write({ checkpoint, databases, pin, pinned }: Capture): Promise<void> {
     const { sql, storage } = this.#options
     let durable = false
     try {
       const { databases: versions } = await pinned
-      const living = new Set(versions.map(({ database }) => database))
+      const byId = new Map(versions.map((version) => [version.database, version]))
       // Databases that are not pinned are deleted from disk.
       assert(
-        databases.every((database) => living.has(database)),
+        databases.every((database) => byId.has(database)),
         'a checkpoint has every database of its state',
       )
-      const isCreated = ({ database }: PinnedDatabase): boolean => created.has(database)
-      await this.#writeCreated(pin, checkpoint.index, versions.filter(isCreated))
-      await storage.beginCheckpoint(checkpoint.index)
-      const others = versions.filter((version) => !isCreated(version))
-      await this.#writePages(pin, others, (pages) => storage.writePages(pages))
-      const rewritten = await this.#rewriteCorrupt(pin, versions)
-      await storage.finishCheckpoint(checkpoint)
+      const rewrites = this.#rewrites.filter(({ pages }) => !this.#loadEvicted(pages, byId))
+      const corrupt = rewrites
+        .flatMap(({ pages }) => pages)
+        .filter(({ database }) => byId.has(database))
+      using writer = storage.beginCheckpoint(checkpoint.index)
+      await this.#writeChanged(writer, pin, versions, corrupt)
+      await this.#rewriteCorrupt(writer, pin, corrupt)
+      writer.keepOnly(new Set(byId.keys()))
+      await writer.finish(checkpoint)
       durable = true
-      for (const { pages, onWritten } of rewritten) {
-        storage.reclaimReplacedPages(pages)
-        onWritten()
-      }
-      await this.#deleteDropped(living)
       this.#checkpointed = versionsOf(versions)
-      this.#unfinished.clear()
+      this.#rewrites = this.#rewrites.filter((rewrite) => !rewrites.includes(rewrite))
+      if (rewrites.length > 0) storage.requestCollection()
+      for (const { onWritten } of rewrites) onWritten()
     } finally {
       sql.send({ kind: 'unpinDatabases', pin, durable })
     }
   }
 
-  /**
-   * Whether the disk has pages of an interrupted checkpoint. No snapshot can be sent from it, so
-   * the next checkpoint starts at the first possible moment: soon the log may end inside a
-   * fragmented commit whose rest needs the peer that waits for the snapshot.
-   */
-  #isInterrupted(): boolean {
-    const { storage, state } = this.#options
-    return state.appliedIndex >= (storage.checkpointTarget ?? Infinity)
-  }
-
-  #freeSpace(): void {
-    const { clock, storage } = this.#options
-    if (clock.nowMs() - this.#spaceCheckedMs < SPACE_CHECK_MS) return
-    this.#spaceCheckedMs = clock.nowMs()
-    storage.reclaimSpace(SPACE_WRITTEN_BYTES_MAX)
-  }
-
-  /**
-   * Databases that no checkpoint on disk has. They are written completely before `beginCheckpoint`:
-   * recovery cannot copy a database again after the pages of its source have changed
-   * (`restoreUnfinishedDatabases`). Databases that an interrupted checkpoint has written are not
-   * among them.
-   */
-  #createdSinceCheckpoint({ databases }: StateMachine): ReadonlySet<number> {
-    const { checkpoint, checkpointTarget } = this.#options.storage
-    const index = Math.max(checkpoint?.index ?? 0, checkpointTarget ?? 0)
-    const created = [...databases.all()].filter(({ createdIndex }) => createdIndex > index)
-    return new Set(created.map(({ id }) => id))
-  }
-
-  async #writeCreated(
+  async #writeChanged(
+    writer: CheckpointWriter,
     pin: number,
-    index: number,
-    databases: readonly PinnedDatabase[],
+    versions: readonly PinnedDatabase[],
+    corrupt: readonly PagePosition[],
   ): Promise<void> {
-    const { storage } = this.#options
-    for (const { database } of databases) {
-      // An earlier attempt may have written pages that the database does not have any more.
-      if (this.#unfinished.has(database)) await storage.dropDatabasePages(database)
-      this.#unfinished.add(database)
-    }
-    await this.#writePages(pin, databases, (pages) => storage.writeNewPages(index, pages))
-  }
-
-  /** If the node ends before this, the next start deletes them. */
-  async #deleteDropped(living: ReadonlySet<number>): Promise<void> {
-    for (const database of new Set([...this.#checkpointed.keys(), ...this.#unfinished])) {
-      if (!living.has(database)) await this.#options.storage.dropDatabasePages(database)
-    }
+    const damaged = new Set(corrupt.flatMap(({ database, pgno }) => (pgno === 0 ? [database] : [])))
+    const { forks, changed } = planCheckpoint(versions, this.#checkpointed, damaged)
+    await writer.write(forks)
+    await this.#writePages(writer, pin, changed)
+    const differs = ({ database, checksum }: PinnedDatabase): boolean =>
+      checksumOf(writer.mapOf(database).root) !== checksum
+    // A fork keeps a page that its source had deleted and left as a hole, which is rare.
+    const newForks = changed.filter(
+      ({ database, origin }) => origin && !this.#checkpointed.has(database),
+    )
+    await this.#writePages(writer, pin, newForks.filter(differs).map(asWhole))
+    assert(!changed.some(differs), 'the pages of a checkpoint match the checksums')
   }
 
   async #writePages(
+    writer: CheckpointWriter,
     pin: number,
-    databases: readonly PinnedDatabase[],
-    write: (pages: readonly PageWrite[]) => Promise<void>,
+    changed: readonly ChangedDatabase[],
   ): Promise<void> {
     const { clock } = this.#options
-    // Most of many databases have not changed, and each request costs a message to the SQL worker
-    // and one back.
-    const changed = databases.flatMap((pinned) => {
-      const sinceVersion = this.#checkpointed.get(pinned.database) ?? 0
-      return sinceVersion === pinned.version ? [] : [{ ...pinned, sinceVersion }]
-    })
     let startMs = clock.nowMs()
     let batchMs: number | undefined
-    for await (const pages of readChangedPages(this.#source, pin, changed)) {
+    for await (const changes of readChangedPages(this.#source, pin, changed)) {
       if (batchMs !== undefined) {
         const pauseMs = Math.min(batchMs * PAUSE_RATIO, PAUSE_MS_MAX)
         await this.#throttle.pause(pauseMs, this.#schedule.logBytes)
         startMs = clock.nowMs()
       }
       this.#assertNotSuspended()
-      this.#count(pages)
-      await write(pages)
+      this.#count(changes)
+      await writer.write(changes)
       batchMs = clock.nowMs() - startMs
     }
   }
 
   async #rewriteCorrupt(
+    writer: CheckpointWriter,
     pin: number,
-    databases: readonly PinnedDatabase[],
-  ): Promise<readonly Rewrite[]> {
-    const { sql, storage } = this.#options
-    const byId = new Map(databases.map((pinned) => [pinned.database, pinned]))
-    const ready = this.#rewrites.filter(({ pages }) => !this.#loadEvicted(pages, byId))
-    for (const { database, pgno } of ready.flatMap(({ pages }) => pages)) {
-      if (!byId.has(database)) continue
-      const { pages } = await sql.request(
+    corrupt: readonly PagePosition[],
+  ): Promise<void> {
+    for (const { database, pgno } of corrupt) {
+      if (pgno === 0) continue
+      const { pages } = await this.#options.sql.request(
         { kind: 'readPinnedPages', pin, database, sinceVersion: 0, fromPgno: pgno, pagesMax: 1 },
         'pinnedPages',
       )
@@ -367,10 +331,33 @@ export class Checkpointer {
       // exist.
       const page = toPageWrite(database, pages.find((found) => found.pgno === pgno) ?? { pgno })
       this.#count([page])
-      await storage.writePages([page])
+      await writer.write([page])
     }
-    this.#rewrites = this.#rewrites.filter((rewrite) => !ready.includes(rewrite))
-    return ready
+  }
+
+  /** The next checkpoint writes the whole database. It has changed, so it is in memory. */
+  #onDamagedMap({ database, message }: DamagedBlockError): void {
+    const { state, clock, onEvent } = this.#options
+    const name = state.databases.get(database)?.name ?? `#${database}`
+    onEvent({ kind: 'damaged', where: 'disk', message, pages: [{ database: name, pgno: 0 }] })
+    const startMs = clock.nowMs()
+    const onWritten = (): void => {
+      const tookMs = Math.round(clock.nowMs() - startMs)
+      const repaired = `the page map of database '${name}' was repaired from memory in ${tookMs} ms`
+      onEvent({ kind: 'repaired', message: repaired, from: 'memory', tookMs })
+    }
+    this.#rewrites = [...this.#rewrites, { pages: [{ database, pgno: 0 }], onWritten }]
+  }
+
+  /** Takes at most half of the time, since it shares the disk with the log. */
+  async #collectGarbage(): Promise<void> {
+    const { clock, storage } = this.#options
+    const startMs = clock.nowMs()
+    if (startMs < this.#nextCollectionMs) return
+    this.#nextCollectionMs = Infinity
+    await storage.collectGarbage()
+    const endMs = clock.nowMs()
+    this.#nextCollectionMs = endMs + Math.min(endMs - startMs, PAUSE_MS_MAX)
   }
 
   /**
@@ -387,9 +374,12 @@ export class Checkpointer {
     return evicted.length > 0
   }
 
-  #count(pages: readonly PageWrite[]): void {
-    this.#written.checkpointPages += pages.length
-    for (const { data } of pages) this.#written.checkpointBytes += data?.length ?? 0
+  #count(changes: readonly PageChange[]): void {
+    for (const change of changes) {
+      if ('throughPgno' in change) continue
+      this.#written.checkpointPages += 1
+      this.#written.checkpointBytes += change.data?.length ?? 0
+    }
   }
 
   #assertNotSuspended(): void {

@@ -43,25 +43,24 @@ function encodeHead(state: StateMachine): Uint8Array {
   return Buffer.concat([length, encoded])
 }
 
-/** Catalog and disk are both in the order of database ids. The disk may also have pages of dropped databases. */
+/** Holes are records of zeros. */
 async function* encodePages(
   pinned: PinnedCheckpoint,
   { databases }: StateMachine,
 ): AsyncGenerator<Uint8Array> {
-  let stored = await pinned.next(CHUNK_RECORDS)
-  let next = 0
   for (const { id, pageCount } of databases.all()) {
+    const map = pinned.mapOf(id)
     for (let first = 1; first <= pageCount; first += CHUNK_RECORDS) {
       const end = Math.min(first + CHUNK_RECORDS, pageCount + 1)
       const chunk = new Uint8Array((end - first) * BACKUP_RECORD_BYTES)
-      for (let page = stored[next]; page; page = stored[next]) {
-        if (page.database > id || (page.database === id && page.pgno >= end)) break
-        if (page.database === id) {
-          const at = (page.pgno - first) * BACKUP_RECORD_BYTES
-          chunk.set(page.data, at)
-          chunk.set(page.hash, at + PAGE_BYTES)
+      for await (const entries of map.entries(first)) {
+        const wanted = entries.filter(({ firstPgno }) => firstPgno < end)
+        for (const { pgno, data, hash } of await map.read(wanted)) {
+          const at = (pgno - first) * BACKUP_RECORD_BYTES
+          chunk.set(data, at)
+          chunk.set(hash, at + PAGE_BYTES)
         }
-        if (++next === stored.length) [stored, next] = [await pinned.next(CHUNK_RECORDS), 0]
+        if (wanted.length < entries.length) break
       }
       yield chunk
     }

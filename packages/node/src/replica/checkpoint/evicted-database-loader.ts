@@ -1,4 +1,5 @@
-import type { GroupStorage, StoredPage } from '@quorumlite/storage'
+import type { StoredPage } from '@quorumlite/pages'
+import type { GroupStorage } from '@quorumlite/storage'
 import { packPages, type PagesRequested, type SqlClient } from '@quorumlite/sql'
 import { QuorumliteError } from '@quorumlite/wire'
 

@@ -3,7 +3,7 @@ import type { Clock } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
-import { Restart } from '../checkpoint/restart.ts'
+import { readState, restoreDatabases } from '../checkpoint/database-restore.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 
 export interface DatabaseRebuildOptions {
@@ -72,21 +72,20 @@ export class DatabaseRebuild {
   /** The last replay step and the end of this function are in one tick, so that no entry is applied in between. */
   async #load(assertRunning: () => void): Promise<void> {
     const { storage, sql, state, queue, checkpointer, clock } = this.#options
-    const restart = new Restart(storage, sql)
-    const replayed = restart.readState(state.clusterId)
+    const replayed = readState(storage, state.clusterId)
     queue.close()
-    const unfinished = await restart.loadPages(replayed)
+    await restoreDatabases(storage, sql, replayed)
     assertRunning()
-    await checkpointer.adopt(unfinished)
+    await checkpointer.adopt()
     assertRunning()
     while (replayed.appliedIndex < state.appliedIndex) {
-      this.#replay(restart, replayed)
+      this.#replay(replayed)
       await new Promise<void>((resolve) => clock.setImmediate(resolve))
       assertRunning()
     }
   }
 
-  #replay(restart: Restart, replayed: StateMachine): void {
+  #replay(replayed: StateMachine): void {
     const { storage, state, queue, checkpointer } = this.#options
     const { appliedIndex, confState } = state
     const next = replayed.appliedIndex + 1
@@ -94,9 +93,8 @@ export class DatabaseRebuild {
       // The Raft node has applied the configuration changes already.
       const result = replayed.apply(entry, () => confState)
       queue.discardFragments(replayed.fragments.takeDiscarded())
-      if (isDatabaseChange(result)) queue.replay(result, restart.isVerifiable(entry.index))
-      restart.onApplied(replayed)
-      if (restart.isConsistentAt(entry.index)) checkpointer.onApplied(entry.data.length)
+      if (isDatabaseChange(result)) queue.replay(result)
+      checkpointer.onApplied(entry.data.length)
     }
   }
 

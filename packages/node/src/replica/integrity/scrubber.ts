@@ -103,7 +103,8 @@ export class Scrubber {
     const startMs = clock.nowMs()
     const [{ database, pgno } = { database: 0, pgno: 0 }] = corrupt
     const more = corrupt.length > 1 ? `, and ${corrupt.length - 1} more` : ''
-    const message = `page ${pgno} of database #${database} on disk does not match its hash${more}`
+    const what = pgno === 0 ? 'the page map' : `page ${pgno}`
+    const message = `${what} of database #${database} on disk does not match its hash${more}`
     repair.reportCorruption('disk', message, corrupt)
     await checkpointer.rewrite(corrupt)
     this.#isRewriting = false

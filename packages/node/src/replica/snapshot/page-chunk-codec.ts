@@ -1,9 +1,11 @@
 import { crc32 } from 'node:zlib'
-import type { Coverage, PageWrite, StoredPage } from '@quorumlite/storage'
+import type { PageChange, PageWrite, StoredPage } from '@quorumlite/pages'
+import type { Coverage } from '@quorumlite/storage'
 import {
   PAGE_BYTES,
   QuorumliteError,
   SNAPSHOT_FRAME_PAGES_MAX,
+  type SharedRange,
   type SnapshotPages,
   type SnapshotRequest,
 } from '@quorumlite/wire'
@@ -15,6 +17,7 @@ export interface PageChunk {
   /** With this chunk, the peer has everything up to this page. */
   readonly throughPgno: number
   readonly pages: readonly StoredPage[]
+  readonly shared: readonly SharedRange[]
   /** Numbers of pages that do not exist in the snapshot. */
   readonly absent: readonly number[]
 }
@@ -36,7 +39,13 @@ export class PageChunkEncoder {
     this.#codec = compression.codecs.find((codec) => codecsOfPeer.includes(codec)) ?? CODEC.none
   }
 
-  async encode({ database, throughPgno, pages, absent }: PageChunk): Promise<SnapshotPages> {
+  async encode({
+    database,
+    throughPgno,
+    pages,
+    shared,
+    absent,
+  }: PageChunk): Promise<SnapshotPages> {
     const pageNumbers = pages.map(({ pgno }) => pgno)
     const hashes = Buffer.concat(pages.map(({ hash }) => hash))
     const plain = Buffer.concat(pages.map(({ data }) => data))
@@ -46,6 +55,7 @@ export class PageChunkEncoder {
       throughPgno,
       pageNumbers,
       changedIndexes: pages.map(({ changedIndex }) => changedIndex),
+      shared,
       absent,
       hashes,
       codec: compressed ? this.#codec : CODEC.none,
@@ -67,12 +77,17 @@ export class PageChunkEncoder {
   }
 }
 
-/** @throws QuorumliteError MALFORMED if the chunk does not match its checksum */
+/** Returns the changes in the order of their pages. @throws QuorumliteError MALFORMED if the chunk does not match its checksum */
 export async function decodeChunk(
   chunk: SnapshotPages,
   compression: Compression,
-): Promise<PageWrite[]> {
-  const { database, pageNumbers, changedIndexes, hashes, absent } = chunk
+): Promise<PageChange[]> {
+  const { database, pageNumbers, changedIndexes, hashes, shared, absent } = chunk
+  if (database === 0 || [...pageNumbers, ...absent].includes(0)) throw malformed('a number is 0')
+  for (const { pgno, throughPgno, source } of shared) {
+    if (pgno > 0 && pgno <= throughPgno && source > 0 && source < database) continue
+    throw malformed(`pages ${pgno} to ${throughPgno} cannot be shared with database ${source}`)
+  }
   const count = pageNumbers.length
   // The count decides how much memory the decompression may take.
   if (count > SNAPSHOT_FRAME_PAGES_MAX) throw malformed(`a chunk has ${count} pages`)
@@ -96,7 +111,8 @@ export async function decodeChunk(
   return [
     ...present,
     ...absent.map((pgno) => ({ database, pgno, data: undefined, hash: undefined })),
-  ]
+    ...shared.map((range) => ({ database, ...range })),
+  ].sort((a, b) => a.pgno - b.pgno)
 }
 
 function chunkChecksum(

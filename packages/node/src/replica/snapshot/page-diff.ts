@@ -1,120 +1,169 @@
-import {
-  coveredIndex,
-  type Coverage,
-  type PinnedCheckpoint,
-  type StoredPage,
-} from '@quorumlite/storage'
-import { SNAPSHOT_FRAME_PAGES_MAX } from '@quorumlite/wire'
+import type { PageMap, Subtree } from '@quorumlite/pages'
+import { coveredIndex, type Coverage, type PinnedCheckpoint } from '@quorumlite/storage'
+import { SNAPSHOT_FRAME_PAGES_MAX, type DatabaseState, type SharedRange } from '@quorumlite/wire'
 import type { PageChunk } from './page-chunk-codec.ts'
 
-/** Numbers of absent pages in one frame. */
-const ABSENT_PER_CHUNK = 4_096
-/** After this many unchanged pages, a chunk without pages tells the peer how far the transfer is. */
-const SCANNED_PER_CHUNK = 16_384
+/** Numbers of absent pages, and shared ranges, in one frame. */
+const NUMBERS_PER_CHUNK = 4_096
+const PGNO_MAX = 0xffff_ffff
 
 export interface ChangesRequest {
   /** Log indexes up to which the peer's pages are current. */
   readonly coverage: Coverage
   /** Corrupt pages of the peer, by database: they are sent in any case. */
   readonly corrupt: ReadonlyMap<number, ReadonlySet<number>>
-  /** Databases of the checkpoint, with their sizes. Pages of other databases on disk are ignored. */
-  readonly pageCounts: ReadonlyMap<number, number>
-  readonly onScanned: (pages: number) => void
+  /** Those of the checkpoint, in the order of their ids. */
+  readonly databases: readonly Database[]
+  /** The peer understands shared ranges. */
+  readonly sharesRanges: boolean
+}
+
+type Database = Pick<DatabaseState, 'id' | 'pageCount' | 'createdIndex' | 'family'>
+
+/** An earlier database that may have the same blocks, with its subtree at the place that is compared. */
+interface Relative {
+  readonly map: PageMap
+  readonly tree: Subtree | undefined
 }
 
 /**
- * The difference between a checkpoint and the pages of a peer: changed pages, and numbers of pages
- * that do not exist. The peer's claims are not checked here. It verifies the checksums of all
- * databases before it installs the result.
+ * The difference between a checkpoint and the pages of a peer: changed pages, ranges that a fork
+ * shares with an earlier database, and numbers of pages that do not exist. Unchanged pages are not
+ * read. The peer's claims are not checked here: it verifies the checksums of all databases before
+ * it installs the result.
  */
 export async function* diffPages(
   pinned: PinnedCheckpoint,
-  { coverage, corrupt, pageCounts, onScanned }: ChangesRequest,
+  request: ChangesRequest,
 ): AsyncGenerator<PageChunk> {
-  // A peer without pages has none to delete.
-  const listsAbsent = coverage.rest > 0 || coverage.ranges.length > 0
-  let chunk: OpenChunk | undefined
-  let upcoming = pinned.next(SNAPSHOT_FRAME_PAGES_MAX)
-  for (;;) {
-    const rows = await upcoming
-    if (rows.length === 0) break
-    // Reads the next rows while these are encoded and sent.
-    upcoming = pinned.next(SNAPSHOT_FRAME_PAGES_MAX)
-    upcoming.catch(() => undefined)
-    let scanned = 0
-    for (const row of rows) {
-      const { database, pgno } = row
-      const pageCount = pageCounts.get(database)
-      if (pageCount === undefined) continue
-      if (chunk?.database !== database) {
-        if (chunk) yield* chunk.end()
-        chunk = new OpenChunk(database, pageCount, listsAbsent)
-      }
-      const isWanted =
-        row.changedIndex > coveredIndex(coverage, row) || corrupt.get(database)?.has(pgno) === true
-      chunk.add(row, isWanted)
-      scanned++
-      if (chunk.isFull) yield* chunk.take()
-    }
-    onScanned(scanned)
+  // A fork has most in common with its source, or with the fork before it.
+  const families = new Map<number, readonly [first: PageMap, latest?: PageMap]>()
+  for (const database of request.databases) {
+    const map = pinned.mapOf(database.id)
+    const family = families.get(database.family)
+    yield* new DatabaseDiff(map, database, request).chunks(family?.filter((each) => !!each) ?? [])
+    if (request.sharesRanges) families.set(database.family, family ? [family[0], map] : [map])
   }
-  if (chunk) yield* chunk.end()
 }
 
-class OpenChunk {
-  readonly database: number
-  readonly #pageCount: number
-  readonly #listsAbsent: boolean
+class DatabaseDiff {
+  readonly #map: PageMap
+  readonly #database: Database
+  readonly #coverage: Coverage
+  readonly #corrupt: ReadonlySet<number> | undefined
+  /** The chunk that is being filled describes all pages up to this one. */
   #throughPgno = 0
-  #sentThroughPgno = 0
-  #scanned = 0
-  #pages: StoredPage[] = []
+  #pages: Subtree[] = []
+  #shared: SharedRange[] = []
   #absent: number[] = []
 
-  constructor(database: number, pageCount: number, listsAbsent: boolean) {
-    this.database = database
-    this.#pageCount = pageCount
-    this.#listsAbsent = listsAbsent
+  constructor(map: PageMap, database: Database, { coverage, corrupt }: ChangesRequest) {
+    this.#map = map
+    this.#database = database
+    this.#coverage = coverage
+    this.#corrupt = corrupt.get(database.id)
   }
 
-  get isFull(): boolean {
-    return (
-      this.#pages.length >= SNAPSHOT_FRAME_PAGES_MAX ||
-      this.#absent.length >= ABSENT_PER_CHUNK ||
-      this.#scanned >= SCANNED_PER_CHUNK
-    )
-  }
-
-  add(page: StoredPage, isWanted: boolean): void {
-    this.#skipTo(page.pgno)
-    this.#throughPgno = page.pgno
-    this.#scanned++
-    if (isWanted) this.#pages.push(page)
-  }
-
-  *take(): Generator<PageChunk> {
-    const { database } = this
-    while (this.#absent.length > ABSENT_PER_CHUNK) {
-      const absent = this.#absent.splice(0, ABSENT_PER_CHUNK)
-      // Changed pages before these are not sent yet, so `throughPgno` does not advance.
-      yield { database, throughPgno: this.#sentThroughPgno, pages: [], absent }
+  async *chunks(family: readonly PageMap[]): AsyncGenerator<PageChunk> {
+    const { root } = this.#map
+    if (root) {
+      const relatives: Relative[] = []
+      for (const map of family) {
+        let tree = map.root
+        while (tree && tree.depth > root.depth) tree = (await map.children(tree))[0]
+        relatives.push({ map, tree })
+      }
+      yield* this.#visit([root], () => relatives)
     }
-    const throughPgno = this.#throughPgno
-    yield { database, throughPgno, pages: this.#pages, absent: this.#absent }
-    this.#sentThroughPgno = throughPgno
-    this.#pages = []
-    this.#absent = []
-    this.#scanned = 0
+    yield* this.#skipHoles(this.#database.pageCount)
+    yield await this.#take()
   }
 
-  *end(): Generator<PageChunk> {
-    this.#skipTo(this.#pageCount + 1)
-    this.#throughPgno = this.#pageCount
-    yield* this.take()
+  /** `trees` are siblings, by their slots. */
+  async *#visit(
+    trees: readonly (Subtree | undefined)[],
+    relativesAt: (slot: number) => readonly Relative[],
+  ): AsyncGenerator<PageChunk> {
+    for (const [slot, tree] of trees.entries()) {
+      if (!tree || tree.firstPgno > this.#database.pageCount) continue
+      if (this.#throughPgno + 1 < tree.firstPgno) yield* this.#skipHoles(tree.firstPgno - 1)
+      if (this.#isFull) yield await this.#take()
+      const relatives = relativesAt(slot)
+      if (this.#add(tree, relatives)) continue
+      const below = await Promise.all(relatives.map((each) => childrenOf(each, tree.depth)))
+      yield* this.#visit(await this.#map.children(tree), (at) =>
+        relatives.map(({ map }, i) => ({ map, tree: below[i]![at] })),
+      )
+    }
   }
 
-  #skipTo(pgno: number): void {
-    if (!this.#listsAbsent) return
-    for (let gap = this.#throughPgno + 1; gap < pgno; gap++) this.#absent.push(gap)
+  /** Returns false if the children of the subtree have to be compared. */
+  #add(tree: Subtree, relatives: readonly Relative[]): boolean {
+    const lastPgno = Math.min(this.#map.lastPgno(tree), this.#database.pageCount)
+    if (!this.#isCurrent(tree, lastPgno)) {
+      const source = relatives.find((each) => each.tree?.block === tree.block)
+      if (source) this.#share(tree, source.map.database)
+      else if (tree.depth === 0) this.#pages.push(tree)
+      else return false
+    }
+    this.#throughPgno = lastPgno
+    return true
   }
+
+  #isCurrent(tree: Subtree, lastPgno: number): boolean {
+    const { firstPgno, depth, pages } = tree
+    if (this.#corrupt && (depth > 0 || this.#corrupt.has(firstPgno))) return false
+    // A deletion leaves no changed index.
+    if (pages !== lastPgno - firstPgno + 1) return false
+    const covered = coveredIndex(this.#coverage, this.#database.id, firstPgno, lastPgno)
+    return this.#changedIndexOf(tree) <= covered
+  }
+
+  /** A fork keeps the indexes of its source, but a peer that has not applied its creation has none of its pages. */
+  #changedIndexOf({ changedIndex }: { readonly changedIndex: number }): number {
+    return Math.max(changedIndex, this.#database.createdIndex)
+  }
+
+  /** The range may reach beyond the last page, so that the peer shares the map blocks there, too. */
+  #share(tree: Subtree, source: number): void {
+    const throughPgno = Math.min(this.#map.lastPgno(tree), PGNO_MAX)
+    const last = this.#shared.at(-1)
+    const continues = last?.source === source && last.throughPgno + 1 === tree.firstPgno
+    const pgno = continues ? this.#shared.pop()!.pgno : tree.firstPgno
+    this.#shared.push({ pgno, throughPgno, source })
+  }
+
+  async *#skipHoles(throughPgno: number): AsyncGenerator<PageChunk> {
+    const { rest, ranges } = this.#coverage
+    // A peer without pages has none to delete.
+    if (rest === 0 && ranges.length === 0) this.#throughPgno = throughPgno
+    while (this.#throughPgno < throughPgno) {
+      if (this.#isFull) yield await this.#take()
+      this.#absent.push(++this.#throughPgno)
+    }
+  }
+
+  get #isFull(): boolean {
+    const numbers = this.#absent.length + this.#shared.length
+    return this.#pages.length >= SNAPSHOT_FRAME_PAGES_MAX || numbers >= NUMBERS_PER_CHUNK
+  }
+
+  async #take(): Promise<PageChunk> {
+    const pages = await this.#map.read(this.#pages.splice(0))
+    return {
+      database: this.#database.id,
+      throughPgno: this.#throughPgno,
+      pages: pages.map((page) => ({ ...page, changedIndex: this.#changedIndexOf(page) })),
+      shared: this.#shared.splice(0),
+      absent: this.#absent.splice(0),
+    }
+  }
+}
+
+/** A map of a lower depth lies in the first slot. */
+async function childrenOf(
+  { map, tree }: Relative,
+  depth: number,
+): Promise<(Subtree | undefined)[]> {
+  return tree?.depth === depth ? await map.children(tree) : [tree]
 }

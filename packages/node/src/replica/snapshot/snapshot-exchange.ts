@@ -5,7 +5,7 @@ import { malformed, QuorumliteError, type SnapshotProgress } from '@quorumlite/w
 import type { Applier } from '../apply/applier.ts'
 import { SnapshotInstaller, type SnapshotInstallerOptions } from './snapshot-installer.ts'
 import type { SnapshotReceiver } from './snapshot-receiver.ts'
-import { PIN_ATTEMPTS, SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.ts'
+import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.ts'
 import { SnapshotStream, unexpected } from './snapshot-stream.ts'
 
 export interface SnapshotExchangeOptions
@@ -16,6 +16,7 @@ export interface SnapshotExchangeOptions
 
 /** The entries of one commit usually arrive within this time. */
 const COMMIT_BOUNDARY_TIMEOUT_MS = 1_000
+const PIN_ATTEMPTS = 8
 
 /** Snapshots that this node sends, and the one that it receives and installs. */
 export class SnapshotExchange {
@@ -109,8 +110,7 @@ export class SnapshotExchange {
       applier.atCommitBoundary(() => {
         if (isTimedOut) return
         timeout.cancel()
-        const { checkpoint, checkpointTarget } = storage
-        const isCurrent = checkpoint?.index === state.appliedIndex && checkpointTarget === undefined
+        const isCurrent = storage.checkpoint?.index === state.appliedIndex
         resolve(isCurrent ? undefined : checkpointer.checkpoint({ isUrgent }))
       })
     })

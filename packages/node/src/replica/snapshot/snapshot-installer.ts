@@ -7,7 +7,7 @@ import type { NodeEventListener } from '../../api/events.ts'
 import type { ApplyQueue } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
-import { deleteOtherPages, restoreDatabases } from '../checkpoint/database-restore.ts'
+import { restoreDatabases } from '../checkpoint/database-restore.ts'
 import type { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
 import type { Repair } from '../integrity/repair.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -68,11 +68,9 @@ export class SnapshotInstaller {
     await staging.finish({ ...metadata, state: encoded }, hardState)
     state.restore(encoded)
     onStateRestored()
-    this.#loading = restoreDatabases(storage, sql, state, true)
+    this.#loading = restoreDatabases(storage, sql, state)
     await this.#loading
     this.#loading = undefined
-    // The installation has not touched the pages of databases that are not in the snapshot.
-    await deleteOtherPages(new Set([...state.databases.all()].map(({ id }) => id)), storage)
     loader.resume()
     await this.#adoptPages()
     queue.reset()

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { DamagedBlockError } from '@quorumlite/pages'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -8,13 +9,13 @@ import {
   decodeReplicatedState,
   malformed,
   type CorruptPages,
+  type DatabaseState,
   type SnapshotResponse,
   type SnapshotBegin,
   type SnapshotOffer,
   type SnapshotProgress,
   type SnapshotRequest,
 } from '@quorumlite/wire'
-import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { PeerPages } from '../integrity/repair.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
@@ -31,7 +32,6 @@ export interface SnapshotReceiverOptions {
   readonly loop: Pick<ReadyLoop, 'wake'>
   readonly state: StateMachine
   readonly storage: GroupStorage
-  readonly checkpointer: Pick<Checkpointer, 'suspend' | 'resume'>
   readonly network: Pick<PeerNetwork, 'openStream'>
   readonly clock: Clock
   readonly compression: Compression
@@ -44,6 +44,10 @@ export interface StagedSnapshot {
   readonly staging: SnapshotStaging
   /** Tells the sender whether the snapshot is installed. */
   readonly respond: (accepted: boolean, reason: string) => void
+}
+
+interface Begin extends SnapshotBegin {
+  readonly databases: readonly DatabaseState[]
 }
 
 /** Longer than any disk write that the Raft node may wait for before it accepts or ignores a snapshot. */
@@ -143,26 +147,23 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   async #receive(stream: SnapshotStream, offer: SnapshotOffer): Promise<void> {
-    const { clock, checkpointer } = this.#options
+    const { clock } = this.#options
     const staging = await this.#openStaging()
     if (staging.coverage.ranges.length > 0) this.#resumed += 1
     const progress = new TransferProgress(offer.from, clock, this.#resumed)
     this.#progress = progress
     try {
       const begin = await this.#receivePages(stream, staging, [], progress)
-      // The pages on disk must not change between their verification and the installation.
-      await checkpointer.suspend('receiver')
       await this.#verify(staging, begin)
       await this.#offerToRaft(stream, offer, begin, staging)
       await staging.abort()
       this.#needsAllPages = false
       this.#resumed = 0
     } catch (cause) {
-      await this.#discardIfTooNew(staging, cause)
+      await this.#discardIfUseless(staging, cause)
       if (!(cause instanceof QuorumliteError && cause.code === 'FORMAT_VERSION')) throw cause
       respond(stream, false, cause.message)
     } finally {
-      checkpointer.resume('receiver')
       this.#staged = undefined
       await this.#end(stream, staging)
     }
@@ -173,6 +174,7 @@ export class SnapshotReceiver implements PeerPages {
     this.#current = { term: 0, stream }
     const { storage, clock } = this.#options
     const corrupt = this.#needsAllPages ? [] : await findCorruptPages(storage)
+    this.#needsAllPages ||= corrupt.some(({ pageNumbers }) => pageNumbers.includes(0))
     const staging = await this.#openStaging()
     const progress = new TransferProgress(from, clock)
     this.#progress = progress
@@ -184,14 +186,10 @@ export class SnapshotReceiver implements PeerPages {
         () => isWanted() && this.#current?.stream === stream,
       )
       await staging.finish({ ...begin.metadata, state: begin.state })
-      storage.reclaimReplacedPages(
-        corrupt.flatMap(({ database, pageNumbers }) =>
-          pageNumbers.map((pgno) => ({ database, pgno })),
-        ),
-      )
+      storage.requestCollection()
       this.#needsAllPages = false
     } catch (cause) {
-      await this.#discardIfTooNew(staging, cause)
+      await this.#discardIfUseless(staging, cause)
       throw cause
     } finally {
       await this.#end(stream, staging)
@@ -220,10 +218,11 @@ export class SnapshotReceiver implements PeerPages {
    */
   async #verify(
     staging: SnapshotStaging,
-    { state }: SnapshotBegin,
+    { databases }: Begin,
     answered?: SnapshotStream,
   ): Promise<void> {
-    const mismatch = await verifyStaging(staging, state)
+    staging.keepOnly(new Set(databases.map(({ id }) => id)))
+    const mismatch = await verifyStaging(staging, databases)
     if (answered) respond(answered, mismatch === undefined, mismatch ?? '')
     if (mismatch === undefined) return
     this.#needsAllPages = true
@@ -245,17 +244,16 @@ export class SnapshotReceiver implements PeerPages {
   /**
    * Staged pages may be newer than any checkpoint that the present leader can send: it cannot write
    * one while a fragmented commit is open, and the rest of that commit may need this node. Without
-   * the staged pages, its last checkpoint is recent enough.
+   * the staged pages, its last checkpoint is recent enough. They are also useless with a damaged
+   * page map.
    */
-  async #discardIfTooNew(staging: SnapshotStaging, cause: unknown): Promise<void> {
+  async #discardIfUseless(staging: SnapshotStaging, cause: unknown): Promise<void> {
+    if (cause instanceof DamagedBlockError) {
+      this.#needsAllPages = true
+      return await staging.abort()
+    }
     if (!(cause instanceof SnapshotRefused) || staging.coverage.ranges.length === 0) return
-    if (cause.newestIndex >= this.#newestIndex) await staging.abort()
-  }
-
-  /** No page of this node is newer, apart from staged ones. */
-  get #newestIndex(): number {
-    const { state, storage } = this.#options
-    return Math.max(state.appliedIndex, storage.checkpointTarget ?? 0)
+    if (cause.newestIndex >= this.#options.state.appliedIndex) await staging.abort()
   }
 
   /** Resolves when the snapshot is installed, or when the Raft node has no use for it. */
@@ -287,17 +285,18 @@ export class SnapshotReceiver implements PeerPages {
     })
   }
 
-  /** Requests the missing pages and stages them. Each chunk is durable before the next one is read. */
+  /** Requests the missing pages and stages them. */
   async #receivePages(
     stream: SnapshotStream,
     staging: SnapshotStaging,
     corrupt: readonly CorruptPages[],
     progress: TransferProgress,
-  ): Promise<SnapshotBegin> {
+  ): Promise<Begin> {
     await stream.send({ kind: 'request', value: this.#wantOf(staging, corrupt) })
     const begin = await receiveBegin(stream)
     const { index } = begin.metadata
     progress.pagesTotal = begin.pagesTotal
+    const pageCounts = new Map(begin.databases.map(({ id, pageCount }) => [id, pageCount]))
     let received = 0
     for (;;) {
       const frame = await stream.next()
@@ -309,8 +308,12 @@ export class SnapshotReceiver implements PeerPages {
       }
       if (frame.kind !== 'pages') throw unexpected(frame, 'pages')
       const { database, throughPgno, pageNumbers, data } = frame.value
-      const pages = await decodeChunk(frame.value, this.#options.compression)
-      await staging.putPages(pages, { through: { database, pgno: throughPgno }, index })
+      const changes = await decodeChunk(frame.value, this.#options.compression)
+      // Before a later database shares these pages.
+      if (throughPgno === pageCounts.get(database)) {
+        changes.push({ database, pgno: throughPgno + 1, throughPgno: Infinity })
+      }
+      await staging.putPages(changes, { through: { database, pgno: throughPgno }, index })
       received += pageNumbers.length
       progress.bytes += data.length
       progress.onReached(database, throughPgno)
@@ -325,14 +328,15 @@ export class SnapshotReceiver implements PeerPages {
       from: raft.id,
       ranges: ranges.map(({ through, index }) => ({ ...through, index })),
       restIndex: rest,
-      newestIndex: Math.max(this.#newestIndex, ...ranges.map(({ index }) => index)),
+      newestIndex: Math.max(this.#options.state.appliedIndex, ...ranges.map(({ index }) => index)),
       codecs: compression.codecs,
       corrupt,
+      sharesRanges: true,
     }
   }
 }
 
-async function receiveBegin(stream: SnapshotStream): Promise<SnapshotBegin> {
+async function receiveBegin(stream: SnapshotStream): Promise<Begin> {
   const first = await stream.next(BEGIN_TIMEOUT_MS)
   if (first.kind === 'response') throw new SnapshotRefused(first.value)
   if (first.kind !== 'begin') throw unexpected(first, 'begin')
@@ -345,11 +349,16 @@ async function receiveBegin(stream: SnapshotStream): Promise<SnapshotBegin> {
   }
   const state = chunks.length === 1 ? first.value.state : new Uint8Array(Buffer.concat(chunks))
   // Throws if this version cannot read the tables, before any page is transferred.
-  const { appliedIndex: index, appliedTerm: term, confState } = decodeReplicatedState(state)
+  const {
+    appliedIndex: index,
+    appliedTerm: term,
+    confState,
+    databases,
+  } = decodeReplicatedState(state)
   if (!isDeepStrictEqual(first.value.metadata, { index, term, confState })) {
     throw malformed('the position or the members of a snapshot differ from those of its tables')
   }
-  return { ...first.value, state }
+  return { ...first.value, state, databases }
 }
 
 function respond(stream: SnapshotStream, accepted: boolean, reason: string): void {

@@ -36,9 +36,8 @@ export interface SnapshotSenderOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** The peer verifies everything, moves the pages to their place and loads them before it answers. */
+/** The peer verifies and loads the pages before it answers. */
 const ANSWER_TIMEOUT_MS = 10 * 60_000
-export const PIN_ATTEMPTS = 8
 /** A failing transfer is repeated several times a second, but reported once in this time. */
 const REPORT_INTERVAL_MS = 60_000
 
@@ -156,7 +155,7 @@ export class SnapshotSender {
     want: SnapshotRequest,
     progress: TransferProgress,
   ): Promise<void> {
-    await using pinned = await this.#pinCheckpoint(stream, want.newestIndex)
+    using pinned = await this.#pinCheckpoint(stream, want.newestIndex)
     const { index } = pinned.checkpoint
     await this.#options.retention.during(progress.nodeId, index, () =>
       this.#sendCheckpoint(stream, pinned, want, progress),
@@ -171,7 +170,6 @@ export class SnapshotSender {
   ): Promise<void> {
     const { storage, clock, compression, limits } = this.#options
     const { databases } = decodeReplicatedState(pinned.checkpoint.state)
-    const pageCounts = new Map(databases.map(({ id, pageCount }) => [id, pageCount]))
     const pagesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
     progress.pagesTotal = pagesTotal
     progress.resumed = want.ranges.length
@@ -180,10 +178,8 @@ export class SnapshotSender {
     const corrupt = new Map(
       want.corrupt.map(({ database, pageNumbers }) => [database, new Set(pageNumbers)]),
     )
-    const onScanned = (pages: number): void => {
-      progress.pagesDone += pages
-    }
-    const request = { coverage: coverageOf(want), corrupt, pageCounts, onScanned }
+    const { sharesRanges } = want
+    const request = { coverage: coverageOf(want), corrupt, databases, sharesRanges }
     // A peer that lags by more than `trailingEntries` would need another snapshot: then the
     // transfer takes no more pauses.
     const throttle = new TransferThrottle(clock, limits.trailingEntries, pagesTotal * PAGE_BYTES)
@@ -194,6 +190,7 @@ export class SnapshotSender {
       await this.#rateLimit.acquire(value.data.length)
       progress.bytes += await stream.send({ kind: 'pages', value })
       pagesSent += chunk.pages.length
+      progress.onReached(chunk.database, chunk.throughPgno)
       await throttle.onSent(value.data.length, storage.lastIndex() - startIndex)
     }
     await stream.send({ kind: 'end', value: { pagesSent } })
@@ -204,22 +201,14 @@ export class SnapshotSender {
   /** Pins a checkpoint as new as possible, and not older than the peer's own state: what follows it comes from the log. */
   async #pinCheckpoint(stream: SnapshotStream, newestIndex: number): Promise<PinnedCheckpoint> {
     const { storage, databases } = this.#options
-    for (let attempt = 0; attempt < PIN_ATTEMPTS; attempt++) {
-      await this.#refreshCheckpoint()
-      if (databases.corruption) throw refused(databases.corruption.message)
-      const pinned = storage.pinCheckpoint()
-      if (!pinned) continue
-      if (pinned.checkpoint.index >= newestIndex) return pinned
-      await pinned.close()
-      const { index } = pinned.checkpoint
-      const reason = `the peer is at ${newestIndex}, this node at ${index}`
-      await stream.send({
-        kind: 'response',
-        value: { accepted: false, reason, newestIndex: index },
-      })
-      throw refused(reason)
-    }
-    throw refused('another checkpoint was started at each attempt')
+    await this.#refreshCheckpoint()
+    if (databases.corruption) throw refused(databases.corruption.message)
+    const index = storage.checkpoint?.index ?? 0
+    const pinned = index >= newestIndex && storage.pinCheckpoint()
+    if (pinned) return pinned
+    const reason = `the peer is at ${newestIndex}, this node at ${index}`
+    await stream.send({ kind: 'response', value: { accepted: false, reason, newestIndex: index } })
+    throw refused(reason)
   }
 }
 

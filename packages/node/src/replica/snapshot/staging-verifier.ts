@@ -1,60 +1,40 @@
-import type { GroupStorage, PagePosition, PageWrite, SnapshotStaging } from '@quorumlite/storage'
-import {
-  QuorumliteError,
-  checksumToHex,
-  decodeReplicatedState,
-  type CorruptPages,
-} from '@quorumlite/wire'
-
-const HASH_BYTES = 8
+import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
+import type { GroupStorage, PagePosition, SnapshotStaging } from '@quorumlite/storage'
+import type { CorruptPages, DatabaseState } from '@quorumlite/wire'
 
 /**
- * Reads the databases as they would be after the installation, and compares them with the checksums
- * of the snapshot: pages that are kept, and pages that were received. Pages beyond the end of a
- * database are staged as deleted. Returns a description of the first mismatch, or undefined.
+ * Compares the databases as they would be after the installation with the checksums of the
+ * snapshot. It also reads their pages, because the installation has to load them and cannot be
+ * undone. Returns a description of the first mismatch, or undefined.
  */
 export async function verifyStaging(
   staging: SnapshotStaging,
-  state: Uint8Array,
+  databases: readonly DatabaseState[],
 ): Promise<string | undefined> {
   try {
-    return await verifyPages(staging, state)
-  } catch (error) {
-    if (error instanceof QuorumliteError && error.code === 'STORAGE_DAMAGED') return error.message
-    throw error
-  }
-}
-
-async function verifyPages(
-  staging: SnapshotStaging,
-  state: Uint8Array,
-): Promise<string | undefined> {
-  for (const { id, name, checksum, pageCount } of decodeReplicatedState(state).databases) {
-    const beyond: PageWrite[] = []
-    const sum = new Uint8Array(HASH_BYTES)
-    for await (const pages of staging.readPages(id)) {
-      for (const { pgno, hash } of pages) {
-        if (pgno > pageCount) beyond.push({ database: id, pgno, data: undefined, hash: undefined })
-        else for (let byte = 0; byte < HASH_BYTES; byte++) sum[byte]! ^= hash[byte]!
+    for (const { id, name, checksum } of databases) {
+      const map = staging.mapOf(id)
+      const found = checksumOf(map.root)
+      if (found !== checksum) {
+        return `the pages of database '${name}' have checksum ${found}, the snapshot says ${checksum}`
       }
+      for await (const _pages of map.pages());
     }
-    const found = checksumToHex(sum)
-    if (found !== checksum) {
-      return `the pages of database '${name}' have checksum ${found}, the snapshot says ${checksum}`
-    }
-    if (beyond.length > 0) await staging.putPages(beyond)
+  } catch (error) {
+    if (error instanceof DamagedBlockError) return error.message
+    throw error
   }
   return undefined
 }
 
-const INSPECTED_ROWS = 256
+const INSPECTED_PAGES = 256
 
-/** Pages on disk that do not match their checksums. */
+/** Pages on disk that do not match their checksums. Page 0 stands for a page map. */
 export async function findCorruptPages(storage: GroupStorage): Promise<CorruptPages[]> {
   const found = new Map<number, number[]>()
   let after: PagePosition | undefined
   do {
-    const { corrupt, next } = await storage.inspectPages(after, INSPECTED_ROWS)
+    const { corrupt, next } = await storage.inspectPages(after, INSPECTED_PAGES)
     for (const { database, pgno } of corrupt) {
       const pages = found.get(database)
       if (pages) pages.push(pgno)

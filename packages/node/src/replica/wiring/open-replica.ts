@@ -63,7 +63,7 @@ async function open(options: ReplicaOptions, sql: SqlClient, teardown: Teardown)
   const pages = buildPages(context, options, core, requests, cluster)
   const parts = { context, options, teardown, core, requests, cluster, pages }
   addTeardownSteps(parts)
-  await replayLog(parts)
+  await startLoop(parts)
   await connectPeers(parts)
   await requests.diskSpace.start()
   return createReplica(parts)
@@ -190,7 +190,7 @@ function buildCluster(
 function buildPages(
   context: ReplicaContext,
   { storage, network, compression, onApplied, onMembersChanged }: ReplicaOptions,
-  { raft, state, sql, loop, published, loader, restart, retention, checkpointer }: ReplicaCore,
+  { raft, state, sql, loop, published, loader, retention, checkpointer }: ReplicaCore,
   { databases, proposals, epochs, writes, readIndexes }: Parts['requests'],
   { leadership, membership, reporter }: Parts['cluster'],
 ) {
@@ -208,7 +208,6 @@ function buildPages(
     pages: new PageApplier({ state, sql, queue, proposals, epochs }),
     admission: new MemoryAdmission(state, epochs, sql, storage, limits),
     leader: leadership.activation,
-    restart,
     checkpointer,
     onStateChanged,
     onFailure,
@@ -219,7 +218,6 @@ function buildPages(
     loop,
     state,
     storage,
-    checkpointer,
     network,
     clock,
     compression,
@@ -279,10 +277,10 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
   teardown.add(() => core.checkpointer.idle())
 }
 
-/** Starts the Ready loop. Resolves when the databases are consistent and published. */
-async function replayLog({ options, core, requests, cluster, pages }: Parts): Promise<void> {
+/** Starts the Ready loop. Resolves when the databases of the checkpoint are published. */
+async function startLoop({ options, core, requests, cluster, pages }: Parts): Promise<void> {
   const { group, network } = options
-  const { sql, state, published, restart, loop } = core
+  const { sql, state, published, loop } = core
   const { proposals, writes, readIndexes } = requests
   const { activation, waiters } = cluster.leadership
   const { applier, snapshots } = pages
@@ -316,8 +314,6 @@ async function replayLog({ options, core, requests, cluster, pages }: Parts): Pr
       return snapshots.install(snapshot, hardState)
     },
   })
-  restart.checkFinished(state)
-  await restart.finished
   // If the SQL worker finds corruption instead, the node fails.
   await whenPublished(published, state.appliedIndex)
 }

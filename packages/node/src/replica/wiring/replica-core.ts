@@ -2,9 +2,9 @@ import { RawNode, type RaftStorage } from '@quorumlite/raft'
 import { PublishedIndex, type SqlClient, type Started } from '@quorumlite/sql'
 import { MESSAGE_BYTES_MAX, PEER_QUEUE_BYTES_MAX, failureToError } from '@quorumlite/wire'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
+import { readState, restoreDatabases } from '../checkpoint/database-restore.ts'
 import { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
-import { Restart } from '../checkpoint/restart.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -19,7 +19,6 @@ export interface ReplicaCore {
   readonly published: PublishedIndex
   readonly loader: EvictedDatabaseLoader
   readonly blank: Started
-  readonly restart: Restart
   readonly retention: LogRetention
   readonly checkpointer: Checkpointer
   readonly startMs: number
@@ -47,12 +46,11 @@ export async function restoreCore(
   sql.on('applied', ({ index }) => published.advance(index))
   const loader = new EvictedDatabaseLoader(storage, sql, onFailure)
   const blank = await started
-  const restart = new Restart(storage, sql)
-  const state = restart.readState(options.clusterId)
-  const unfinished = await restart.loadPages(state, options.onProgress)
+  const state = readState(storage, options.clusterId)
+  await restoreDatabases(storage, sql, state, options.onProgress)
   options.onApplied(state)
   sql.send({ kind: 'markApplied', index: state.appliedIndex })
-  const raft = createRaftNode(context, restart.log, state)
+  const raft = createRaftNode(context, storage, state)
   const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
   const retention = new LogRetention(storage, raft, clock, limits)
   const checkpointer = new Checkpointer({
@@ -68,7 +66,7 @@ export async function restoreCore(
     onEvent: options.onEvent,
     onFailure,
   })
-  await checkpointer.adopt(unfinished)
+  await checkpointer.adopt()
   return {
     state,
     raft,
@@ -76,7 +74,6 @@ export async function restoreCore(
     published,
     loader,
     blank,
-    restart,
     retention,
     checkpointer,
     sql,

@@ -40,7 +40,7 @@ function describe(verification: DirectoryVerification): string {
   }
   if (databases.some(({ content }) => content === 'replay')) {
     parts.push(
-      'the node was stopped during a checkpoint: databases marked replay are checked when it starts',
+      'release 0.2 was stopped during a checkpoint: databases marked replay are checked when it starts',
     )
   }
   for (const { message } of findings) parts.push(`! ${message}`)

@@ -1,5 +1,6 @@
+import type { PageWrite } from '@quorumlite/pages'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
-import type { GroupStorage, PageWrite } from '@quorumlite/storage'
+import type { GroupStorage } from '@quorumlite/storage'
 import { QuorumliteError, toPlacement, type Member } from '@quorumlite/wire'
 import type { StartProgress } from '../api/options.ts'
 import type { Database } from '../replica/state-machine/database-catalog.ts'
@@ -34,14 +35,15 @@ export function setOnlyVoter(
 
 /**
  * Replaces checkpoint, pages and log of a stopped node, as a snapshot does: with one atomic write
- * at the end. `fill` puts the verified content of a database into an empty store.
+ * at the end. `fill` puts the verified content of a database into an empty store. With `keepsLog`,
+ * the state is that after an entry of the log, which stays as it is.
  */
 export async function installState(
   storage: GroupStorage,
   engine: Engine,
   state: StateMachine,
   fill: (database: Database, store: PageStore) => Promise<void>,
-  { onProgress, signal }: InstallOptions,
+  { onProgress, signal, keepsLog }: InstallOptions & { readonly keepsLog?: boolean },
 ): Promise<void> {
   const { appliedIndex: index, appliedTerm: term, confState, databases } = state
   const staging = await storage.beginInstall()
@@ -65,7 +67,7 @@ export async function installState(
     }
     await flush()
     const checkpoint = { index, term, confState, state: state.encode() }
-    await staging.finish(checkpoint, { term, vote: 0, commit: index })
+    await staging.finish(checkpoint, keepsLog ? undefined : { term, vote: 0, commit: index })
   } finally {
     await staging.abort()
   }

@@ -1,5 +1,11 @@
 import assert from 'node:assert'
-import { ConfChangeType, type ConfChange, type ConfState, type Entry } from '@quorumlite/raft'
+import {
+  changeConfiguration,
+  ConfChangeType,
+  type ConfChange,
+  type ConfState,
+  type Entry,
+} from '@quorumlite/raft'
 import { PageStoreError, type PageStore } from '@quorumlite/sqlite'
 import type { GroupStorage } from '@quorumlite/storage'
 import { QuorumliteError } from '@quorumlite/wire'
@@ -24,20 +30,22 @@ const READ_BYTES = 8 << 20
  * a time, so that they need not fit into memory together.
  */
 export class LogReplay {
-  /** After the last entry. Its configuration has only the voters. */
+  /** After the last entry that was applied. */
   readonly state: StateMachine
   readonly #storage: GroupStorage
   readonly #histories = new Map<number, History>()
 
-  constructor(storage: GroupStorage) {
+  /** With `throughIndex`, it ends there, and the configuration is exact. Otherwise that has only the voters. */
+  constructor(storage: GroupStorage, throughIndex?: number) {
     assert(storage.checkpoint, 'the node has the state of a cluster')
     this.#storage = storage
     this.state = StateMachine.decode(storage.checkpoint.state)
     for (const database of this.state.databases.all()) this.#beginOnDisk(database)
-    const end = storage.lastIndex() + 1
+    const end = (throughIndex ?? storage.lastIndex()) + 1
+    const configure = throughIndex === undefined ? changeVoters : changeExactly
     while (this.state.appliedIndex + 1 < end) {
       for (const entry of storage.entries(this.state.appliedIndex + 1, end, READ_BYTES))
-        this.#apply(entry)
+        this.#apply(entry, configure)
     }
   }
 
@@ -46,8 +54,8 @@ export class LogReplay {
     const { base, commits } = this.#histories.get(id)!
     try {
       await this.#loadBase(base, store)
-      // An unfinished checkpoint leaves pages that are ahead of their commits, so only the result
-      // has a known checksum.
+      // An interrupted checkpoint of release 0.2 leaves pages that are ahead of their commits, so
+      // only the result has a known checksum.
       for (const { index, fragments } of commits) {
         for (const fragment of fragments) store.stageFragment(this.#pagesAt(fragment))
         if (fragments.length > 0) store.applyStaged(this.#pagesAt(index), { verify: false })
@@ -60,18 +68,19 @@ export class LogReplay {
       throw damaged(name, `its checksum is ${store.checksum} instead of ${checksum}`)
   }
 
-  #apply(entry: Entry): void {
+  #apply(entry: Entry, configure: typeof changeVoters): void {
     const { index } = entry
-    const result = this.state.apply(entry, (change) => changeVoters(this.state.confState, change))
+    const result = this.state.apply(entry, (change) => configure(this.state.confState, change))
     if (result.kind === 'committed' && result.pages) {
       const fragments = result.fragmented?.indexes ?? []
       this.#histories.get(result.database.id)!.commits.push({ index, fragments })
     } else if (result.kind === 'created') {
       this.#histories.set(result.database.id, { base: { page1: result.page1 }, commits: [] })
     } else if (result.kind === 'copied') {
-      // An unfinished checkpoint has written the whole copy, and may have overwritten pages of its
+      // An interrupted checkpoint has written the whole copy, and may have overwritten pages of its
       // source.
-      if (index <= (this.#storage.checkpointTarget ?? 0)) return this.#beginOnDisk(result.database)
+      if (index <= (this.#storage.interruptedCheckpoint ?? 0))
+        return this.#beginOnDisk(result.database)
       const { base, commits } = this.#histories.get(result.source.id)!
       this.#histories.set(result.database.id, { base, commits: [...commits] })
     }
@@ -92,7 +101,7 @@ export class LogReplay {
       for (const { pgno, data, hash } of pages) writer.put(pgno, data, hash)
       lastPgno = pages.at(-1)?.pgno ?? lastPgno
     }
-    const isExact = this.#storage.checkpointTarget === undefined
+    const isExact = this.#storage.interruptedCheckpoint === undefined
     writer.finish(isExact ? base.pageCount : Math.max(base.pageCount, lastPgno))
   }
 
@@ -102,6 +111,12 @@ export class LogReplay {
     assert(body?.kind === 'commit' || body?.kind === 'fragment', 'the entry has pages')
     return body.value.pages
   }
+}
+
+/** As the Raft node does: a change that does not fit the configuration has no effect. */
+function changeExactly(confState: ConfState, change: ConfChange): ConfState {
+  const changed = changeConfiguration(confState, change)
+  return typeof changed === 'string' ? confState : changed
 }
 
 /** Skips joint configurations: the voters are only shown to the operator. */

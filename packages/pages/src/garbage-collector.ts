@@ -1,0 +1,175 @@
+// Garbage is computed, not stored: a pass marks the blocks that the live roots reach, and deletes
+// the others. So a crash at any moment leaves nothing to repair.
+
+import { crc32 } from 'node:zlib'
+
+import type { BlockStore, LiveBlocks } from './block-store.ts'
+import { DamagedBlockError, PageMap } from './page-map.ts'
+import { type Subtree, toBuffer } from './subtree.ts'
+
+/** What the last pass has found. It only decides when the next one is due. */
+interface Census {
+  /** The pass has examined all blocks below this number. */
+  readonly below: number
+  readonly liveBlocks: number
+  /** Pages of the live roots. Those that forks share count for each. */
+  readonly referencedPages: number
+}
+
+/** No root reaches it, since blocks are numbered from 1. */
+const CENSUS_BLOCK = 0
+const NO_CENSUS: Census = { below: 1, liveBlocks: 0, referencedPages: 0 }
+/** A pass is due when this share of the live blocks may have become garbage. */
+const GARBAGE_RATIO = 1 / 3
+// In multiples of the fan-out, so that tests with small maps need few blocks.
+/** 1 MiB. */
+const GARBAGE_BLOCKS_MIN = 2
+/** Map blocks that one step reads: those of 128 MiB. */
+const MARKED_PER_STEP = 2
+/** 32 MiB. */
+const SWEPT_PER_STEP = 64
+
+export class GarbageCollector {
+  readonly #blocks: BlockStore
+  #census: Census | undefined
+  #pass: AsyncGenerator<void> | undefined
+  #isRequested = false
+  #checkedReleases = -1
+
+  constructor(blocks: BlockStore) {
+    this.#blocks = blocks
+  }
+
+  /** False if `step` would do nothing. It costs nothing to ask. */
+  get mayHaveWork(): boolean {
+    const hasReleases = this.#checkedReleases !== this.#blocks.releases
+    return this.#pass !== undefined || this.#isRequested || hasReleases
+  }
+
+  /** Makes a pass due, however little garbage there is. */
+  request(): void {
+    this.#isRequested = true
+  }
+
+  /** Does a bounded part of a pass, if one is running or due. The caller sets the pace. One call runs at a time. */
+  async step(): Promise<void> {
+    this.#census ??= decodeCensus((await this.#blocks.read([CENSUS_BLOCK]))[0])
+    if (!this.#pass) {
+      // Roots and limit are taken in one step: a root that is finished later has only blocks that
+      // one of these reaches, or blocks above the limit.
+      const { live, releases } = this.#blocks
+      this.#checkedReleases = releases
+      if (!this.#isRequested && !this.#isDue(live, this.#census)) return
+      this.#isRequested = false
+      this.#pass = this.#run(live)
+    }
+    if ((await this.#pass.next()).done) this.#pass = undefined
+  }
+
+  #isDue(live: LiveBlocks, last: Census): boolean {
+    const written = live.below - last.below
+    // After a restart, the numbers of deleted blocks at the end are given again.
+    if (written < 0) return true
+    const dropped = Math.max(0, last.referencedPages - countReferencedPages(live))
+    const blocksMin = GARBAGE_BLOCKS_MIN * this.#blocks.fanOut
+    return written + dropped >= Math.max(blocksMin, last.liveBlocks * GARBAGE_RATIO)
+  }
+
+  async *#run(live: LiveBlocks): AsyncGenerator<void> {
+    const marks = new BlockSet()
+    // The blocks below a damaged map block are unknown, and would count as garbage.
+    const isComplete = yield* this.#mark(live, marks)
+    if (isComplete) yield* this.#sweep(live, marks)
+    const referencedPages = countReferencedPages(live)
+    this.#census = { below: live.below, liveBlocks: marks.size, referencedPages }
+    if (isComplete) await this.#blocks.write(new Map([[CENSUS_BLOCK, encodeCensus(this.#census)]]))
+  }
+
+  /** Returns false if a map block is damaged. */
+  async *#mark({ roots }: LiveBlocks, marks: BlockSet): AsyncGenerator<void, boolean> {
+    const map = new PageMap(this.#blocks, 0, undefined)
+    const unread: Subtree[] = []
+    const visit = (tree: Subtree | undefined): void => {
+      if (tree && marks.add(tree.block) && tree.depth > 0) unread.push(tree)
+    }
+    for (const root of roots) visit(root)
+    for (let count = 1, tree = unread.pop(); tree; count++, tree = unread.pop()) {
+      try {
+        for (const child of await map.children(tree)) visit(child)
+      } catch (error) {
+        if (error instanceof DamagedBlockError) return false
+        throw error
+      }
+      if (count % (MARKED_PER_STEP * this.#blocks.fanOut) === 0) yield
+    }
+    return true
+  }
+
+  async *#sweep({ below }: LiveBlocks, marks: BlockSet): AsyncGenerator<void> {
+    const blocks = this.#blocks
+    const limit = SWEPT_PER_STEP * blocks.fanOut
+    for (let from = CENSUS_BLOCK + 1; from < below;) {
+      const found = await blocks.list(from, below, limit)
+      if (found?.length === 0) break
+      const garbage = found?.filter((block) => !marks.has(block)) ?? []
+      if (garbage.length > 0) {
+        await blocks.write(new Map(garbage.map((block) => [block, undefined])))
+        await blocks.compact(garbage[0]!, garbage.at(-1)!)
+      }
+      // A damaged table is skipped: otherwise all later blocks would stay forever. Its keys may be wrong.
+      from = found ? Math.max(from, found.at(-1)!) + 1 : from + limit
+      yield
+    }
+  }
+}
+
+/** The bits of a word are small integers, which a Map stores without an object. */
+const WORD_BITS = 30
+/** A Map has at most 2^24 entries. */
+const WORDS_PER_MAP = 2 ** 20
+
+/** Numbers become sparse over time, so its memory follows the members and not the highest one. */
+class BlockSet {
+  readonly #maps = new Map<number, Map<number, number>>()
+  size = 0
+
+  /** Returns whether the block is new. */
+  add(block: number): boolean {
+    if (this.has(block)) return false
+    const word = Math.floor(block / WORD_BITS)
+    const part = Math.floor(word / WORDS_PER_MAP)
+    const words = this.#maps.get(part) ?? new Map<number, number>()
+    this.#maps.set(part, words)
+    words.set(word, (words.get(word) ?? 0) | (1 << (block % WORD_BITS)))
+    this.size++
+    return true
+  }
+
+  has(block: number): boolean {
+    const word = Math.floor(block / WORD_BITS)
+    const bits = this.#maps.get(Math.floor(word / WORDS_PER_MAP))?.get(word) ?? 0
+    return (bits & (1 << (block % WORD_BITS))) !== 0
+  }
+}
+
+function countReferencedPages({ roots }: LiveBlocks): number {
+  const distinct = new Map(roots.map(({ block, pages }) => [block, pages]))
+  return [...distinct.values()].reduce((sum, pages) => sum + pages, 0)
+}
+
+function encodeCensus({ below, liveBlocks, referencedPages }: Census): Uint8Array {
+  const bytes = Buffer.alloc(22)
+  for (const [i, value] of [below, liveBlocks, referencedPages].entries()) {
+    bytes.writeUIntLE(value, 4 + i * 6, 6)
+  }
+  bytes.writeUInt32LE(crc32(bytes.subarray(4)))
+  return bytes
+}
+
+/** Without an intact one, the next pass is only due earlier. */
+function decodeCensus(block: Uint8Array | undefined): Census {
+  const bytes = block && toBuffer(block)
+  if (bytes?.length !== 22 || bytes.readUInt32LE() !== crc32(bytes.subarray(4))) return NO_CENSUS
+  const field = (i: number): number => bytes.readUIntLE(4 + i * 6, 6)
+  return { below: field(0), liveBlocks: field(1), referencedPages: field(2) }
+}

@@ -1,0 +1,126 @@
+// Reads one version of a database. Each block is compared with the CRC in the entry that names it.
+
+import { crc32 } from 'node:zlib'
+
+import { QuorumliteError } from '@quorumlite/wire'
+
+import type { BlockStore } from './block-store.ts'
+import { type Root, type Subtree, decodeMapBlock } from './subtree.ts'
+
+export interface StoredPage {
+  readonly pgno: number
+  readonly data: Uint8Array
+  /** 8 bytes, as the page store has computed them. */
+  readonly hash: Uint8Array
+  /** No log entry after this index changed the page. The creation of a fork does not count. */
+  readonly changedIndex: number
+}
+
+/** A block is missing or corrupt. The code is STORAGE_DAMAGED. */
+export class DamagedBlockError extends QuorumliteError {
+  readonly database: number
+  /** 0 for a map block: all pages below it are lost. */
+  readonly pgno: number
+
+  constructor(database: number, { depth, firstPgno, block }: Subtree, why: string) {
+    const what = depth === 0 ? `page ${firstPgno}` : 'the page map'
+    super('STORAGE_DAMAGED', `${what} of database ${database} is corrupt: block ${block} ${why}`, {
+      hint: 'Move the data directory away, and let the node rejoin from a peer under a new id.',
+    })
+    this.database = database
+    this.pgno = depth === 0 ? firstPgno : 0
+  }
+}
+
+type Blocks = Pick<BlockStore, 'fanOut' | 'read'>
+
+/** The root has to be retained while this is used. Methods throw DamagedBlockError. */
+export class PageMap {
+  /** For errors only: forks share blocks. */
+  readonly database: number
+  /** Undefined if the database has no pages. */
+  readonly root: Root | undefined
+  readonly #blocks: Blocks
+
+  constructor(blocks: Blocks, database: number, root: Root | undefined) {
+    this.#blocks = blocks
+    this.database = database
+    this.root = root
+  }
+
+  /** The last page number that the subtree spans. */
+  lastPgno({ depth, firstPgno }: Pick<Subtree, 'depth' | 'firstPgno'>): number {
+    return firstPgno + this.#blocks.fanOut ** depth - 1
+  }
+
+  /** The entries of a map block, by their slots. */
+  async children(tree: Subtree): Promise<(Subtree | undefined)[]> {
+    const [bytes] = await this.#blocks.read([tree.block])
+    const block = this.#verify(tree, bytes)
+    if (block instanceof DamagedBlockError) throw block
+    return decodeMapBlock(block, tree, this.#blocks.fanOut ** (tree.depth - 1))
+  }
+
+  /** The entries of all pages from `fromPgno` on, in order, one map block at a time. */
+  async *entries(fromPgno = 1, tree: Subtree | undefined = this.root): AsyncGenerator<Subtree[]> {
+    if (!tree || this.lastPgno(tree) < fromPgno) return
+    if (tree.depth === 0) return yield [tree]
+    const children = (await this.children(tree)).filter((child) => child !== undefined)
+    if (tree.depth > 1) for (const child of children) yield* this.entries(fromPgno, child)
+    else yield children.filter(({ firstPgno }) => firstPgno >= fromPgno)
+  }
+
+  /** The largest subtrees that lie within the range, in order. */
+  async within(
+    first: number,
+    last: number,
+    tree: Subtree | undefined = this.root,
+  ): Promise<Subtree[]> {
+    if (!tree || tree.firstPgno > last || this.lastPgno(tree) < first) return []
+    if (tree.firstPgno >= first && this.lastPgno(tree) <= last) return [tree]
+    const found: Subtree[] = []
+    for (const child of await this.children(tree)) {
+      if (child) found.push(...(await this.within(first, last, child)))
+    }
+    return found
+  }
+
+  /** Reads the pages of these entries. Returns an error in place of each damaged one. */
+  async inspect(entries: readonly Subtree[]): Promise<(StoredPage | DamagedBlockError)[]> {
+    const blocks = await this.#blocks.read(entries.map(({ block }) => block))
+    const hashes = Buffer.alloc(entries.length * 8)
+    return entries.map((entry, i) => {
+      const data = this.#verify(entry, blocks[i])
+      if (data instanceof DamagedBlockError) return data
+      hashes.writeBigUInt64LE(entry.hash, i * 8)
+      const hash = hashes.subarray(i * 8, i * 8 + 8)
+      return { pgno: entry.firstPgno, data, hash, changedIndex: entry.changedIndex }
+    })
+  }
+
+  async read(entries: readonly Subtree[]): Promise<StoredPage[]> {
+    return (await this.inspect(entries)).map((page) => {
+      if (page instanceof DamagedBlockError) throw page
+      return page
+    })
+  }
+
+  /** All pages in order, in batches. Reads the next batch while the caller processes one. */
+  async *pages(): AsyncGenerator<readonly StoredPage[]> {
+    let previous: Promise<StoredPage[]> | undefined
+    for await (const entries of this.entries()) {
+      const reading = this.read(entries)
+      // The caller may stop before this is awaited.
+      reading.catch(() => undefined)
+      if (previous) yield await previous
+      previous = reading
+    }
+    if (previous) yield await previous
+  }
+
+  #verify(tree: Subtree, bytes: Uint8Array | undefined): Uint8Array | DamagedBlockError {
+    if (bytes && crc32(bytes) === tree.crc) return bytes
+    const why = bytes ? 'does not match its checksum' : 'is missing or cannot be read'
+    return new DamagedBlockError(this.database, tree, why)
+  }
+}

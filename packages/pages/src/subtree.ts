@@ -1,0 +1,107 @@
+// The entries of page maps. docs/formats.md has their bytes.
+
+import assert from 'node:assert/strict'
+
+/** An entry of a page map, with its place: one page at depth 0, otherwise a map block and all below it. */
+export interface Subtree {
+  readonly depth: number
+  /** It spans `fanOut ** depth` page numbers from this one on. */
+  readonly firstPgno: number
+  readonly block: number
+  /** CRC-32 of the block. */
+  readonly crc: number
+  /** XOR of the hashes of its pages. */
+  readonly hash: bigint
+  /** The highest changed index of its pages. */
+  readonly changedIndex: number
+  /** The number of its pages, without holes. At least 1. */
+  readonly pages: number
+}
+
+/** The top entry of a page map: one immutable version of a database. */
+export type Root = Subtree
+
+/** By database id. A database without pages has none. */
+export type Roots = ReadonlyMap<number, Root>
+
+const ENTRY_BYTES = 32
+const OFFSET = { block: 0, depth: 6, hash: 8, changedIndex: 16, crc: 24, pages: 28 } as const
+const ROOT_BYTES = 8 + ENTRY_BYTES
+
+/** `children` are indexed by their slots. Empty slots at the end are not stored. */
+export function encodeMapBlock(children: readonly (Subtree | undefined)[]): Uint8Array {
+  const bytes = Buffer.alloc((children.findLastIndex(Boolean) + 1) * ENTRY_BYTES)
+  for (const [slot, child] of children.entries()) {
+    if (child) writeEntry(bytes, slot * ENTRY_BYTES, child)
+  }
+  return bytes
+}
+
+/** Returns the children by their slots. `childSpan`: the page numbers that each slot spans. */
+export function decodeMapBlock(
+  block: Uint8Array,
+  { firstPgno }: Subtree,
+  childSpan: number,
+): (Subtree | undefined)[] {
+  const bytes = toBuffer(block)
+  return Array.from({ length: bytes.length / ENTRY_BYTES }, (_, slot) =>
+    readEntry(bytes, slot * ENTRY_BYTES, firstPgno + slot * childSpan),
+  )
+}
+
+export function encodeRoots(roots: Roots): Uint8Array {
+  const bytes = Buffer.alloc(roots.size * ROOT_BYTES)
+  let offset = 0
+  for (const [database, root] of roots) {
+    bytes.writeBigUInt64LE(BigInt(database), offset)
+    writeEntry(bytes, offset + 8, root)
+    offset += ROOT_BYTES
+  }
+  return bytes
+}
+
+/** The caller has verified the bytes. */
+export function decodeRoots(encoded: Uint8Array): Roots {
+  const bytes = toBuffer(encoded)
+  const roots = new Map<number, Root>()
+  for (let offset = 0; offset < bytes.length; offset += ROOT_BYTES) {
+    const root = readEntry(bytes, offset + 8, 1)
+    assert(root, 'a root has a block')
+    roots.set(Number(bytes.readBigUInt64LE(offset)), root)
+  }
+  return roots
+}
+
+/** The checksum of the database, as 16 hexadecimal digits. */
+export function checksumOf(root: Root | undefined): string {
+  return (root?.hash ?? 0n).toString(16).padStart(16, '0')
+}
+
+export function toBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+function writeEntry(bytes: Buffer, offset: number, entry: Subtree): void {
+  bytes.writeUIntLE(entry.block, offset + OFFSET.block, 6)
+  bytes[offset + OFFSET.depth] = entry.depth
+  bytes.writeBigUInt64LE(entry.hash, offset + OFFSET.hash)
+  bytes.writeUInt32LE(entry.changedIndex % 2 ** 32, offset + OFFSET.changedIndex)
+  bytes.writeUInt32LE(Math.floor(entry.changedIndex / 2 ** 32), offset + OFFSET.changedIndex + 4)
+  bytes.writeUInt32LE(entry.crc, offset + OFFSET.crc)
+  bytes.writeUInt32LE(entry.pages, offset + OFFSET.pages)
+}
+
+function readEntry(bytes: Buffer, offset: number, firstPgno: number): Subtree | undefined {
+  const block = bytes.readUIntLE(offset + OFFSET.block, 6)
+  if (block === 0) return undefined
+  const indexAt = offset + OFFSET.changedIndex
+  return {
+    depth: bytes[offset + OFFSET.depth]!,
+    firstPgno,
+    block,
+    crc: bytes.readUInt32LE(offset + OFFSET.crc),
+    hash: bytes.readBigUInt64LE(offset + OFFSET.hash),
+    changedIndex: bytes.readUInt32LE(indexAt) + bytes.readUInt32LE(indexAt + 4) * 2 ** 32,
+    pages: bytes.readUInt32LE(offset + OFFSET.pages),
+  }
+}

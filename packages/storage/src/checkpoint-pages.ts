@@ -1,0 +1,69 @@
+// Reads the pages of a checkpoint. Each reader retains its roots, so later checkpoints do not
+// disturb it.
+
+import {
+  type BlockStore,
+  DamagedBlockError,
+  PageMap,
+  type Roots,
+  type StoredPage,
+} from '@quorumlite/pages'
+
+import type { CheckpointRow } from './rows/rows.ts'
+import type { PagePosition } from './snapshots/staged-ranges.ts'
+import type { DatabasePage, InspectedPages, PinnedCheckpoint } from './storage.ts'
+
+export function pinCheckpoint(
+  blocks: BlockStore,
+  { checkpoint, roots }: CheckpointRow,
+): PinnedCheckpoint {
+  return {
+    ...blocks.retain(roots.values()),
+    checkpoint,
+    mapOf: (database) => new PageMap(blocks, database, roots.get(database)),
+  }
+}
+
+/** `readRoots` is called with the first batch. */
+export async function* readPages(
+  blocks: BlockStore,
+  readRoots: () => Roots,
+  database: number,
+): AsyncGenerator<readonly StoredPage[]> {
+  const root = readRoots().get(database)
+  if (!root) return
+  using _retained = blocks.retain([root])
+  yield* new PageMap(blocks, database, root).pages()
+}
+
+/** Implements GroupStorage.inspectPages. */
+export async function inspectPages(
+  blocks: BlockStore,
+  roots: Roots,
+  after: PagePosition = { database: 0, pgno: 0 },
+  pagesMax: number,
+): Promise<InspectedPages> {
+  using _retained = blocks.retain(roots.values())
+  const pages: DatabasePage[] = []
+  const corrupt: PagePosition[] = []
+  const databases = [...roots.keys()].filter((database) => database >= after.database)
+  for (const database of databases.sort((a, b) => a - b)) {
+    const map = new PageMap(blocks, database, roots.get(database))
+    try {
+      for await (const all of map.entries(database === after.database ? after.pgno + 1 : 1)) {
+        const entries = all.slice(0, pagesMax - pages.length - corrupt.length)
+        for (const page of await map.inspect(entries)) {
+          if (page instanceof DamagedBlockError) corrupt.push({ database, pgno: page.pgno })
+          else pages.push({ database, ...page })
+        }
+        if (pages.length + corrupt.length < pagesMax) continue
+        return { pages, corrupt, next: { database, pgno: entries.at(-1)!.firstPgno } }
+      }
+    } catch (error) {
+      if (!(error instanceof DamagedBlockError)) throw error
+      corrupt.push({ database, pgno: 0 })
+      return { pages, corrupt, next: { database: database + 1, pgno: 0 } }
+    }
+  }
+  return { pages, corrupt, next: undefined }
+}
