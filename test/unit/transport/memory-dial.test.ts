@@ -27,3 +27,20 @@ test('a peer that exits during a dial can be dialled after it has restarted', as
     expect(await second, `seed ${seed}`).toBe('open')
   }
 })
+
+test('a process that is killed before the answer to its dial arrives accepts no stream', async () => {
+  const clock = createVirtualClock()
+  const random = createSeededRandom(1)
+  const network = createSimulatedNetwork({ clock, random, delay: { minMs: 1, maxMs: 1 } })
+  const [dialer, peer] = [network.createTransport('dialer'), network.createTransport('peer')]
+  let accepted = 0
+  await dialer.handle('/test/1', () => accepted++)
+  network.partition('peer', 'dialer')
+  dialer.open('/memory/peer/p2p/peer', '/test/1').catch(() => undefined)
+  await clock.advance(10)
+  network.heal()
+  peer.open('/memory/dialer/p2p/dialer', '/test/1').catch(() => undefined)
+  network.kill('dialer')
+  await clock.advance(100)
+  expect(accepted).toBe(0)
+})

@@ -43,6 +43,8 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
   readonly #router: NetworkRouter
   readonly #handlers = new Map<string, (channel: Channel) => void>()
   readonly #ends = new Set<ConnectionEnd>()
+  /** Ends of dials whose answer has not arrived. The peer can use them already. */
+  readonly #unansweredEnds = new Set<ConnectionEnd>()
   readonly #dialing = new Map<string, Promise<ConnectionEnd>>()
   readonly #disconnectListeners: ((peerId: string) => void)[] = []
   #closed = false
@@ -98,7 +100,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
     if (this.#closed) return
     this.#closed = true
     this.#router.closed(this)
-    for (const end of this.#ends) closeEnd(end, closedError())
+    for (const end of [...this.#ends, ...this.#unansweredEnds]) closeEnd(end, closedError())
   }
 
   acceptStream(stream: SimulatedStream, protocol: string, remotePeer: string): boolean {
@@ -109,6 +111,7 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
   }
 
   connectionClosed(end: ConnectionEnd): void {
+    this.#unansweredEnds.delete(end)
     if (!this.#ends.delete(end) || this.#closed) return
     for (const other of this.#ends) if (other.remotePeer === end.remotePeer) return
     for (const listener of this.#disconnectListeners) listener(end.remotePeer)
@@ -158,9 +161,11 @@ export class SimulatedTransport implements Transport, ConnectionOwner {
         const { dialerEnd, targetEnd } = connectEnds(router, this, listener)
         listener.addEnd(targetEnd)
         made = dialerEnd
+        this.#unansweredEnds.add(dialerEnd)
+        if (this.#closed) dialerEnd.close(undefined)
         router.transmit(remote, this.peerId, () => {
+          this.#unansweredEnds.delete(dialerEnd)
           this.addEnd(dialerEnd)
-          if (this.#closed) dialerEnd.close(undefined)
           settle(() => resolve(dialerEnd))
         })
       })
