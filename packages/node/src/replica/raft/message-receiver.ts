@@ -69,7 +69,12 @@ export class RaftMessageReceiver {
       if (message.from !== nodeId) continue
       // Snapshots come on a stream of their own, with their pages.
       if (message.type === MessageType.snapshot) continue
-      this.#step(message)
+      try {
+        this.#step(message)
+      } catch (cause) {
+        // The answer to a message may read the log. The transport is no place for a disk error.
+        return this.#options.onFailure(cause)
+      }
     }
     loop.wake()
   }

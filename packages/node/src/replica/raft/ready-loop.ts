@@ -133,7 +133,7 @@ export class ReadyLoop {
       if (delays > 1 && handlers.expectsEntries()) {
         return this.#shareCommitAfter(delays - 1, handlers)
       }
-      this.#raft.shareCommit()
+      this.#guard(() => this.#raft.shareCommit())
       this.wake()
     })
   }
