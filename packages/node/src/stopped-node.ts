@@ -12,7 +12,7 @@ import type { Seed } from './offline/seed-directory.ts'
  * only voter of a new timeline. The data of the others is set aside, so that they join it at their
  * next start. Writes that only lost nodes had are missing. Tokens end, unless `keepTokens` is set.
  *
- * Needs memory for the largest database, and disk space for a second copy of all. After a crash it
+ * Reads all pages of that directory once, and writes only those that its log changes. After a crash it
  * can be called again.
  *
  * @throws QuorumliteError STORAGE_LOCKED if a node runs; INVALID_ARGUMENT, STORAGE_DAMAGED,

@@ -1,5 +1,6 @@
 // @quorumlite/pages: versions of databases as trees of immutable blocks.
 
+export { BlockSet } from './block-set.ts'
 export { type BlockLevel, BlockStore, FAN_OUT, isCorruption } from './block-store.ts'
 export { GarbageCollector } from './garbage-collector.ts'
 export { DamagedBlockError, PageMap, type StoredPage } from './page-map.ts'

@@ -4,6 +4,7 @@ import { crc32 } from 'node:zlib'
 
 import { QuorumliteError } from '@quorumlite/wire'
 
+import type { BlockSet } from './block-set.ts'
 import type { BlockStore } from './block-store.ts'
 import { type Root, type Subtree, decodeMapBlock } from './subtree.ts'
 
@@ -21,14 +22,18 @@ export class DamagedBlockError extends QuorumliteError {
   readonly database: number
   /** 0 for a map block: all pages below it are lost. */
   readonly pgno: number
+  /** The entry that names the block. */
+  readonly tree: Subtree
 
-  constructor(database: number, { depth, firstPgno, block }: Subtree, why: string) {
+  constructor(database: number, tree: Subtree, why: string) {
+    const { depth, firstPgno, block } = tree
     const what = depth === 0 ? `page ${firstPgno}` : 'the page map'
     super('STORAGE_DAMAGED', `${what} of database ${database} is corrupt: block ${block} ${why}`, {
       hint: 'Move the data directory away, and let the node rejoin from a peer under a new id.',
     })
     this.database = database
     this.pgno = depth === 0 ? firstPgno : 0
+    this.tree = tree
   }
 }
 
@@ -68,6 +73,32 @@ export class PageMap {
     const children = (await this.children(tree)).filter((child) => child !== undefined)
     if (tree.depth > 1) for (const child of children) yield* this.entries(fromPgno, child)
     else yield children.filter(({ firstPgno }) => firstPgno >= fromPgno)
+  }
+
+  /**
+   * As `entries`, without the blocks in `intact`, so that those of forks are visited once. The caller
+   * adds the pages that it has verified; a map block is added when all below it is. Yields an error
+   * in place of a damaged map block, and continues.
+   */
+  async *unverified(
+    intact: BlockSet,
+    fromPgno = 1,
+    tree: Subtree | undefined = this.root,
+  ): AsyncGenerator<Subtree[] | DamagedBlockError> {
+    if (!tree || this.lastPgno(tree) < fromPgno || intact.has(tree.block)) return
+    if (tree.depth === 0) return yield [tree]
+    let children: Subtree[]
+    try {
+      children = (await this.children(tree)).filter((child) => child !== undefined)
+    } catch (error) {
+      if (!(error instanceof DamagedBlockError)) throw error
+      return yield error
+    }
+    if (tree.depth > 1)
+      for (const child of children) yield* this.unverified(intact, fromPgno, child)
+    else
+      yield children.filter(({ firstPgno, block }) => firstPgno >= fromPgno && !intact.has(block))
+    if (children.every(({ block }) => intact.has(block))) intact.add(tree.block)
   }
 
   /** The largest subtrees that lie within the range, in order. */

@@ -8,7 +8,7 @@ import { createEngine } from '@quorumlite/sqlite'
 import { BACKUP_RECORD_BYTES, decodeReplicatedState, PAGE_BYTES } from '@quorumlite/wire'
 import { expect, onTestFinished, test } from 'vitest'
 import {
-  loadBackupFile,
+  readBackupPages,
   writeBackupFile,
 } from '../../../packages/quorumlite/src/backup/backup-file.ts'
 import { ByteReader } from '../../../packages/quorumlite/src/backup/byte-reader.ts'
@@ -110,7 +110,9 @@ test('a changed or missing page fails the backup, but a hole is kept', async () 
     BigInt(`0x${main.checksum}`) ^ records.readBigUInt64LE(BACKUP_RECORD_BYTES + PAGE_BYTES)
   const sparse = { ...main, checksum: sum.toString(16).padStart(16, '0'), file: 'sparse' }
   const written = await writeWithZeros(BACKUP_RECORD_BYTES, sparse, sparse.file)
-  const store = engine.createStore('restored')
-  await loadBackupFile(directory, { ...sparse, ...written }, store)
-  expect([written.holes, store.checksum]).toEqual([[2], sparse.checksum])
+  const read = (database: typeof sparse): Promise<{ pgno: number }[][]> =>
+    Readable.from(readBackupPages(directory, { ...database, ...written }, engine)).toArray()
+  expect(written.holes).toEqual([2])
+  expect((await read(sparse)).flat().map(({ pgno }) => pgno)).not.toContain(2)
+  await expect(read({ ...sparse, checksum: main.checksum })).rejects.toThrow('its checksum')
 })

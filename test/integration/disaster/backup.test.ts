@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { verifyDirectory } from '@quorumlite/node'
 import { systemClock } from '@quorumlite/runtime'
 import {
   backup,
@@ -58,6 +59,31 @@ beforeAll(async () => {
 afterAll(async () => {
   await source.close()
   fs.rmSync(root, { recursive: true, force: true })
+})
+
+test('forks share their pages again after a restore', async () => {
+  await using ql = await start('forked')
+  await ql.db.execute(`create table t as with recursive n(a) as
+    (select 1 union all select a + 1 from n where a < 400) select a, randomblob(3000) from n`)
+  for (let i = 1; i <= 4; i++) {
+    await ql.client.copyDatabase('main', `fork-${i}`)
+    await ql.database(`fork-${i}`).execute('delete from t where a = ?', [i * 90])
+  }
+  await backup(ql.client, at('forks'))
+  await restoreCluster(at('forks'), { dataDir: at('shared') })
+  const blocks = at('shared', 'storage', 'blocks')
+  const sizes = fs.readdirSync(blocks).map((name) => fs.statSync(join(blocks, name)).size)
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(1.3 * 400 * 4096)
+  const reached: number[] = []
+  const verified = await verifyDirectory(at('shared'), {
+    onProgress: ({ phase, done }) => phase === 'databases' && reached.push(done),
+  })
+  expect(verified.sound).toBe(true)
+  expect(verified.pages).toBeGreaterThan(5 * 400)
+  expect(reached).toEqual(reached.toSorted((a, b) => a - b))
+  await using restored = await start('shared')
+  expect(await catalogOf(restored.client)).toEqual(await catalogOf(ql.client))
+  expect(await valuesOf(restored.database('fork-3'))).toEqual(await valuesOf(ql.database('fork-3')))
 })
 
 test('ten databases under 64 writers are restored to a new cluster as of the position of the backup', async () => {

@@ -1,5 +1,5 @@
 import { createEngine } from '@quorumlite/sqlite'
-import type { NodeStorage } from '@quorumlite/storage'
+import type { NodeStorage, SnapshotStaging } from '@quorumlite/storage'
 import { decodeReplicatedState } from '@quorumlite/wire'
 import { FIRST_GROUP } from '../replica/replica.ts'
 import { installState, type InstallOptions } from './install-state.ts'
@@ -28,7 +28,8 @@ export async function convertDirectory(
   const replay = new LogReplay(group, index)
   using engine = await createEngine()
   const options = { onProgress, keepsLog: true }
-  await installState(group, engine, replay.state, (...into) => replay.build(...into), options)
+  const stage = (staging: SnapshotStaging) => replay.stage(staging, engine, index)
+  await installState(group, replay.state, stage, options)
 }
 
 function countPages(state: Uint8Array): number {

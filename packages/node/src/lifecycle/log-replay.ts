@@ -6,41 +6,42 @@ import {
   type ConfState,
   type Entry,
 } from '@quorumlite/raft'
-import { PageStoreError, type PageStore } from '@quorumlite/sqlite'
-import type { GroupStorage } from '@quorumlite/storage'
-import { QuorumliteError } from '@quorumlite/wire'
-import type { Database } from '../replica/state-machine/database-catalog.ts'
+import { BlockSet } from '@quorumlite/pages'
+import { PageStoreError, type Engine } from '@quorumlite/sqlite'
+import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { decodePayload, StateMachine } from '../replica/state-machine/state-machine.ts'
+import { StagedDatabases } from './staged-databases.ts'
+import { checksumMismatch, damagedDatabase, verifyPages } from './verify-pages.ts'
 
-/** How the last content of a database is built: from a base, and the commits after it. */
-interface History {
-  /** The pages that the disk has under this database id, or the first page of a new database. */
-  readonly base:
-    | { readonly id: number; readonly pageCount: number }
-    | { readonly page1: Uint8Array }
-  /** Log indexes of each commit and of its fragments. */
-  readonly commits: { readonly index: number; readonly fragments: readonly number[] }[]
-}
+/** A change of the pages of a database. */
+type Step = { readonly database: number; readonly name: string } & (
+  | { readonly kind: 'create'; readonly page1: Uint8Array }
+  | { readonly kind: 'copy'; readonly source: number }
+  /** Log indexes of the commit and of its fragments. */
+  | { readonly kind: 'commit'; readonly index: number; readonly fragments: readonly number[] }
+)
 
 const READ_BYTES = 8 << 20
+const STEPS_PER_REPORT = 256
 
 /**
- * Applies the whole log of a stopped node, without writing to its disk. Entries after the commit
- * index count too: a node learns of a commit only after the client does. Databases are built one at
- * a time, so that they need not fit into memory together.
+ * Applies the whole log of a stopped node. Entries after the commit index count too: a node learns
+ * of a commit only after the client does. The constructor builds only the tables, and writes nothing.
  */
 export class LogReplay {
   /** After the last entry that was applied. */
   readonly state: StateMachine
   readonly #storage: GroupStorage
-  readonly #histories = new Map<number, History>()
+  /** Of the databases that begin with their own pages on disk. */
+  readonly #pageCounts = new Map<number, number>()
+  readonly #steps: Step[] = []
 
   /** With `throughIndex`, it ends there, and the configuration is exact. Otherwise that has only the voters. */
   constructor(storage: GroupStorage, throughIndex?: number) {
     assert(storage.checkpoint, 'the node has the state of a cluster')
     this.#storage = storage
     this.state = StateMachine.decode(storage.checkpoint.state)
-    for (const database of this.state.databases.all()) this.#beginOnDisk(database)
+    for (const { id, pageCount } of this.state.databases.all()) this.#pageCounts.set(id, pageCount)
     const end = (throughIndex ?? storage.lastIndex()) + 1
     const configure = throughIndex === undefined ? changeVoters : changeExactly
     while (this.state.appliedIndex + 1 < end) {
@@ -49,60 +50,83 @@ export class LogReplay {
     }
   }
 
-  /** Fills an empty store with a database of `state`. @throws QuorumliteError STORAGE_DAMAGED */
-  async build({ id, name, checksum }: Database, store: PageStore): Promise<void> {
-    const { base, commits } = this.#histories.get(id)!
-    try {
-      await this.#loadBase(base, store)
-      // An interrupted checkpoint of release 0.2 leaves pages that are ahead of their commits, so
-      // only the result has a known checksum.
-      for (const { index, fragments } of commits) {
-        for (const fragment of fragments) store.stageFragment(this.#pagesAt(fragment))
-        if (fragments.length > 0) store.applyStaged(this.#pagesAt(index), { verify: false })
-        else store.apply(this.#pagesAt(index), { verify: false })
-      }
-    } catch (cause) {
-      throw cause instanceof PageStoreError ? damaged(name, cause.message) : cause
+  /**
+   * Turns the staged pages of the checkpoint into those of `state`. It writes only the pages that the
+   * log changes, with `changedIndex`, so forks stay shared. Then it reads all: the caller may give up
+   * the other copies. Yields the number of pages that are verified.
+   * @throws QuorumliteError STORAGE_DAMAGED
+   */
+  async *stage(
+    staging: SnapshotStaging,
+    engine: Engine,
+    changedIndex: number,
+  ): AsyncGenerator<number> {
+    const pageCounts = new Map(this.#pageCounts)
+    if (this.#storage.interruptedCheckpoint) await includeLaterPages(pageCounts, staging)
+    using databases = new StagedDatabases(staging, engine, pageCounts, changedIndex)
+    for (const [i, step] of this.#neededSteps().entries()) {
+      if (i % STEPS_PER_REPORT === 0) yield 0
+      await this.#take(step, databases).catch((cause: unknown) => {
+        throw cause instanceof PageStoreError ? damagedDatabase(step.name, cause.message) : cause
+      })
     }
-    if (store.checksum !== checksum)
-      throw damaged(name, `its checksum is ${store.checksum} instead of ${checksum}`)
+    await databases.flush()
+    const intact = new BlockSet()
+    let done = 0
+    for (const database of this.state.databases.all()) {
+      const map = staging.mapOf(database.id)
+      for await (const found of verifyPages(map, database.name, engine, intact)) {
+        if (typeof found !== 'number') throw found
+        yield done + found
+      }
+      const mismatch = checksumMismatch(map, database)
+      if (mismatch) throw mismatch
+      done += database.pageCount
+    }
   }
 
   #apply(entry: Entry, configure: typeof changeVoters): void {
     const { index } = entry
     const result = this.state.apply(entry, (change) => configure(this.state.confState, change))
     if (result.kind === 'committed' && result.pages) {
+      const { id: database, name } = result.database
       const fragments = result.fragmented?.indexes ?? []
-      this.#histories.get(result.database.id)!.commits.push({ index, fragments })
+      this.#steps.push({ kind: 'commit', database, name, index, fragments })
     } else if (result.kind === 'created') {
-      this.#histories.set(result.database.id, { base: { page1: result.page1 }, commits: [] })
+      const { id: database, name } = result.database
+      this.#steps.push({ kind: 'create', database, name, page1: result.page1 })
     } else if (result.kind === 'copied') {
+      const { id: database, name, pageCount } = result.database
       // An interrupted checkpoint has written the whole copy, and may have overwritten pages of its
       // source.
-      if (index <= (this.#storage.interruptedCheckpoint ?? 0))
-        return this.#beginOnDisk(result.database)
-      const { base, commits } = this.#histories.get(result.source.id)!
-      this.#histories.set(result.database.id, { base, commits: [...commits] })
+      const isOnDisk = index <= (this.#storage.interruptedCheckpoint ?? 0)
+      if (isOnDisk) this.#pageCounts.set(database, pageCount)
+      else this.#steps.push({ kind: 'copy', database, name, source: result.source.id })
     }
   }
 
-  #beginOnDisk({ id, pageCount }: Database): void {
-    this.#histories.set(id, { base: { id, pageCount }, commits: [] })
+  /** Leaves out what is dropped later: its pages may be damaged, or deleted by an interrupted checkpoint. */
+  #neededSteps(): Step[] {
+    const needed = new Set([...this.state.databases.all()].map(({ id }) => id))
+    const isNeeded = (step: Step): boolean => {
+      if (!needed.has(step.database)) return false
+      if (step.kind !== 'commit') needed.delete(step.database)
+      if (step.kind === 'copy') needed.add(step.source)
+      return true
+    }
+    return this.#steps.toReversed().filter(isNeeded).reverse()
   }
 
-  async #loadBase(base: History['base'], store: PageStore): Promise<void> {
-    const writer = store.restore()
-    if ('page1' in base) {
-      writer.put(1, base.page1)
-      return writer.finish(1)
-    }
-    let lastPgno = 0
-    for await (const pages of this.#storage.readPages(base.id)) {
-      for (const { pgno, data, hash } of pages) writer.put(pgno, data, hash)
-      lastPgno = pages.at(-1)?.pgno ?? lastPgno
-    }
-    const isExact = this.#storage.interruptedCheckpoint === undefined
-    writer.finish(isExact ? base.pageCount : Math.max(base.pageCount, lastPgno))
+  async #take(step: Step, databases: StagedDatabases): Promise<void> {
+    if (step.kind === 'create') return databases.create(step.database, step.page1)
+    if (step.kind === 'copy') return databases.copy(step.source, step.database)
+    const { database, index, fragments } = step
+    const store = await databases.open(database)
+    // An interrupted checkpoint of release 0.2 leaves pages that are ahead of their commits, so
+    // only the result has a known checksum.
+    for (const fragment of fragments) store.stageFragment(this.#pagesAt(fragment))
+    if (fragments.length > 0) store.applyStaged(this.#pagesAt(index), { verify: false })
+    else store.apply(this.#pagesAt(index), { verify: false })
   }
 
   #pagesAt(index: number): Uint8Array {
@@ -129,6 +153,14 @@ function changeVoters(confState: ConfState, { changes }: ConfChange): ConfState 
   return { ...confState, voters: [...voters] }
 }
 
-function damaged(name: string, why: string): QuorumliteError {
-  return new QuorumliteError('STORAGE_DAMAGED', `database '${name}' is corrupt: ${why}`)
+/** An interrupted checkpoint may have written pages beyond the page counts of the one before it. */
+async function includeLaterPages(
+  pageCounts: Map<number, number>,
+  staging: SnapshotStaging,
+): Promise<void> {
+  for (const [database, pageCount] of pageCounts) {
+    for await (const entries of staging.mapOf(database).entries(pageCount + 1)) {
+      if (entries.length > 0) pageCounts.set(database, entries.at(-1)!.firstPgno)
+    }
+  }
 }

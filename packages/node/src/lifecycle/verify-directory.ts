@@ -1,6 +1,6 @@
 import { join as joinPath } from 'node:path'
-import { DamagedBlockError } from '@quorumlite/pages'
-import { createEngine, PageStoreError, type Engine } from '@quorumlite/sqlite'
+import { BlockSet } from '@quorumlite/pages'
+import { createEngine } from '@quorumlite/sqlite'
 import {
   inspectStorage,
   type GroupStorage,
@@ -13,6 +13,7 @@ import { FIRST_GROUP } from '../replica/replica.ts'
 import { readCommitHeader } from '../replica/state-machine/commit-header.ts'
 import { StateMachine } from '../replica/state-machine/state-machine.ts'
 import { STORAGE_DIRECTORY } from './data-directory.ts'
+import { checksumMismatch, verifyPages } from './verify-pages.ts'
 
 export interface VerifyOptions {
   readonly onProgress?: (progress: InspectionProgress) => void
@@ -41,8 +42,8 @@ export interface VerifiedDatabase {
 
 /**
  * Checks the data directory of a node that is not running: all files and rows, each page against
- * its hash, the whole log, and each database against its checksum. Changes nothing. Needs memory
- * for the largest database, and disk space for a copy of LevelDB's log.
+ * its hash, the whole log, and each database against its checksum. Changes nothing. Pages that
+ * forks share are read once. Needs disk space for a copy of LevelDB's log.
  *
  * @throws QuorumliteError STORAGE_LOCKED if a process has it open, INVALID_ARGUMENT if there is no
  * node
@@ -111,85 +112,31 @@ async function verifyDatabases(
   const all = [...StateMachine.decode(checkpoint.state).databases.all()]
   const total = all.reduce((pages, { pageCount }) => pages + pageCount, 0)
   using engine = await createEngine()
+  using pinned = group.pinCheckpoint()!
+  const intact = new BlockSet()
+  const exact = interruptedCheckpoint === undefined
+  let done = 0
   for (const database of all) {
-    const { name, checksum } = database
-    const exact = interruptedCheckpoint === undefined
-    const { pages, isSound } = await verifyPages(engine, group, database, exact, report, (read) =>
-      onProgress?.({ phase: 'databases', done: content.pages + read, total }),
-    )
+    const { id, name, pageCount, checksum } = database
+    const map = pinned.mapOf(id)
+    const mismatch = exact ? checksumMismatch(map, database) : undefined
+    if (mismatch) report(mismatch)
+    let isSound = !mismatch
+    for await (const found of verifyPages(map, name, engine, intact)) {
+      if (typeof found === 'number') {
+        onProgress?.({ phase: 'databases', done: done + Math.min(found, pageCount), total })
+      } else {
+        isSound = false
+        report(found)
+      }
+    }
+    done += pageCount
+    onProgress?.({ phase: 'databases', done, total })
+    const pages = map.root?.pages ?? 0
     content.pages += pages
     const found = exact ? 'matches' : 'replay'
     content.databases.push({ name, pages, checksum, content: isSound ? found : 'differs' })
   }
-}
-
-async function verifyPages(
-  engine: Engine,
-  group: GroupStorage,
-  {
-    id,
-    name,
-    pageCount,
-    checksum,
-  }: { id: number; name: string; pageCount: number; checksum: string },
-  exact: boolean,
-  report: (error: unknown) => void,
-  onRead: (pages: number) => void,
-): Promise<{ pages: number; isSound: boolean }> {
-  using pinned = group.pinCheckpoint()!
-  const map = pinned.mapOf(id)
-  const store = engine.createStore(`verify-${id}`)
-  const writer = store.restore()
-  let pages = 0
-  let isSound = true
-  const onCorrupt = (why: string, cause: unknown): void => {
-    isSound = false
-    report(damagedDatabase(name, why, cause))
-  }
-  const onDamaged = (error: DamagedBlockError): void => {
-    isSound = false
-    report(error)
-  }
-  try {
-    for await (const entries of map.entries()) {
-      for (const page of await map.inspect(entries)) {
-        if (page instanceof DamagedBlockError) {
-          onDamaged(page)
-          continue
-        }
-        const { pgno, data, hash } = page
-        try {
-          writer.put(pgno, data, hash)
-        } catch (cause) {
-          if (!(cause instanceof PageStoreError) || cause.code !== 'PAGE_DAMAGED') throw cause
-          onCorrupt(`page ${pgno} does not match its hash`, cause)
-        }
-      }
-      pages += entries.length
-      onRead(pages)
-    }
-    if (!exact || !isSound) return { pages, isSound }
-    try {
-      writer.finish(pageCount, checksum)
-    } catch (cause) {
-      if (!(cause instanceof PageStoreError)) throw cause
-      onCorrupt(
-        `its ${pages} pages do not make up its checksum ${checksum}: one is missing, or is another`,
-        cause,
-      )
-    }
-    return { pages, isSound }
-  } catch (cause) {
-    if (!(cause instanceof DamagedBlockError)) throw cause
-    onDamaged(cause)
-    return { pages, isSound }
-  } finally {
-    if (!store.closed) store[Symbol.dispose]()
-  }
-}
-
-function damagedDatabase(name: string, why: string, cause: unknown): QuorumliteError {
-  return new QuorumliteError('STORAGE_DAMAGED', `database '${name}' is corrupt: ${why}`, { cause })
 }
 
 function damagedEntry(index: number, cause: unknown): QuorumliteError {

@@ -1,6 +1,6 @@
 import type { Random } from '@quorumlite/runtime'
 import type { Engine } from '@quorumlite/sqlite'
-import type { NodeStorage } from '@quorumlite/storage'
+import type { NodeStorage, SnapshotStaging } from '@quorumlite/storage'
 import { withoutPeer } from '@quorumlite/transport'
 import {
   createTimeline,
@@ -77,13 +77,8 @@ export async function beginTimeline(
       formerAddresses: [...new Set([...earlier, ...addresses])],
     },
   })
-  await installState(
-    group,
-    engine,
-    state,
-    (database, store) => replay.build(database, store),
-    options,
-  )
+  const stage = (staging: SnapshotStaging) => replay.stage(staging, engine, state.appliedIndex)
+  await installState(group, state, stage, options)
   return state
 }
 

@@ -1,8 +1,8 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import type { PageChange, PageMap } from '@quorumlite/pages'
 import { systemRandom, syncDirectory } from '@quorumlite/runtime'
-import { createEngine, type PageStore } from '@quorumlite/sqlite'
-import { openStorage, type NodeStorage } from '@quorumlite/storage'
+import { openStorage, type NodeStorage, type SnapshotStaging } from '@quorumlite/storage'
 import { loadOrCreateIdentity } from '@quorumlite/transport'
 import {
   CLUSTER_VERSION,
@@ -25,8 +25,15 @@ export interface Seed extends Pick<
 > {
   /** Undefined: the default policy for roles. */
   readonly policy: (RoleSettings & { readonly voters: number }) | undefined
-  /** Puts the verified pages of the database with this id into an empty store. */
-  readonly fill: (database: number, store: PageStore) => Promise<void>
+  /** The verified pages of the database with this id, in ascending order. No batch is empty. */
+  readonly readPages: (database: number) => AsyncIterable<readonly SeedPage[]>
+}
+
+interface SeedPage {
+  readonly pgno: number
+  readonly data: Uint8Array
+  /** 8 bytes. */
+  readonly hash: Uint8Array
 }
 
 /** The storage gets its name when it is complete. A node does not start beside an incomplete one. */
@@ -82,9 +89,8 @@ async function found(
   }
   const nodeId = state.members.nextNodeId
   setOnlyVoter(state, { nodeId, peerId, storageId: storage.storageId })
-  using engine = await createEngine()
   const group = storage.group(FIRST_GROUP)
-  await installState(group, engine, state, (each, store) => seed.fill(each.id, store), options)
+  await installState(group, state, (staging) => stage(staging, seed, state.appliedIndex), options)
   const clusterId = Buffer.from(id).toString('hex')
   await storage.writeIdentity({
     nodeId,
@@ -94,4 +100,48 @@ async function found(
     clusterVersion: CLUSTER_VERSION,
   })
   return clusterId
+}
+
+/** A fork shares the pages that are equal in the database of its family before it. Yields the number of pages that are done. */
+async function* stage(
+  staging: SnapshotStaging,
+  { databases, readPages }: Seed,
+  changedIndex: number,
+): AsyncGenerator<number> {
+  const latestOfFamily = new Map<number, PageMap>()
+  let done = 0
+  for (const { id: database, family, pageCount } of databases) {
+    const relative = latestOfFamily.get(family)
+    for await (const pages of readPages(database)) {
+      const equal = relative && (await findEqual(relative, pages))
+      const changes: PageChange[] = []
+      for (const page of pages) {
+        const { pgno } = page
+        if (!equal?.has(pgno)) changes.push({ ...page, database, changedIndex })
+        else {
+          const first = equal.has(pgno - 1) ? changes.pop()!.pgno : pgno
+          changes.push({ database, pgno: first, throughPgno: pgno, source: relative!.database })
+        }
+      }
+      await staging.putPages(changes)
+      yield done + pages.at(-1)!.pgno
+    }
+    latestOfFamily.set(family, staging.mapOf(database))
+    done += pageCount
+  }
+}
+
+/** Compares the bytes, since the hashes are not cryptographic. */
+async function findEqual(map: PageMap, pages: readonly SeedPage[]): Promise<Set<number>> {
+  const byPgno = new Map(pages.map((page) => [page.pgno, page]))
+  const equal = new Set<number>()
+  for (const tree of await map.within(pages[0]!.pgno, pages.at(-1)!.pgno)) {
+    for await (const entries of map.entries(1, tree)) {
+      for (const { pgno, data } of await map.read(entries)) {
+        const page = byPgno.get(pgno)
+        if (page && Buffer.compare(page.data, data) === 0) equal.add(pgno)
+      }
+    }
+  }
+  return equal
 }

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Engine, PageStore } from '@quorumlite/sqlite'
+import type { Engine } from '@quorumlite/sqlite'
 import {
   BACKUP_RECORD_BYTES,
   PAGE_BYTES,
@@ -38,17 +38,15 @@ export async function writeBackupFile(
   const holes: number[] = []
   let sum = 0n
   const toPages = (first: number, batch: Buffer): Buffer => {
-    // The store only verifies hashes. A new one for each batch keeps the memory small.
-    using store = engine.createStore('backup')
-    const verifier = store.restore()
     const pages: Buffer[] = []
     for (let at = 0, pgno = first; at < batch.length; at += BACKUP_RECORD_BYTES, pgno++) {
       const page = batch.subarray(at, at + PAGE_BYTES)
       const hash = batch.subarray(at + PAGE_BYTES, at + BACKUP_RECORD_BYTES)
       pages.push(page)
       sum ^= hash.readBigUInt64LE()
-      if (hash.some((byte) => byte !== 0)) verifier.put(pgno, page, hash)
-      else holes.push(pgno)
+      if (hash.every((byte) => byte === 0)) holes.push(pgno)
+      else if (!engine.matchesHash(pgno, page, hash))
+        throw corruptSource(name, `page ${pgno} does not match its hash`)
     }
     return Buffer.concat(pages)
   }
@@ -61,9 +59,7 @@ export async function writeBackupFile(
       yield pages
     }
   }
-  await writeDurably(path, content()).catch((cause: Error & { code?: string }) => {
-    throw cause.code === 'PAGE_DAMAGED' ? corruptSource(name, cause.message) : cause
-  })
+  await writeDurably(path, content())
   if (sum !== BigInt(`0x${checksum}`)) throw corruptSource(name, 'a page is missing or outdated')
   return { sha256: sha256.digest('hex'), holes }
 }
@@ -91,25 +87,42 @@ export async function* readBackupFile(
   }
 }
 
-/** Fills an empty store with exactly the pages that the node had. @throws QuorumliteError BACKUP_DAMAGED */
-export async function loadBackupFile(
+/** Yields exactly the pages that the node had, in batches. @throws QuorumliteError BACKUP_DAMAGED, at the latest after the last ones */
+export async function* readBackupPages(
   directory: string,
   database: BackupDatabase,
-  store: PageStore,
-): Promise<void> {
-  const { pageCount, checksum, holes } = database
+  engine: Engine,
+): AsyncGenerator<{ pgno: number; data: Uint8Array; hash: Uint8Array }[]> {
+  const { file, pageCount, checksum } = database
+  const holes = new Set(database.holes)
   await using reader = new ByteReader(readBackupFile(directory, database))
+  let sum = 0n
   try {
-    const writer = store.restore()
-    for (let pgno = 1; pgno <= pageCount; pgno++) {
-      const page = await reader.read(PAGE_BYTES)
-      if (pgno === 1) page.fill(WAL_MODE, ...MODE_RANGE)
-      if (!holes.includes(pgno)) writer.put(pgno, page)
+    for (let first = 1; first <= pageCount; first += BATCH_PAGES) {
+      const batch = await reader.read(Math.min(BATCH_PAGES, pageCount - first + 1) * PAGE_BYTES)
+      if (first === 1) assertFirstPage(batch.fill(WAL_MODE, ...MODE_RANGE), holes, engine)
+      const pages = []
+      for (let at = 0, pgno = first; at < batch.length; at += PAGE_BYTES, pgno++) {
+        if (holes.has(pgno)) continue
+        const data = batch.subarray(at, at + PAGE_BYTES)
+        const hash = Buffer.from(engine.hashPage(pgno, data))
+        sum ^= hash.readBigUInt64LE()
+        pages.push({ pgno, data, hash })
+      }
+      if (pages.length > 0) yield pages
     }
-    writer.finish(pageCount, checksum)
+    if (sum !== BigInt(`0x${checksum}`)) throw new Error(`${file} does not match its checksum`)
   } catch (cause) {
     throw toBackupError(directory, cause)
   }
+}
+
+/** A node could not open a database whose header the page store refuses. */
+function assertFirstPage(pages: Uint8Array, holes: ReadonlySet<number>, engine: Engine): void {
+  using store = engine.createStore('backup')
+  const writer = store.restore()
+  if (!holes.has(1)) writer.put(1, pages.subarray(0, PAGE_BYTES))
+  writer.finish(1)
 }
 
 function corruptSource(name: string, why: string): QuorumliteError {

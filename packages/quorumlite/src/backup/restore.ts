@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import type { Client } from '@quorumlite/client'
 import { seedDirectory, type Seed } from '@quorumlite/node'
+import type { Engine } from '@quorumlite/sqlite'
 import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-import { loadBackupFile, readBackupFile } from './backup-file.ts'
+import { readBackupFile, readBackupPages } from './backup-file.ts'
 import { toWriteError } from './durable-files.ts'
 import { readManifest, type BackupDatabase, type BackupManifest } from './manifest.ts'
 import { trackProgress, type ProgressOptions } from './progress.ts'
@@ -40,8 +41,7 @@ export async function verifyBackup(
 
 /**
  * Verifies a backup, and writes the data directory of the first node of a new cluster. Start that
- * node as usual; nodes with empty directories join it. Needs memory for the largest database. After
- * a crash it can be called again.
+ * node as usual; nodes with empty directories join it. After a crash it can be called again.
  *
  * @throws QuorumliteError as `verifyBackup`, before anything is written; INVALID_ARGUMENT,
  * DISK_FULL
@@ -59,7 +59,8 @@ export async function restoreCluster(
   const manifest = await verifyBackup(directory, options)
   const principals = withoutPrincipals ? [] : manifest.principals
   const wanted = { ...manifest, principals, tokens: keepTokens ? manifest.tokens : [] }
-  const clusterId = await seedDirectory(dataDir, toSeed(directory, wanted), {
+  using engine = await (await import('@quorumlite/sqlite')).createEngine()
+  const clusterId = await seedDirectory(dataDir, toSeed(directory, wanted, engine), {
     signal,
     onProgress: ({ pages, pagesTotal }) =>
       onProgress?.({
@@ -140,7 +141,7 @@ async function verifyFiles(
   }
 }
 
-function toSeed(directory: string, manifest: BackupManifest): Seed {
+function toSeed(directory: string, manifest: BackupManifest, engine: Engine): Seed {
   const { position, databases, databasePagesMax, policy, principals, tokens } = manifest
   const byId = new Map(databases.map((database) => [database.id, database]))
   return {
@@ -154,7 +155,7 @@ function toSeed(directory: string, manifest: BackupManifest): Seed {
       storedKey: Buffer.from(token.storedKey, 'hex'),
       serverKey: Buffer.from(token.serverKey, 'hex'),
     })),
-    fill: (id, store) => loadBackupFile(directory, byId.get(id)!, store),
+    readPages: (id) => readBackupPages(directory, byId.get(id)!, engine),
   }
 }
 

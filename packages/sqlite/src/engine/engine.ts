@@ -39,6 +39,8 @@ export interface Engine extends EngineBase {
   createStore(name: string): PageStore
   /** Page 1 of an empty database in WAL mode. */
   blankPage1(): Uint8Array
+  /** The hash of a page of 4096 bytes: 8 bytes, which depend on the page number. */
+  hashPage(pgno: number, page: Uint8Array): Uint8Array
   /** Whether the page matches this hash (8 bytes, from a pin). The hash depends on the page number. */
   matchesHash(pgno: number, page: Uint8Array, hash: Uint8Array): boolean
   /** An argument of `createReaderEngine`, to be posted to other threads. Undefined if the memory is not shared. */
@@ -113,11 +115,14 @@ class WasmEngine extends WasmEngineBase implements Engine {
   }
 
   matchesHash(pgno: number, page: Uint8Array, hash: Uint8Array): boolean {
+    return page.length === PAGE_BYTES && Buffer.compare(this.hashPage(pgno, page), hash) === 0
+  }
+
+  hashPage(pgno: number, page: Uint8Array): Uint8Array {
     this.#runtime.assertOpen()
-    if (page.length !== PAGE_BYTES) return false
     const { exports, heap } = this.#runtime
     exports.ql_page_hash(pgno, copyIn(heap, page, 'hash a page'), heap.out)
-    return Buffer.compare(heap.readBytes(heap.out, 8), hash) === 0
+    return heap.readBytes(heap.out, 8)
   }
 
   attachReader(): number {

@@ -1,0 +1,86 @@
+import type { Engine, PageStore } from '@quorumlite/sqlite'
+import type { SnapshotStaging } from '@quorumlite/storage'
+
+const BATCH_PAGES = 1_024
+
+/** Lets commits be applied to staged pages. Changes collect in page stores, until they are flushed. */
+export class StagedDatabases implements Disposable {
+  readonly #staging: SnapshotStaging
+  readonly #engine: Engine
+  readonly #pageCounts: Map<number, number>
+  readonly #changedIndex: number
+  /** `version`: the one that is staged. */
+  readonly #open = new Map<number, { readonly store: PageStore; readonly version: number }>()
+
+  /** `pageCounts`: of the staged databases. */
+  constructor(
+    staging: SnapshotStaging,
+    engine: Engine,
+    pageCounts: Map<number, number>,
+    changedIndex: number,
+  ) {
+    this.#staging = staging
+    this.#engine = engine
+    this.#pageCounts = pageCounts
+    this.#changedIndex = changedIndex
+  }
+
+  async create(database: number, data: Uint8Array): Promise<void> {
+    const hash = this.#engine.hashPage(1, data)
+    await this.#staging.putPages([
+      { database, pgno: 1, data, hash, changedIndex: this.#changedIndex },
+      { database, pgno: 2, throughPgno: Infinity },
+    ])
+    this.#pageCounts.set(database, 1)
+  }
+
+  /** `database` is not open. It shares all blocks of `source`. */
+  async copy(source: number, database: number): Promise<void> {
+    await this.#flush(source)
+    await this.#staging.putPages([{ database, pgno: 1, throughPgno: Infinity, source }])
+    this.#pageCounts.set(database, this.#pageCounts.get(source)!)
+  }
+
+  /** The store is valid until the next call. */
+  async open(database: number): Promise<PageStore> {
+    const open = this.#open.get(database)
+    if (open) return open.store
+    await this.flush()
+    const store = this.#engine.createStore(String(database))
+    this.#open.set(database, { store, version: 0 })
+    const writer = store.restore()
+    for await (const pages of this.#staging.mapOf(database).pages()) {
+      for (const { pgno, data, hash } of pages) writer.put(pgno, data, hash)
+    }
+    writer.finish(this.#pageCounts.get(database)!)
+    this.#open.set(database, { store, version: store.committedVersion })
+    return store
+  }
+
+  /** Stages all changes. */
+  async flush(): Promise<void> {
+    for (const database of this.#open.keys()) await this.#flush(database)
+  }
+
+  [Symbol.dispose](): void {
+    for (const { store } of this.#open.values()) store[Symbol.dispose]()
+  }
+
+  async #flush(database: number): Promise<void> {
+    const open = this.#open.get(database)
+    if (!open) return
+    this.#open.delete(database)
+    using store = open.store
+    using pin = store.pin()
+    const changedIndex = this.#changedIndex
+    for (let from: number | undefined = 1; from !== undefined;) {
+      const { pages, next } = pin.changedPages(open.version, from, BATCH_PAGES)
+      await this.#staging.putPages(
+        pages.map((page) => ({ ...page, data: page.data?.slice(), database, changedIndex })),
+      )
+      from = next
+    }
+    await this.#staging.putPages([{ database, pgno: pin.pageCount + 1, throughPgno: Infinity }])
+    this.#pageCounts.set(database, pin.pageCount)
+  }
+}

@@ -1,0 +1,42 @@
+import { type BlockSet, checksumOf, DamagedBlockError, type PageMap } from '@quorumlite/pages'
+import type { Engine } from '@quorumlite/sqlite'
+import { QuorumliteError } from '@quorumlite/wire'
+
+/**
+ * Reads a database on disk, and compares each page with its hash. Yields the errors that it finds,
+ * and the page number that it has reached. `intact`: blocks that need not be read again, because
+ * another database shares them.
+ */
+export async function* verifyPages(
+  map: PageMap,
+  name: string,
+  engine: Engine,
+  intact: BlockSet,
+): AsyncGenerator<number | QuorumliteError> {
+  for await (const entries of map.unverified(intact)) {
+    if (entries instanceof DamagedBlockError) {
+      yield entries
+      continue
+    }
+    for (const [i, page] of (await map.inspect(entries)).entries()) {
+      if (page instanceof DamagedBlockError) yield page
+      else if (engine.matchesHash(page.pgno, page.data, page.hash)) intact.add(entries[i]!.block)
+      else yield damagedDatabase(name, `page ${page.pgno} does not match its hash`)
+    }
+    if (entries.length > 0) yield entries.at(-1)!.firstPgno
+  }
+}
+
+/** Undefined if the hashes of the pages make up the checksum. */
+export function checksumMismatch(
+  { root }: PageMap,
+  { name, checksum }: { readonly name: string; readonly checksum: string },
+): QuorumliteError | undefined {
+  if (checksumOf(root) === checksum) return undefined
+  const why = `its ${root?.pages ?? 0} pages do not make up its checksum ${checksum}: one is missing, or is another`
+  return damagedDatabase(name, why)
+}
+
+export function damagedDatabase(name: string, why: string): QuorumliteError {
+  return new QuorumliteError('STORAGE_DAMAGED', `database '${name}' is corrupt: ${why}`)
+}
