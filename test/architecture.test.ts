@@ -141,7 +141,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
   '@quorumlite/raft': {},
   '@quorumlite/storage': {
     'packages/storage/src/journal/directory-files.ts': ['node:fs', 'node:fs/promises'],
-    'packages/storage/src/leveldb/leveldb-directory.ts': ['node:fs/promises'],
+    'packages/storage/src/leveldb/leveldb-directory.ts': ['node:fs', 'node:fs/promises'],
     'packages/storage/src/leveldb/own-lock.ts': ['node:fs/promises'],
     'packages/storage/src/storage-inspection.ts': ['node:fs/promises'],
     'packages/storage/src/open-storage.ts': ['node:fs/promises', 'randomBytes'],

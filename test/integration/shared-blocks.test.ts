@@ -5,6 +5,7 @@ import type { NodeLimits } from '@quorumlite/node'
 import { afterEach, expect, test } from 'vitest'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { countBlocks, rootsOnDisk } from '../support/page-damage.ts'
+import { recoverMachine } from './disaster/support.ts'
 
 /** Each fills one page. */
 const ROWS = 300
@@ -142,4 +143,39 @@ test('100 forks take at most 1.1 times the data, also on a node that joins later
     expect(rootsOnDisk(disk).size).toBe(102)
     expect(countBlocks(disk)).toBeLessThan(1.1 * pageCount)
   }
+})
+
+test('a recovery writes only the pages that the log changes, and forks stay shared', async () => {
+  await start()
+  await fork('source', 'a')
+  await checkpoint()
+  await change('source', 100)
+  await fork('source', 'dropped')
+  await change('dropped', 150)
+  await fork('dropped', 'b')
+  await cluster.run(client.dropDatabase('dropped'))
+  await change('source', 200)
+  await change('b', 300)
+  cluster.crash(0, 'all')
+  await recoverMachine(cluster, 0)
+  expect(countBlocks(cluster.machines[0]!.disk)).toBeLessThan(ROWS + 50)
+  await cluster.startNode(0)
+  await cluster.run(client.close())
+  client = await cluster.connect()
+  const changed = (name: string) => client.database(name).query('select id from t where v > 2')
+  const found = await cluster.run(Promise.all(['source', 'a', 'b'].map(changed)))
+  expect(found.map((rows) => rows.map(({ id }) => id))).toEqual([[100, 200], [], [100, 150, 300]])
+})
+
+test('the scrubber reads the blocks that forks share once in a cycle', async () => {
+  await start({ scrubBytesPerSecond: 1 << 20 })
+  await checkpoint()
+  for (let i = 0; i < 20; i++) await fork('source', `fork-${i}`)
+  await checkpoint()
+  const scrubbed = (): number => replica().status().integrity.diskPagesScrubbed
+  const before = scrubbed()
+  await cluster.clock.advance(10_500)
+  // A cycle takes two slices, of which one is full.
+  expect(scrubbed() - before).toBeGreaterThan(4 * ROWS)
+  expect(scrubbed() - before).toBeLessThan(6 * ROWS)
 })

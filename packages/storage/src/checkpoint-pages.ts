@@ -2,6 +2,7 @@
 // disturb it.
 
 import {
+  BlockSet,
   type BlockStore,
   DamagedBlockError,
   PageMap,
@@ -42,6 +43,7 @@ export async function inspectPages(
   roots: Roots,
   after: PagePosition = { database: 0, pgno: 0 },
   pagesMax: number,
+  intact?: BlockSet,
 ): Promise<InspectedPages> {
   using _retained = blocks.retain(roots.values())
   const pages: DatabasePage[] = []
@@ -49,20 +51,22 @@ export async function inspectPages(
   const databases = [...roots.keys()].filter((database) => database >= after.database)
   for (const database of databases.sort((a, b) => a - b)) {
     const map = new PageMap(blocks, database, roots.get(database))
-    try {
-      for await (const all of map.entries(database === after.database ? after.pgno + 1 : 1)) {
-        const entries = all.slice(0, pagesMax - pages.length - corrupt.length)
-        for (const page of await map.inspect(entries)) {
-          if (page instanceof DamagedBlockError) corrupt.push({ database, pgno: page.pgno })
-          else pages.push({ database, ...page })
-        }
-        if (pages.length + corrupt.length < pagesMax) continue
-        return { pages, corrupt, next: { database, pgno: entries.at(-1)!.firstPgno } }
+    const fromPgno = database === after.database ? after.pgno + 1 : 1
+    for await (const found of map.unverified(intact ?? new BlockSet(), fromPgno)) {
+      if (found instanceof DamagedBlockError) {
+        corrupt.push({ database, pgno: 0 })
+        return { pages, corrupt, next: { database, pgno: map.lastPgno(found.tree) } }
       }
-    } catch (error) {
-      if (!(error instanceof DamagedBlockError)) throw error
-      corrupt.push({ database, pgno: 0 })
-      return { pages, corrupt, next: { database: database + 1, pgno: 0 } }
+      const entries = found.slice(0, pagesMax - pages.length - corrupt.length)
+      for (const [i, page] of (await map.inspect(entries)).entries()) {
+        if (page instanceof DamagedBlockError) corrupt.push({ database, pgno: page.pgno })
+        else {
+          pages.push({ database, ...page })
+          intact?.add(entries[i]!.block)
+        }
+      }
+      if (pages.length + corrupt.length < pagesMax) continue
+      return { pages, corrupt, next: { database, pgno: entries.at(-1)!.firstPgno } }
     }
   }
   return { pages, corrupt, next: undefined }

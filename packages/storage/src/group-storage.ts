@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 
 import {
+  type BlockSet,
   type BlockStore,
   type GarbageCollector,
   type Roots,
@@ -240,8 +241,12 @@ export class LevelGroupStorage implements GroupStorage {
     return readPages(this.#shared.blocks, () => this.#roots, database)
   }
 
-  inspectPages(after: PagePosition | undefined, pagesMax: number): Promise<InspectedPages> {
-    return inspectPages(this.#shared.blocks, this.#roots, after, pagesMax)
+  inspectPages(
+    after: PagePosition | undefined,
+    pagesMax: number,
+    intact?: BlockSet,
+  ): Promise<InspectedPages> {
+    return inspectPages(this.#shared.blocks, this.#roots, after, pagesMax, intact)
   }
 
   pinCheckpoint(): PinnedCheckpoint | undefined {

@@ -1,7 +1,7 @@
 // The interfaces of this package. docs/formats.md has the bytes on disk.
 
 import type { AbstractLevel } from 'abstract-level'
-import type { PageChange, PageMap, StoredPage } from '@quorumlite/pages'
+import type { BlockSet, PageChange, PageMap, StoredPage } from '@quorumlite/pages'
 import type { ConfState, Entry, HardState, Index, RaftStorage, Term } from '@quorumlite/raft'
 import type { ErrorCode, KeySuccession, Member, Timeline, TimelineFork } from '@quorumlite/wire'
 
@@ -77,6 +77,8 @@ export interface NodeIdentity {
   readonly end?: NodeEnd | undefined
   /** Nodes of other timelines that have data which this one lacks. */
   readonly rivals?: readonly Rival[] | undefined
+  /** The scrubber continues after this page. */
+  readonly scrubbed?: PagePosition | undefined
 }
 
 export interface StoredRecovery {
@@ -211,8 +213,15 @@ export interface GroupStorage extends RaftStorage {
   databasesWithPages(): readonly number[]
   /** All pages of the database in the order of their numbers, in batches of limited size. */
   readPages(database: number): AsyncIterable<readonly StoredPage[]>
-  /** Reads at most `pagesMax` pages after a position (undefined: from the first one), and lists corrupt ones instead of throwing. */
-  inspectPages(after: PagePosition | undefined, pagesMax: number): Promise<InspectedPages>
+  /**
+   * Reads at most `pagesMax` pages after a position (undefined: from the first one), and lists corrupt
+   * ones instead of throwing. Skips the blocks in `intact`, and adds those that it finds intact.
+   */
+  inspectPages(
+    after: PagePosition | undefined,
+    pagesMax: number,
+    intact?: BlockSet,
+  ): Promise<InspectedPages>
 
   /** Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's index. */
   compact(throughIndex: Index): Promise<void>

@@ -56,6 +56,19 @@ test('an export that is too old names its own limit', async () => {
   await expect(cluster.run(readAll())).rejects.toThrow('(limit experimental.exportAgeMaxMs)')
 })
 
+test('an export that is read slowly outlasts its limit', async () => {
+  const { cluster, client } = await start({ exportAgeMaxMs: 2_000 })
+  await cluster.run(client.execute('insert into t values (zeroblob(2000000))'))
+  const startMs = cluster.clock.nowMs()
+  const readSlowly = async (): Promise<void> => {
+    for await (const _ of client.export({ window: 1 })) {
+      await new Promise<void>((resolve) => cluster.clock.setTimer(1_000, resolve))
+    }
+  }
+  await cluster.run(readSlowly())
+  expect(cluster.clock.nowMs() - startMs).toBeGreaterThan(6_000)
+})
+
 test('--limit reaches the SQL worker and the reader threads', async () => {
   const limits = {
     statementTimeLimitMs: 50,

@@ -54,7 +54,7 @@ function createSender(
   } as never
   const limits = DEFAULT_NODE_LIMITS
   const storage = {} as never
-  const retention = new LogRetention(storage, raft, clock, limits)
+  const retention = new LogRetention(storage, raft, clock, limits, {} as never)
   const sender = new SnapshotSender(
     {
       group: 1,

@@ -187,6 +187,10 @@ export class NodeServer implements AsyncDisposable {
         readFreeBytes:
           readFreeBytes && (() => storage.disk.run('read', () => readFreeBytes(options))),
         readProcessMemory: platform.readProcessMemory,
+        scrubPosition: {
+          read: () => storage.identity?.scrubbed,
+          store: (scrubbed) => storage.updateIdentity({ scrubbed }),
+        },
         storageFailure: () => storage.failed,
         onEvent,
         onHealth,

@@ -16,6 +16,8 @@ const FORMAT_VERSION_OFFSETS = [18, 19] as const
 const ROLLBACK_JOURNAL_MODE = 1
 
 interface RunningExport extends OpenSnapshot {
+  /** Moves with each chunk: only an export that makes no progress is too old. */
+  openedAtMs: number
   readonly requestId: number
   readonly pin: PinnedVersion
   nextPgno: number
@@ -89,6 +91,7 @@ export class DatabaseExports {
     }
     running.nextPgno += pages
     running.credit--
+    running.openedAtMs = this.#services.scheduler.clock.nowMs()
     const last = running.nextPgno > pageCount
     this.#report({ kind: 'exportChunk', requestId, pageCount, data, last }, transferable(data))
     if (last) this.#end(running)

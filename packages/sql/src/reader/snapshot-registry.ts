@@ -123,7 +123,8 @@ export class SnapshotRegistry {
       const ageMaxMs = isExtended ? time.durationMs : this.#limits[ageLimit]
       if (nowMs - snapshot.openedAtMs < ageMaxMs) continue
       this.#open.delete(snapshot)
-      const message = `the snapshot was closed: it was open for ${ageMaxMs} ms`
+      const state = ageLimit === 'exportAgeMaxMs' ? 'not read' : 'open'
+      const message = `the snapshot was closed: it was ${state} for ${ageMaxMs} ms`
       const limit = isExtended ? time.limit : ageLimit
       const code = 'SNAPSHOT_TOO_OLD'
       snapshot.evict(

@@ -2,6 +2,7 @@
 // that it cannot read, and deletes the log. classic-level has no option for LevelDB's "paranoid
 // checks".
 
+import { statSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 
@@ -58,14 +59,14 @@ async function verifyFiles(location: string, onError: (error: unknown) => void):
   const { logNumber, tableSizes } = await readCurrentManifest(location)
   await verifyLogs(location, names, logNumber)
   const tables: string[] = []
+  // There are 500 tables for each GiB. An asynchronous stat takes ten times as long.
+  const present = new Set(names)
   for (const [number, size] of tableSizes) {
     const stem = String(number).padStart(6, '0')
-    const name = names.find(
-      (candidate) => candidate === `${stem}.ldb` || candidate === `${stem}.sst`,
-    )
+    const name = [`${stem}.ldb`, `${stem}.sst`].find((candidate) => present.has(candidate))
     if (name === undefined) {
       onError(corrupted(`table ${stem}.ldb in ${location}`, 'it is missing'))
-    } else if ((await stat(join(location, name))).size < size) {
+    } else if (statSync(join(location, name)).size < size) {
       onError(corrupted(`table ${join(location, name)}`, `it has less than its ${size} bytes`))
     } else {
       tables.push(name)

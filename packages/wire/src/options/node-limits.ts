@@ -65,7 +65,7 @@ export const STABLE_LIMITS = {
 export const EXPERIMENTAL_LIMITS = {
   /** Run time of all statements of a batch. It is checked between them. */
   batchTimeLimitMs: [times(5, 'statementTimeLimitMs', 5_000), 1, DAY] as Setting,
-  /** Duration of an export. */
+  /** An export ends if its client reads nothing for this time. Its duration has no limit. */
   exportAgeMaxMs: [HOUR, 1, DAY] as Setting,
   /** Old pages that reads keep. Above it, the oldest reads fail. */
   snapshotBytesMax: [512 * MIB, MIB, 4 * GIB] as Setting,
@@ -154,8 +154,8 @@ export const FIXED_LIMITS = {
   uncommittedBytesMax: (64 * MIB) as Value,
   /** Applied pages that the SQL worker has not published yet. Above it, applying pauses. */
   appliedAheadBytesMax: (64 * MIB) as Value,
-  /** Entries kept for a peer that receives a snapshot, and then continues from the log. */
-  keptEntriesMax: times(16, 'trailingEntries', 131_072) as Value,
+  /** Entries kept for a peer that receives a snapshot, if the disk has space. Each takes memory. */
+  keptEntriesMax: times(16, 'trailingEntries', 4_194_304) as Value,
   /** Pages that a checkpoint reads and writes at a time. */
   checkpointPagesPerBatch: 64,
   /** How long a leadership transfer waits for open transactions, and then for writes in flight. */

@@ -51,7 +51,7 @@ export function createCheckpointer(
 ): Checkpointer {
   const raft = { status: () => ({ peers: [] }) } as never
   const limits = DEFAULT_NODE_LIMITS
-  const retention = new LogRetention(storage as never, raft, clock, limits)
+  const retention = new LogRetention(storage as never, raft, clock, limits, {} as never)
   const parts = { nodeId: 1, storage: storage as never, sql: sql as never }
   return new Checkpointer({
     ...parts,

@@ -2,13 +2,17 @@ import type { RawNode } from '@quorumlite/raft'
 import type { GroupStorage } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
 import type { NodeLimits } from '../../api/limits.ts'
+import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 
-/** After a peer has installed a snapshot, it needs the following log until it has caught up. */
+/** After a peer has installed a snapshot, it needs the following log until it has caught up. It may make no progress for so long. */
 const CATCH_UP_MS = 60_000
+/** Assumed if the free space is not known. */
+const SPARE_BYTES = 2 ** 30
 
 interface Hold {
   readonly nodeId: number
-  readonly index: number
+  /** The peer has everything up to here. */
+  index: number
   /** Infinity while the snapshot is being sent. */
   endMs: number
 }
@@ -19,6 +23,7 @@ export class LogRetention {
   readonly #raft: RawNode
   readonly #clock: Clock
   readonly #limits: Pick<NodeLimits, 'trailingEntries' | 'trailingBytes' | 'keptEntriesMax'>
+  readonly #diskSpace: DiskSpace
   readonly #holds = new Set<Hold>()
 
   constructor(
@@ -26,7 +31,9 @@ export class LogRetention {
     raft: RawNode,
     clock: Clock,
     limits: Pick<NodeLimits, 'trailingEntries' | 'trailingBytes' | 'keptEntriesMax'>,
+    diskSpace: DiskSpace,
   ) {
+    this.#diskSpace = diskSpace
     this.#storage = storage
     this.#raft = raft
     this.#clock = clock
@@ -52,8 +59,9 @@ export class LogRetention {
     const { trailingEntries, trailingBytes, keptEntriesMax } = this.#limits
     const end = Math.min(checkpointIndex, storage.lastIndex())
     const trailing = Math.max(end - trailingEntries, storage.indexBeforeBytes(trailingBytes, end))
-    const wanted = Math.min(trailing, this.neededFrom(trailing))
-    const cut = Math.max(wanted, end - keptEntriesMax)
+    const needed = this.neededFrom(trailing)
+    const wanted = needed < trailing ? Math.max(needed, this.#affordableFrom(end)) : trailing
+    const cut = Math.max(Math.min(wanted, trailing), end - keptEntriesMax)
     if (cut >= storage.firstIndex()) await storage.compact(cut)
   }
 
@@ -63,11 +71,22 @@ export class LogRetention {
     for (const hold of this.#holds) {
       const { nodeId, index, endMs } = hold
       const match = this.#matchOf(nodeId)
-      const isOver = endMs !== Infinity && (match >= trailing || this.#clock.nowMs() >= endMs)
+      if (match > index && endMs !== Infinity) {
+        hold.index = match
+        hold.endMs = this.#clock.nowMs() + CATCH_UP_MS
+      }
+      const isOver = endMs !== Infinity && (match >= trailing || this.#clock.nowMs() >= hold.endMs)
       if (isOver) this.#holds.delete(hold)
       else neededFrom = Math.min(neededFrom, Math.max(index, match))
     }
     return neededFrom
+  }
+
+  /** The log for peers may be as large as the space that stays free above the reserve: it takes half of what there was. */
+  #affordableFrom(end: number): number {
+    const { freeBytes, reserveBytes } = this.#diskSpace
+    const spareBytes = freeBytes === undefined ? SPARE_BYTES : freeBytes - reserveBytes
+    return this.#storage.indexBeforeBytes(Math.max(0, spareBytes), end)
   }
 
   #matchOf(nodeId: number): number {

@@ -1,7 +1,7 @@
 import type { ReplicaContext, Collaborators } from '../raft/replica-context.ts'
 import { type DatabaseRebuildOptions, DatabaseRebuild } from './database-rebuild.ts'
 import { type RepairOptions, Repair } from './repair.ts'
-import { Scrubber } from './scrubber.ts'
+import { Scrubber, type ScrubberOptions } from './scrubber.ts'
 
 /** Finds corrupt pages, and replaces them from the disk or from a peer. */
 export interface Integrity {
@@ -11,7 +11,10 @@ export interface Integrity {
 
 export function createIntegrity(
   { clock, limits, onEvent, onFailure }: ReplicaContext,
-  others: Collaborators<DatabaseRebuildOptions & RepairOptions, 'rebuild'>,
+  others: Collaborators<
+    DatabaseRebuildOptions & RepairOptions & ScrubberOptions,
+    'rebuild' | 'repair'
+  >,
 ): Integrity {
   const { storage, sql, state, queue, checkpointer, databases } = others
   const repair = new Repair({
@@ -32,6 +35,7 @@ export function createIntegrity(
     onFailure,
   })
   const scrubber = new Scrubber({
+    position: others.position,
     storage,
     sql,
     checkpointer,

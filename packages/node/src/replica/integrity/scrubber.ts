@@ -1,3 +1,4 @@
+import { BlockSet } from '@quorumlite/pages'
 import type { GroupStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { packPages, type SqlClient } from '@quorumlite/sql'
@@ -7,7 +8,14 @@ import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { Repair } from './repair.ts'
 
+/** The last page on disk that was checked, across restarts. */
+export interface ScrubPosition {
+  read(): PagePosition | undefined
+  store(after: PagePosition | undefined): Promise<void>
+}
+
 export interface ScrubberOptions {
+  readonly position: ScrubPosition
   readonly storage: GroupStorage
   readonly sql: SqlClient
   readonly checkpointer: Checkpointer
@@ -20,6 +28,8 @@ export interface ScrubberOptions {
 
 /** Pages checked at a time, in memory and on disk. Takes half a millisecond in memory and some milliseconds on disk. */
 const SLICE_PAGES = 256
+/** A restart repeats at most so many slices: a minute at the default rate. */
+const UNSTORED_SLICES_MAX = 64
 
 /**
  * Checks all pages in memory and on disk against their hashes, in a cycle and at a limited rate. So
@@ -32,11 +42,15 @@ export class Scrubber {
   #isStopped = false
   /** The last page on disk that was checked. */
   #after: PagePosition | undefined
+  #unstoredSlices = 0
+  /** The blocks of this cycle, so that those of forks are read once. */
+  #checked = new BlockSet()
   #isRewriting = false
   readonly #scrubbed = { memoryPagesScrubbed: 0, diskPagesScrubbed: 0 }
 
   constructor(options: ScrubberOptions) {
     this.#options = options
+    this.#after = options.position.read()
     this.#intervalMs = (SLICE_PAGES * PAGE_BYTES * 1_000) / options.limits.scrubBytesPerSecond
   }
 
@@ -80,8 +94,8 @@ export class Scrubber {
       pages,
       corrupt: unreadable,
       next,
-    } = await storage.inspectPages(this.#after, SLICE_PAGES)
-    this.#after = next
+    } = await storage.inspectPages(this.#after, SLICE_PAGES, this.#checked)
+    await this.#advance(next)
     this.#scrubbed.diskPagesScrubbed += pages.length + unreadable.length
     const corrupt = [...unreadable]
     if (pages.length > 0) {
@@ -94,6 +108,16 @@ export class Scrubber {
       }
     }
     if (corrupt.length > 0) void this.#rewrite(corrupt)
+  }
+
+  /** Nothing is stored for a cycle so short that restarts do not matter. */
+  async #advance(next: PagePosition | undefined): Promise<void> {
+    const { position } = this.#options
+    this.#after = next
+    if (!next) this.#checked = new BlockSet()
+    const isDue = next ? ++this.#unstoredSlices >= UNSTORED_SLICES_MAX : position.read()
+    if (isDue || !next) this.#unstoredSlices = 0
+    if (isDue) await position.store(next)
   }
 
   /** Requests are answered from memory, where the page is intact: its hash is checked before it is written. */

@@ -1,7 +1,6 @@
 import { PointReads, type PublishedIndex, SqlClient } from '@quorumlite/sql'
 import { encodeRaftFrames } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
-import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
 import { Applier } from '../apply/applier.ts'
 import { ApplyQueue } from '../apply/apply-queue.ts'
@@ -82,14 +81,13 @@ interface Parts {
 /** Writes, reads, and messages of peers. */
 function buildRequests(
   context: ReplicaContext,
-  { network, disk, readFreeBytes, openReader }: ReplicaOptions,
+  { network, disk, openReader }: ReplicaOptions,
   core: ReplicaCore,
 ) {
-  const { raft, state, sql, loop, published, checkpointer, blank } = core
-  const { group, clock, random, timing, limits, onFailure } = context
+  const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
+  const { group, clock, random, timing, onFailure } = context
   const wake = (): void => loop.wake()
   const databases = new DatabaseAvailability(checkpointer)
-  const diskSpace = new DiskSpaceMonitor({ clock, readFreeBytes, limits, onChange: wake })
   const proposals = new Proposals(raft, wake)
   const epochs = new WriterEpochs()
   const writes = createWrites(context, {
@@ -189,7 +187,7 @@ function buildCluster(
 /** What changes the pages of this node: committed entries, repairs and snapshots. */
 function buildPages(
   context: ReplicaContext,
-  { storage, network, compression, onApplied, onMembersChanged }: ReplicaOptions,
+  { storage, network, compression, scrubPosition, onApplied, onMembersChanged }: ReplicaOptions,
   { raft, state, sql, loop, published, loader, retention, checkpointer }: ReplicaCore,
   { databases, proposals, epochs, writes, readIndexes }: Parts['requests'],
   { leadership, membership, reporter }: Parts['cluster'],
@@ -234,6 +232,7 @@ function buildPages(
     writes,
     readIndexes,
     peerPages: receiver,
+    position: scrubPosition,
     leader: leadership.activation,
     stepDown: leadership.stepDown,
   })

@@ -1,6 +1,7 @@
 import { RawNode, type RaftStorage } from '@quorumlite/raft'
 import { PublishedIndex, type SqlClient, type Started } from '@quorumlite/sql'
 import { MESSAGE_BYTES_MAX, PEER_QUEUE_BYTES_MAX, failureToError } from '@quorumlite/wire'
+import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
 import { readState, restoreDatabases } from '../checkpoint/database-restore.ts'
 import { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
@@ -19,6 +20,7 @@ export interface ReplicaCore {
   readonly published: PublishedIndex
   readonly loader: EvictedDatabaseLoader
   readonly blank: Started
+  readonly diskSpace: DiskSpaceMonitor
   readonly retention: LogRetention
   readonly checkpointer: Checkpointer
   readonly startMs: number
@@ -52,7 +54,10 @@ export async function restoreCore(
   sql.send({ kind: 'markApplied', index: state.appliedIndex })
   const raft = createRaftNode(context, storage, state)
   const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
-  const retention = new LogRetention(storage, raft, clock, limits)
+  const { readFreeBytes } = options
+  const onChange = (): void => loop.wake()
+  const diskSpace = new DiskSpaceMonitor({ clock, readFreeBytes, limits, onChange })
+  const retention = new LogRetention(storage, raft, clock, limits, diskSpace)
   const checkpointer = new Checkpointer({
     nodeId,
     storage,
@@ -74,6 +79,7 @@ export async function restoreCore(
     published,
     loader,
     blank,
+    diskSpace,
     retention,
     checkpointer,
     sql,

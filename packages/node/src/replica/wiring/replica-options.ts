@@ -6,6 +6,7 @@ import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
 import type { OnRestoreProgress } from '../checkpoint/database-restore.ts'
+import type { ScrubPosition } from '../integrity/scrubber.ts'
 import type { ClusterView } from '../membership/spare-mode.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
@@ -31,6 +32,7 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly nodeStatus: () => Pick<NodeStatus, 'conflicts' | 'functions' | 'functionsDigest'>
   /** Undefined if this thread shares no memory with the SQL worker. */
   readonly openReader: OpenReader | undefined
+  readonly scrubPosition: ScrubPosition
   readonly readFreeBytes: ReadFreeBytes | undefined
   readonly readProcessMemory: (() => ProcessMemory) | undefined
   /** The error with which a write to disk failed, also if nothing waits for that write. */
