@@ -21,7 +21,9 @@ interface Census {
 const CENSUS_BLOCK = 0
 const NO_CENSUS: Census = { below: 1, liveBlocks: 0, referencedPages: 0 }
 /** A pass is due when this share of the live blocks may have become garbage. */
-const GARBAGE_RATIO = 1 / 3
+const GARBAGE_RATIO = 1 / 4
+/** From this share on, a pass takes no pauses: what is written meanwhile stays until the next one. */
+const LATE_RATIO = 1 / 3
 // In multiples of the fan-out, so that tests with small maps need few blocks.
 /** 1 MiB. */
 const GARBAGE_BLOCKS_MIN = 2
@@ -45,6 +47,15 @@ export class GarbageCollector {
   get mayHaveWork(): boolean {
     const hasReleases = this.#checkedReleases !== this.#blocks.releases
     return this.#pass !== undefined || this.#isRequested || hasReleases
+  }
+
+  /** The running pass does not keep up with the writes. Those by which the databases have grown are no garbage. */
+  get isLate(): boolean {
+    if (!this.#pass || !this.#census?.liveBlocks) return false
+    const { below, liveBlocks, referencedPages } = this.#census
+    const { live } = this.#blocks
+    const grown = Math.max(0, countReferencedPages(live) - referencedPages)
+    return live.below - below - grown >= liveBlocks * LATE_RATIO
   }
 
   /** Makes a pass due, however little garbage there is. */

@@ -276,7 +276,12 @@ export class LevelGroupStorage implements GroupStorage {
   async collectGarbage(): Promise<boolean> {
     const { collector, tasks, isConverted } = this.#shared
     assert(isConverted(), 'garbage is collected after the conversion')
-    if (collector.mayHaveWork) await tasks.run(() => collector.step())
+    if (collector.mayHaveWork) {
+      await tasks.run(async () => {
+        do await collector.step()
+        while (collector.isLate && !tasks.stopping)
+      })
+    }
     return collector.mayHaveWork && !tasks.stopping
   }
 

@@ -226,9 +226,9 @@ export interface GroupStorage extends RaftStorage {
   /** Deletes log entries up to and including `throughIndex`, which is at most the checkpoint's index. */
   compact(throughIndex: Index): Promise<void>
   /**
-   * Does one step of deleting the blocks that nothing uses, if there may be enough of them. Resolves
-   * with whether there may be more to do. Call it at regular intervals. Never rejects: a failure
-   * fails the storage.
+   * Does one step of deleting the blocks that nothing uses, if there may be enough of them; a whole
+   * pass if it is late. Resolves with whether there may be more to do. Call it at regular intervals.
+   * Never rejects: a failure fails the storage.
    */
   collectGarbage(): Promise<boolean>
   /** Makes a collection due, for example after corrupt blocks were replaced. */

@@ -281,7 +281,7 @@ describe('a pass is due', () => {
     return storedBlocks(disk).length - (await reachableBlocks([pinned.mapOf(1)])).length
   }
 
-  it('when a third of the live blocks was written, counted across restarts', async () => {
+  it('when a quarter of the live blocks was written, counted across restarts', async () => {
     const { disk, group } = await prepare(64)
     await collectDue(group)
     // Each checkpoint replaces 7 of the 127 blocks.
@@ -291,7 +291,18 @@ describe('a pass is due', () => {
       await writeCheckpoint(recovered, CHECKPOINT, [page(1, 1, i)])
       garbage.push(await garbageOf(recovered, disk))
     }
-    expect(garbage).toEqual([7, 14, 21, 28, 35, 42, 0, 7])
+    expect(garbage).toEqual([7, 14, 21, 28, 0, 7, 14, 21])
+  })
+
+  it.each([
+    ['in steps while it keeps up', filled(2, 18), true],
+    ['in steps while the data only grows', filled(2, 32, 2), true],
+    ['without pauses when it is late', filled(2, 64), false],
+  ])('and runs %s', async (_how, pages, hasSteps) => {
+    const { group } = await prepare(64)
+    await collectDue(group)
+    await writeCheckpoint(group, CHECKPOINT, pages)
+    expect(await group.collectGarbage()).toBe(hasSteps)
   })
 
   it('after the drop of a database, however small', async () => {
