@@ -8,7 +8,7 @@ process.env['QUORUMLITE_SEED'] ||= String(randomInt(1, 1e9))
 /** `npm test` runs all unit tests but these, which take five seconds or more. */
 const SLOW_UNIT_TESTS = [
   'test/unit/raft/fuzz.test.ts',
-  'test/unit/sql/{eviction-memory,little-memory}.test.ts',
+  'test/unit/sql/little-memory.test.ts',
   'test/unit/sqlite/watchdog/watchdog.test.ts',
   'test/unit/storage/{crash-concurrent,damage}.test.ts',
   'test/unit/transport/process.test.ts',

@@ -75,7 +75,7 @@ clang-19 --target=wasm32-wasi -mexec-model=reactor "$sqlite_object" "$objects"/*
   -Wl,--wrap=memchr,--wrap=strchr,--wrap=strcspn,--wrap=strlen,--wrap=strspn \
   -Wl,--import-memory -Wl,--max-memory=4294967296 -Wl,-z,stack-size=1048576 -Wl,--stack-first -Wl,--strip-all
 wasm-ld-19 "$page_reader" -o "$output/page-reader.wasm" --no-entry --import-memory --shared-memory \
-  --max-memory=4294967296 --strip-all --export=ql_reader_pin --export=ql_reader_unpin --export=ql_reader_find --export=ql_reader_leave
+  --max-memory=4294967296 --strip-all --export=ql_reader_{pin,unpin,find,leave,want}
 
 differs=
 for name in quorumlite.wasm page-reader.wasm; do

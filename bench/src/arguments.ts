@@ -26,10 +26,10 @@ export interface Arguments {
 
 const SECONDS_MAX = 3600
 const REPEATS_MAX = 100
-const DATABASE_MIB_MAX = 3072
+const DATABASE_MIB_MAX = 65_536
 
 export function helpText(suites: readonly Suite[]): string {
-  const list = suites.map(({ name, summary }) => `  ${name.padEnd(12)}${summary}`).join('\n')
+  const list = suites.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')
   return `Usage: npm run bench -- SUITE [--seconds S] [--repeats R] [--only TEXT] [--json FILE]
 
 Measures quorumlite on this machine and prints a table. Each measurement is repeated; the table has the repeat with the median rate.
@@ -41,7 +41,7 @@ ${list}
   --seconds S   duration of each measurement (default: 10)
   --warm-up S   duration of the load before each measurement (default: 10)
   --repeats R   number of repeats (default: 3)
-  --mib N       size of the database for join, rejoin, space and hostile (default: 1024)
+  --mib N       size of the database for join, rejoin, space, large, large-faults and hostile (default: 1024)
   --base DIR    another checkout for compare and restart and freeze. Run 'npm ci && npm run build' in it first
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '
   --json FILE   writes machine, versions and results to this file, too

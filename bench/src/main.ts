@@ -22,6 +22,8 @@ import { fork } from './suites/fork.ts'
 import { freeze } from './suites/freeze.ts'
 import { hostile } from './suites/hostile.ts'
 import { join } from './suites/join.ts'
+import { large } from './suites/large.ts'
+import { largeFaults } from './suites/large-faults.ts'
 import { many } from './suites/many.ts'
 import { memory } from './suites/memory.ts'
 import { metrics } from './suites/metrics.ts'
@@ -57,6 +59,8 @@ const SUITES: readonly Suite[] = [
   raft,
   disk,
   space,
+  large,
+  largeFaults,
   checkpoint,
   memory,
   restart,

@@ -133,8 +133,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Less than 10 % of the memory is left for databases
-          description: 'Delete data, or raise memoryBytesMax on all nodes.'
+          summary: Less than 10 % of the memory is free or can be evicted
+          description: 'Use fewer databases or smaller transactions, or raise memoryBytesMax.'
       - alert: QuorumliteCheckpointsBehind
         expr: quorumlite_log_replay_bytes > 512 * 1024 * 1024
         for: 10m

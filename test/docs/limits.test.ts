@@ -45,7 +45,8 @@ function settings(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS): str
 function defaultOf(name: string, value: number | Ratio): string {
   if (typeof value === 'number') return amount(name)
   const { factor, of, atLeast } = value
-  const times = factor < 1 ? `1/${1 / factor} of ` : factor > 1 ? `${factor} times ` : ''
+  const fraction = Number.isInteger(1 / factor) ? `1/${1 / factor}` : `${factor * 100} %`
+  const times = factor < 1 ? `${fraction} of ` : factor > 1 ? `${factor} times ` : ''
   return `${amount(name)}: ${times}\`${of}\`${atLeast ? `, at least ${amount(name, atLeast)}` : ''}`
 }
 

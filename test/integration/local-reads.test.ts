@@ -46,17 +46,21 @@ test('reads by key see acknowledged writes, and do not wait for the SQL worker',
   expect(beside).toBeGreaterThan(5)
 })
 
-const RARE = fileURLToPath(new URL('../support/evicted-local-reads.js', import.meta.url))
+const LITTLE = fileURLToPath(new URL('../support/little-page-memory.js', import.meta.url))
 
-test('a service reads an evicted database synchronously', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [RARE, join(directory, 'rare')])
+test('all threads read pages that are only on disk, and data that fits ends up in memory', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    LITTLE,
+    join(directory, 'little'),
+  ])
+  const thrice = (sum: number): object[] => Array.from({ length: 3 }, () => ({ n: 1_000, sum }))
   expect(JSON.parse(stdout)).toEqual({
-    first: { v: 'here' },
-    evictedInUse: false,
-    again: { v: 'here' },
-    loads: 1,
-    inSnapshot: [{ v: 'here' }],
-    rows: [{ v: 'here' }],
+    main: thrice(1_050),
+    fork: thrice(1_000),
+    byKey: 200,
+    isBounded: true,
+    atStart: 0,
+    restarted: thrice(1_050),
     dropped: 'UNAVAILABLE',
   })
 })

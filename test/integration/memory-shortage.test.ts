@@ -10,7 +10,7 @@ let client: Client
 
 /** Databases of 1.5 MB. A third of them fits into memory. */
 async function start(checkpointIntervalMs: number): Promise<void> {
-  const limits = { memoryBytesMax: 32 * MIB, evictIdleMs: 300, checkpointIntervalMs }
+  const limits = { memoryBytesMax: 32 * MIB, checkpointIntervalMs }
   cluster = await InlineCluster.start({ seed: 1, node: { limits } })
   client = await cluster.connect({ timeoutMs: 30_000 })
   for (const name of NAMES) {

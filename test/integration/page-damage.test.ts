@@ -271,6 +271,7 @@ test('a damaged block is deleted and compacted away, since it could make LevelDB
     Promise.resolve(void merged.push(range))
   disk.openLevel = (part) => Object.assign(openLevel(part), part === 'blocks' && { compactRange })
   await cluster.startNode(0)
+  await cluster.run(client.query('select sum(v) from t'))
   const key = blockKey(pathOnDisk(disk, somePage(0)).at(-1)!.block)
   flipOnDisk(disk, somePage(0))
   const isMerged = (): boolean =>
@@ -302,10 +303,11 @@ describe('a damaged map block', () => {
 
   test('is met by a checkpoint, which rewrites the database', async () => {
     await start({ nodes: 1 })
-    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
     await setAll(99)
+    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
     const index = replica(0).state.appliedIndex
     await cluster.run(replica(0).checkpoint())
+    await until(() => eventOf(0, 'repaired') !== undefined, 'repair')
     expect(eventOf(0, 'damaged')).toMatchObject({
       where: 'disk',
       pages: [{ database: 'main', pgno: 0 }],
@@ -317,8 +319,8 @@ describe('a damaged map block', () => {
 
   test('is met by the checkpoint of an orderly stop, which rewrites the database', async () => {
     await start({ nodes: 1 })
-    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
     await setAll(99)
+    expect(flipMapOnDisk(cluster.machines[0]!.disk, somePage(0))).toBe(1)
     await cluster.run(cluster.node(0).server.drain(resolveStopOptions()))
     await cluster.stopNode(0)
     await cluster.startNode(0)
@@ -377,29 +379,6 @@ test('a peer sends only the damaged pages', async () => {
   await expectAllWell()
 })
 
-test('a node refuses requests until a peer can repair it', async () => {
-  await start()
-  const leader = await cluster.awaitLeader()
-  const victim = others(leader)[0]!
-  const rest = others(victim)
-  const pgno = somePage(victim)
-  flipOnDisk(cluster.machines[victim]!.disk, pgno)
-  flipInMemory(store(victim), pgno)
-  for (const i of rest) cluster.crash(i)
-  // No client writes any more.
-  scrubNow(victim)
-  await until(() => eventOf(victim, 'repairFailed') !== undefined, 'word of it')
-  expect(eventOf(victim, 'repairFailed')?.message).toContain('Start the other nodes')
-  expect(integrity(victim).outOfService).toContain(`page ${pgno}`)
-  const readFrom = cluster.node(victim).info.nodeId
-  const stale = { consistency: 'stale', readFrom, timeoutMs: 3_000 } as const
-  expect(await codesOf(client.query('select 1', [], stale))).toContain('DIVERGED')
-  for (const i of rest) await cluster.startNode(i)
-  await until(() => eventOf(victim, 'repaired') !== undefined, 'repair')
-  expect(eventOf(victim, 'repaired')?.from).toBe('peer')
-  await expectAllWell()
-})
-
 test('a single node repairs its memory from its disk, and its disk from its memory', async () => {
   await start({ nodes: 1, limits: { scrubBytesPerSecond: SCRUB } })
   write()
@@ -416,8 +395,10 @@ test('a single node repairs its memory from its disk, and its disk from its memo
   ])
 })
 
-test('a single node that cannot be repaired refuses writes', async () => {
+test('a single node refuses requests if its log cannot be applied to its disk', async () => {
   await start({ nodes: 1 })
+  await setAll(99)
+  await until(isInStep, 'the write in the store')
   flipOnDisk(cluster.machines[0]!.disk, somePage(0))
   flipInMemory(store(0), somePage(0))
   scrubNow(0)
@@ -425,7 +406,7 @@ test('a single node that cannot be repaired refuses writes', async () => {
   expect(eventOf(0, 'repairFailed')?.message).toContain('its last copy')
   const written = client.execute('update t set v = 1', [], { timeoutMs: 3_000 })
   expect(await codesOf(written)).toContain('DIVERGED')
-  expect(integrity(0)).toMatchObject({ mismatches: 1, repairs: 0 })
+  expect(integrity(0).repairs).toBe(0)
 })
 
 test('a bit flip during a repair restarts the repair', async () => {
@@ -436,16 +417,19 @@ test('a bit flip during a repair restarts the repair', async () => {
   // Otherwise the flip could hit the page that the write replaces.
   await until(isInStep, 'the write in the store')
   flipInMemory(store(0), pgno)
-  const seen = new Set(cluster.machines[0]!.stores)
+  const { sql } = replica(0)
+  const request = sql.request.bind(sql)
+  // The repair ends with this request, when the log is replayed.
+  sql.request = async (command, kind) => {
+    if (command.kind !== 'scrubMemory') return request(command, kind)
+    sql.request = request
+    await request(command, kind)
+    expect(integrity(0).outOfService).not.toBe('')
+    flipInMemory(store(0), pgno)
+    return request({ kind: 'scrubMemory', pagesMax: 1_000 }, kind)
+  }
   // The checkpoint finds the flip, and the log is replayed over the previous one.
   await cluster.run(replica(0).checkpoint())
-  const anew = (): boolean =>
-    cluster.machines[0]!.stores.some(
-      (each) => !seen.has(each) && !each.closed && each.pageCount > 0,
-    )
-  await until(anew, 'stores that are being made anew')
-  expect(integrity(0).outOfService).not.toBe('')
-  flipInMemory(store(0), pgno)
   await until(() => eventOf(0, 'repaired') !== undefined, 'repair')
   expect(integrity(0)).toMatchObject({ repairs: 1, outOfService: '' })
   expect(integrity(0).mismatches).toBeGreaterThan(1)

@@ -40,17 +40,17 @@ const change = (name: string, id: number) =>
   execute(name, `update t set v = v + 1 where id = ${id}`)
 const fork = (source: string, name: string) => cluster.run(client.copyDatabase(source, name))
 const checkpoint = () => cluster.run(replica().checkpoint())
-const evict = () =>
-  cluster.until(() => replica().status().evictedDatabases.length === 2, 'eviction')
+async function restart(): Promise<void> {
+  cluster.crash(0, 'all')
+  await cluster.startNode(0)
+}
 
-/** A start compares the pages on disk with the checksums. */
 async function expectSameAfterRestart(): Promise<void> {
   const names = [...replica().state.databases.all()].map(({ name }) => name).slice(1)
   const read = () =>
     cluster.run(Promise.all(names.map((name) => client.database(name).query(CONTENT))))
   const before = await read()
-  cluster.crash(0, 'all')
-  await cluster.startNode(0)
+  await restart()
   expect(await read()).toEqual(before)
 }
 
@@ -98,15 +98,15 @@ const CASES: Record<string, () => Promise<unknown>> = {
     await fork('source', 'a')
     await change('source', 100)
   },
-  'an evicted source': async () => {
+  'a source that is only on disk': async () => {
     await checkpoint()
-    await evict()
+    await restart()
     await fork('source', 'a')
     await change('a', 100)
   },
-  'a source that was evicted, and changes before and afterwards': async () => {
+  'a source that was only on disk, and changes before and afterwards': async () => {
     await checkpoint()
-    await evict()
+    await restart()
     await change('source', 100)
     await fork('source', 'a')
     await change('source', 200)
@@ -114,7 +114,7 @@ const CASES: Record<string, () => Promise<unknown>> = {
 }
 
 test.each(Object.keys(CASES))('a fork shares the blocks of %s', async (name) => {
-  await start({ evictIdleMs: 1_000 })
+  await start()
   await CASES[name]!()
   await checkpoint()
   expect(replica().status().storage.checkpointPages).toBeLessThan(ROWS + 30)

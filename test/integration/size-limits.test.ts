@@ -166,63 +166,39 @@ describe('the size limit of a database', () => {
 })
 
 describe('the memory of a node', () => {
-  test('limits the growth of databases before it is exhausted', async () => {
-    await start(3, 48 * MIB)
+  const memory = async () =>
+    (await cluster.run(clusterOf(client).status())).nodes[0]!.status!.memory
+
+  test('does not limit the growth of databases', async () => {
+    await start(1, 48 * MIB)
     const db = await prepare('main')
-    const { nodes: before } = await cluster.run(clusterOf(client).status())
-    for (const { status } of before) {
-      expect(status?.memory.wasmLimitBytes).toBe(48 * MIB)
-      expect(status?.memory.growthBytes).toBeGreaterThan(MIB)
-    }
-    let error: QuorumliteError | undefined
-    const insert = 'insert into t select null, randomblob(3900) from n, n as m'
-    for (let i = 0; i < 400 && !error; i++) error = await refusal(db.execute(insert))
-    expect(error).toMatchObject({ code: 'MEMORY_LOW' })
-    expect(error?.message).toContain('in the memory of the leader databases can grow by')
-    const { nodes, problems } = await cluster.run(clusterOf(client).status())
-    expect(problems.join()).toContain('is short of memory')
-    for (const { status } of nodes) {
-      const { memory, databases } = status!
-      expect(memory.pageBytes).toBeGreaterThanOrEqual(databases[0]!.pageCount * PAGE)
-      expect(memory.wasmBytes).toBeLessThanOrEqual(48 * MIB)
-      expect(memory.otherBytes).toBeGreaterThan(0)
-    }
-    // All rows can be changed, and a database can free its memory. One transaction may use half of the memory that is left.
-    for (let i = 0; i < 20; i++) {
-      const update = db.execute('update t set v = randomblob(3900) where k % 20 = ?', [i])
-      expect(await refusal(update)).toBeUndefined()
-    }
-    for (let i = 0; i < 20; i++) {
-      const remove = db.execute('delete from t where k % 40 = ?', [i])
-      expect(await refusal(remove)).toBeUndefined()
-    }
-    expect(await refusal(db.execute(insert))).toBeUndefined()
-    await cluster.run(client.dropDatabase('main'))
-    expect(await refusal((await prepare('other')).execute(insert))).toBeUndefined()
+    const insert = 'insert into t select null, zeroblob(3900) from n, n as m'
+    while ((await pagesOf('main')) * PAGE < 36 * MIB) await cluster.run(db.execute(insert))
+    expect(
+      await refusal(db.execute('update t set v = zeroblob(3800) where k % 40 = 0')),
+    ).toBeUndefined()
+    for (let i = 0; i < 10; i++) await cluster.run(client.copyDatabase('main', `copy-${i}`))
+    for (let i = 0; i < 10; i++) await prepare(`new-${i}`)
+    expect(await memory()).toMatchObject({ wasmLimitBytes: 48 * MIB })
+    expect((await cluster.run(clusterOf(client).status())).problems.join()).not.toContain('memory')
   })
 
-  test('has space for new databases while others can be evicted', async () => {
-    await start(1, 40 * MIB)
+  test('has no space for new databases while a transaction fills it', async () => {
+    await start(1, 32 * MIB)
     const db = await prepare('main')
-    const leave = async (bytes: number, database: Pick<Database, 'execute'>): Promise<void> => {
-      for (;;) {
-        const { nodes } = await cluster.run(clusterOf(client).status())
-        if (nodes[0]!.status!.memory.growthBytes <= bytes) return
-        await cluster.run(database.execute(`${INSERT}, n as m`))
+    const transactions = []
+    for (let i = 0; (await memory()).growthBytes > 0; i++) {
+      const transaction = await cluster.run((await prepare(`held-${i}`)).begin())
+      transactions.push(transaction)
+      for (let part = 0; part < 4 && (await memory()).growthBytes > 0; part++) {
+        await cluster.run(transaction.execute(`${INSERT}, n as m`))
       }
     }
-    // A copy needs little memory until it changes, so little must be left at the start.
-    await leave(MIB / 4, db)
-    for (let i = 0; i < 30; i++) await cluster.run(client.copyDatabase('main', `copy-${i}`))
-    for (let i = 0; i < 30; i++) await cluster.run(client.createDatabase(`new-${i}`))
-    // The database of an open transaction cannot be evicted.
-    const transaction = await cluster.run(db.begin())
-    await leave(0, transaction)
-    let error: QuorumliteError | undefined
-    for (let i = 0; i < 500 && !error; i++)
-      error = await refusal(client.createDatabase(`more-${i}`))
-    expect(error).toMatchObject({ code: 'MEMORY_LOW' })
-    await cluster.run(transaction.rollback())
-    expect(await refusal(client.createDatabase('one-more'))).toBeUndefined()
+    expect(await refusal(client.createDatabase('more'))).toMatchObject({ code: 'MEMORY_LOW' })
+    const { problems } = await cluster.run(clusterOf(client).status())
+    expect(problems.join()).toContain('is short of memory')
+    for (const transaction of transactions) await cluster.run(transaction.rollback())
+    expect(await refusal(client.createDatabase('more'))).toBeUndefined()
+    expect(await refusal(db.execute(INSERT))).toBeUndefined()
   })
 })

@@ -71,7 +71,7 @@ export interface ClusterObserver {
   /** A process of this machine has its network. */
   onTransport(machine: number, transport: Transport): void
   /** It has opened its storage, and is not connected yet. */
-  onStorage(machine: number, storage: NodeStorage): void
+  onStorage(machine: number, storage: NodeStorage, engine: Engine): void
   /** The node runs. */
   onNode(machine: number, node: InlineNode): void
 }
@@ -253,7 +253,7 @@ export class InlineCluster {
           random: life,
         })
         // After a crash, this process is gone and must not be observed.
-        if (machine.clock === clock) this.#options.observer?.onStorage(i, storage)
+        if (machine.clock === clock) this.#options.observer?.onStorage(i, storage, engine)
         return storage
       },
       openTransport: () => {

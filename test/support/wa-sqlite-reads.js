@@ -3,8 +3,7 @@ import { join as joinPath } from 'node:path'
 import { freeAddresses, generateSecret, open } from 'quorumlite'
 
 const directory = process.argv[2]
-const EVICT_IDLE_MS = 100
-const limits = { evictIdleMs: EVICT_IDLE_MS, experimental: { checkpointIntervalMs: 50 } }
+const limits = { pageMemoryBytes: 64 * 1024 }
 const shared = { peers: await freeAddresses(3), secret: generateSecret() }
 const [a, b, c] = await Promise.all(
   shared.peers.map((address, i) =>
@@ -70,7 +69,7 @@ const codeOf = (work) =>
   )
 const writing = await codeOf(sqlite3.exec(db, 'delete from account'))
 
-// Another database, which leaves the memory of this node while the connection is open.
+// Another database, whose pages leave the memory of this node while the connection is open.
 await a.client.createDatabase('rare')
 await a.client.database('rare').batch(['create table t (v)', "insert into t values ('here')"])
 const rare = b.database('rare')
@@ -82,13 +81,14 @@ const readRare = async () => {
   return found.rows
 }
 const first = await readRare()
-const isEvicted = async () => {
+const evictions = async () => {
   const { nodes } = await b.cluster.status()
-  const status = nodes.find(({ member }) => member.nodeId === b.node.nodeId)?.status
-  const id = status?.databases.find(({ name }) => name === 'rare').id
-  return status?.evictedDatabases.includes(id)
+  return nodes.find(({ member }) => member.nodeId === b.node.nodeId).status.memory.evictions
 }
-while (!(await isEvicted())) await new Promise((resolve) => setImmediate(resolve))
+await a.db.execute('create table filler (v)')
+for (const goal = (await evictions()) + 100; (await evictions()) < goal;) {
+  await a.db.execute('insert into filler values (zeroblob(100000))')
+}
 const again = await readRare()
 await a.client.dropDatabase('rare')
 while ((await codeOf(readRare())) === undefined)

@@ -16,7 +16,7 @@
 ** Imports (module "env"): memory; now() -> f64, milliseconds since 1970; poll() -> i32, not 0 to interrupt
 ** the running statement; watchdog(), which may throw to end it (ql_unwound);
 ** random(address, bytes), fills with good randomness; call_function(id, context, argc, argv), for
-** ql_create_function; and for readers in other threads, remote_pin, remote_unpin and remote_read (below). Nothing else is
+** ql_create_function; read_page ("Pages on disk"); and remote_ functions for readers in other threads (below). Nothing else is
 ** imported.
 ** Call sqlite3_initialize() once after instantiation.
 */
@@ -32,9 +32,10 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 10                   /* changes when a signature or a layout below does */
+#define QL_ABI 12                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
-#define QL_MAX_PAGES ((1u << 20) - 1) /* 4 GiB: no store can be larger than the memory it lives in */
+#define QL_MAX_PAGES ((1u << 28) - 1) /* 1 TiB */
+#define QL_ROOT_BYTES 32
 
 /* Additional result codes, above SQLite's extended codes. */
 #define QL_MALFORMED 100001         /* the bytes are not a valid entry */
@@ -53,6 +54,7 @@
 #define QL_ROW_TOO_BIG 100014       /* a row exceeds the limit of ql_set_row_limit */
 #define QL_NOT_A_DATABASE 100015    /* page 1 does not belong to a database with 4096-byte pages */
 #define QL_NO_IMPORT 100016         /* ql_import_put or _finish without ql_import_begin */
+#define QL_UNREADABLE SQLITE_IOERR_DATA /* a page is not in memory, and could not be read from disk */
 
 typedef struct ql_store ql_store;
 typedef struct ql_pin ql_pin;
@@ -73,9 +75,12 @@ ql_store *QL_EXPORT(ql_store_find)(const char *name);
 ** open are doomed; the last of them to close frees the rest. The address must not be used any more. */
 void QL_EXPORT(ql_store_drop)(ql_store *store);
 
-/* Creates a store under `name` with the pages of `source`'s committed version, as its own first version, and with its limits.
-** Content is shared until one of the stores changes it. Either store can be dropped first. Chunks of 1024 pages of the page table
-** are also shared, and copied at their first change (50 ns and 40 bytes for each page). Codes as ql_store_create's, and QL_NOT_A_DATABASE if the source has no committed version. */
+/* Publishes the committed content of `source` as the next version of `target`; open read transactions keep theirs. It takes the
+** root of `source`, and shares the pages that this lacks until one of the stores changes them. Either store can be dropped first.
+** QL_NOT_A_DATABASE (`source` is empty), QL_SPECULATIVE, SQLITE_BUSY (a write is open), SQLITE_NOMEM. */
+int QL_EXPORT(ql_store_adopt)(ql_store *target, ql_store *source);
+
+/* ql_store_create and ql_store_adopt. The new store has the limits of `source`. */
 int QL_EXPORT(ql_store_fork)(ql_store *source, const char *name, ql_store **out);
 
 /* Limits, 0 = leave as it is. A commit that would make the database larger than `max_pages`, or a
@@ -94,7 +99,7 @@ void QL_EXPORT(ql_store_set_limits)(ql_store *store, uint32_t max_pages, uint32_
 **   72 u32 max_pages                  76 u32 max_transaction_pages
 **   80 f64 oldest version held for readers in other threads, -1 if none
 **   88 u32 pins that such readers have now
-**   92 u32 pins that they ever took, modulo 2^32: it shows whether the store is being read            */
+**   92 u32 dirty pages: committed, and not in its newest root; 0 without a root */
 void QL_EXPORT(ql_store_info)(ql_store *store, uint8_t *out);
 
 /* Writes the page 1 that a new database starts from: empty schema, WAL mode, 4096-byte pages, UTF-8. */
@@ -105,14 +110,41 @@ void QL_EXPORT(ql_blank_page1)(uint8_t *out);
 ** page must have (QL_PAGE_DAMAGED, and nothing has changed), or 0. QL_NOT_EMPTY, QL_OUT_OF_RANGE, SQLITE_NOMEM. */
 int QL_EXPORT(ql_restore_put)(ql_store *store, uint32_t pgno, const uint8_t *page, const uint8_t *kept_hash);
 
-/* As ql_restore_put, but shares the page if `relative`, usually a fork or its source, has the same committed page. Otherwise
-** returns QL_HOLE, and has no effect. */
-int QL_EXPORT(ql_restore_share)(ql_store *store, uint32_t pgno, const uint8_t *page, const uint8_t *kept_hash,
-                               ql_store *relative);
-
 /* Makes the restored pages the committed version. Pages above `page_count` that were put are dropped.
 ** QL_NOT_A_DATABASE unless page 1 is there and sound. The checksum is then in ql_store_info. */
 int QL_EXPORT(ql_restore_finish)(ql_store *store, uint32_t page_count);
+
+/* ---- Pages on disk -------------------------------------------------------------------------------
+** A *root* is 32 bytes that name one version of a database on disk; all zeros name one without pages. A store with a root keeps
+** only some pages in memory, and gets the others from env.read_page(root, pgno, hash, page): see wasm-imports.h. Whatever reads or
+** replaces a page may then fail with QL_UNREADABLE. */
+
+/* Makes the root the first version of an empty store. `checksum`: 8 bytes. Reads nothing. QL_NOT_EMPTY, QL_OUT_OF_RANGE,
+** SQLITE_NOMEM. */
+int QL_EXPORT(ql_root_open)(ql_store *store, const uint8_t *root, uint32_t page_count, const uint8_t *checksum);
+
+/* The root contains this version, so that its pages may be evicted. No effect if the store has a newer root. QL_NO_VERSION,
+** SQLITE_NOMEM. */
+int QL_EXPORT(ql_root_add)(ql_store *store, double version, const uint8_t *root);
+
+/* Lists the roots whose pages have to stay on disk, from position 0 on; returns 0 after the last one. */
+const uint8_t *QL_EXPORT(ql_root_in_use)(ql_store *store, uint32_t position);
+
+/* Loads at most `count` pages from page `from` on, while that evicts nothing. Returns the page to continue from; 0 at the end. */
+uint32_t QL_EXPORT(ql_load_pages)(ql_store *store, uint32_t from, uint32_t count);
+
+/* Memory for the pages and page tables of all stores; default: no limit. Pages that are not on disk may exceed it. */
+void QL_EXPORT(ql_set_page_memory)(double bytes);
+
+/* Call it often, outside of other calls: loads what readers have asked for, and evicts pages above the limit. Returns the dirty
+** pages of all stores, or -1 until ql_damage_take is called. */
+int32_t QL_EXPORT(ql_maintain_pages)(void);
+
+/* The last store in which a page could not be read, or 0. Writes the u32 page number to `out`. */
+ql_store *QL_EXPORT(ql_damage_take)(uint8_t *out);
+
+/* Evicts so many bytes, whatever the limit is. Returns 0 if no page could be evicted. */
+int QL_EXPORT(ql_evict_pages)(double bytes);
 
 /* ---- Versions ---------------------------------------------------------------------------------- */
 
@@ -131,15 +163,16 @@ uint32_t QL_EXPORT(ql_abort)(ql_store *store);
 ql_pin *QL_EXPORT(ql_pin_take)(ql_store *store, int speculative);
 void QL_EXPORT(ql_pin_release)(ql_pin *pin);
 
-/* Writes 24 bytes to `out`: 0 f64 version, 8 u64 checksum, 16 u32 page count, 20 u32 1 if doomed. */
+/* Writes 64 bytes to `out`: 0 f64 version, 8 u64 checksum, 16 u32 page count, 20 u32 1 if doomed, 24 f64 version of its root (0
+** without one), 32 that root. */
 void QL_EXPORT(ql_pin_info)(ql_pin *pin, uint8_t *out);
 
 /* Writes the address of the page's 4096 bytes as the pin sees them to *out. They must not be changed and
-** stay valid until the pin is released. QL_HOLE, QL_OUT_OF_RANGE, QL_DOOMED. */
+** stay valid until the next call. QL_HOLE, QL_OUT_OF_RANGE, QL_DOOMED, QL_UNREADABLE. */
 int QL_EXPORT(ql_pin_page)(ql_pin *pin, uint32_t pgno, const uint8_t **out);
 
-/* Pages of the pinned version that changed after version `since` (-1: all pages), ascending from page
-** number `from`. Looks at no more than `max_scan` page numbers that could have changed (ranges of 1024
+/* Pages of the pinned version that changed after version `since`, that of its root or a later one (-1: all in memory), from page
+** number `from`. Looks at no more than `max_scan` page numbers that could have changed (ranges of 64
 ** pages without a change cost one) and writes at most `max_records` records. `out`:
 **   0 u32 page number to continue from, 0 = done
 **   4 u32 records n
@@ -147,17 +180,13 @@ int QL_EXPORT(ql_pin_page)(ql_pin *pin, uint32_t pgno, const uint8_t **out);
 **                            4 u32 1 = page, 2 = gone (delete what you stored: the page is beyond the size now,
 **                                  or a hole if its number is within the page count)
 **                            8 u64 hash of the page, 0 if gone
-** Gone pages are listed until ql_forget_gone. QL_DOOMED. */
+** QL_DOOMED. */
 int QL_EXPORT(ql_pin_changes)(ql_pin *pin, double since, uint32_t from, uint32_t max_scan,
                               uint32_t max_records, uint8_t *out);
 
-/* Stops listing pages in ql_pin_changes that were deleted at or before `version`, and frees 32 bytes for each. Call it when a
-** checkpoint is durable. */
-void QL_EXPORT(ql_forget_gone)(ql_store *store, double version);
-
-/* Hashes at most `max_pages` pages of the pinned version from page `from` on and compares them with
+/* Hashes those of `max_pages` pages of the pinned version from page `from` on that are in memory, and compares them with
 ** the hashes stored beside them. Writes 16 bytes to `out`: 0 u32 page number to continue from (0 = done),
-** 4 u32 the damaged page (0 = none), 8 u64 XOR of the hashes computed. The XOR over all calls must equal the
+** 4 u32 the damaged page (0 = none), 8 u64 XOR of the hashes computed. Without a root, the XOR over all calls must equal the
 ** pin's checksum. QL_PAGE_DAMAGED (stops there; continue behind it), QL_DOOMED. */
 int QL_EXPORT(ql_pin_verify)(ql_pin *pin, uint32_t from, uint32_t max_pages, uint8_t *out);
 
@@ -172,11 +201,13 @@ void QL_EXPORT(ql_page_hash)(uint32_t pgno, const uint8_t *page, uint8_t *out);
 /* ---- Readers in other threads --------------------------------------------------------------------
 ** The instance whose memory is shared is the writer; it alone changes that memory, and shows its stores' committed versions.
 ** A reader is another instance of this module, with a memory of its own that is not shared. It opens stores of the writer by
-** address and id, and reaches their pages through three imports, which the host answers with page-reader.wasm, instantiated
+** address and id, and reaches their pages through four imports, which the host answers with page-reader.wasm, instantiated
 ** over the writer's memory in the reader's thread:
 **    remote_pin(store, id, mark) -> pin or code: ql_reader_pin, then copies the 32 bytes of the reader's mark to `mark`
 **    remote_unpin(store, pin): ql_reader_unpin
-**    remote_read(store, id, pin, pgno, within, out, bytes) -> 0, 1 for a hole, or code: ql_reader_find, copies, ql_reader_leave
+**    remote_read(store, id, pin, pgno, within, out, bytes, root) -> 0, 1 for a hole, 2 if it has copied the root instead, or code:
+**       ql_reader_find, copies, ql_reader_leave
+**    remote_want(store, pgno): ql_reader_want
 ** Codes: -1 the store was dropped (SQL fails with SQLITE_ABORT_ROLLBACK for good), -2 the snapshot was evicted
 ** (SQLITE_ERROR_SNAPSHOT; the next transaction has a new one), -3 too many pins (SQLITE_PROTOCOL).
 ** A reader's record is 64 bytes, ql_share's address + 64 * (1 + reader); its mark begins 32 bytes in. */
@@ -415,12 +446,13 @@ void QL_EXPORT(ql_set_row_limit)(uint32_t bytes);
 
 /* ---- Memory ------------------------------------------------------------------------------------ */
 
-/* Writes 72 bytes to `out`, all f64:
+/* Writes 96 bytes to `out`, all f64:
 **    0 bytes of memory grown to       32 page versions (records)
 **    8 bytes handed out by malloc     40 stores
 **   16 pages in use                   48 connections
 **   24 pages free in the slab         56 limit of ql_set_memory_limit
-**   64 bytes that malloc has free in blocks of 1 MiB and more: the rest may be too small for pages */
+**   64 bytes that malloc has free in blocks of 1 MiB and more: the rest may be too small for pages
+**   72 dirty pages                    80 pages read from disk        88 pages evicted */
 void QL_EXPORT(ql_memory)(uint8_t *out);
 
 /* No allocation may grow the memory beyond this many bytes; default 4 GiB less one 64 KiB page. */

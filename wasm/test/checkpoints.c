@@ -51,7 +51,6 @@ static int checkpoint(ql_store *store, image *disk, int batches) {
     disk->version = (double)pin->mark.version;
     disk->page_count = pin->mark.page_count;
     disk->checksum = pin->mark.checksum;
-    if (random_below(3)) ql_forget_gone(store, disk->version);
   }
   ql_pin_release(pin);
   return !from;

@@ -32,12 +32,10 @@ static ql_store *filled(const char *name, sqlite3 **writer) {
 static void pages_are_shared_until_they_change(void) {
   sqlite3 *writer, *forked;
   ql_store *source = filled("source", &writer);
-  uint32_t used = ql_pages_used(), records = ql_page_version_count();
+  uint32_t used = ql_pages_used();
   uint64_t before = digest_of(source);
   ql_store *fork = fork_new(source, "fork");
   CHECK_EQUAL(ql_pages_used(), used);
-  /* The cost does not depend on the number of pages. */
-  CHECK_EQUAL(ql_page_version_count(), records);
 
   forked = conn_open(fork, WRITER);
   SQL(forked, "UPDATE t SET b = 'changed' WHERE a = 7");
@@ -87,7 +85,6 @@ static void a_fork_has_what_is_committed_and_nothing_else(void) {
   ql_store_drop(later);
 }
 
-/* An operation that has reserved its slots must not fail, so their chunks are not shared with the fork. */
 static void work_under_way_in_the_source_goes_on(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer), *follower = fork_new(source, "follower");
@@ -156,8 +153,6 @@ static void readers_of_the_source_keep_their_snapshots(void) {
 static void a_refused_allocation_leaves_no_fork(void) {
   sqlite3 *writer;
   ql_store *source = filled("source", &writer);
-  /* Chunks with a running change are not shared as a whole, but page by page. */
-  SQL(writer, "UPDATE t SET b = 1 WHERE a = 5");
   uint32_t pages = ql_pages_used(), records = ql_page_version_count(), stores = ql_store_count();
   uint32_t refusals = 0;
   for (int64_t k = 0;; k += 1 + random_below(4)) {
@@ -181,60 +176,24 @@ static void a_refused_allocation_leaves_no_fork(void) {
   ql_store_drop(source);
 }
 
-static int restored_page(ql_store *store, ql_store *relative, ql_pin *pin, uint32_t pgno) {
-  const uint8_t *page;
-  int code = ql_pin_page(pin, pgno, &page);
-  if (code == QL_HOLE) return 0;
-  CHECK_EQUAL(code, SQLITE_OK);
-  uint8_t *copy = malloc(QL_PAGE_SIZE);
-  memcpy(copy, page, QL_PAGE_SIZE);
-  code = ql_restore_share(store, pgno, copy, 0, relative);
-  int is_shared = code == SQLITE_OK;
-  if (!is_shared) {
-    CHECK_EQUAL(code, QL_HOLE);
-    CHECK_EQUAL(ql_restore_put(store, pgno, copy, 0), SQLITE_OK);
-  }
-  free(copy);
-  return is_shared;
-}
-
-static void restored_relatives_share_what_they_have_in_common(void) {
-  sqlite3 *writer, *forked;
-  ql_store *source = filled("source", &writer), *fork = fork_new(source, "fork");
-  forked = conn_open(fork, WRITER);
-  SQL(forked, "UPDATE t SET b = randomblob(3000) WHERE a %% 10 = 0");
-  SQL(forked, "INSERT INTO t(b) VALUES (randomblob(50000))");
-  ql_publish(fork, 2);
-  conn_close(forked);
-  uint64_t seen = digest_of(fork);
-  ql_pin *pin = ql_pin_take(fork, 0);
-  ql_store *restored = store_new("restored");
-  uint32_t used = ql_pages_used(), shared = 0, put = 0;
-  for (uint32_t pgno = 1; pgno <= pin->mark.page_count; pgno++) {
-    if (restored_page(restored, source, pin, pgno)) shared++;
-    else put++;
-  }
-  CHECK(put > 40 && shared > 200);
-  /* A page that is put again replaces the shared one. */
-  uint8_t page[QL_PAGE_SIZE];
-  memset(page, 1, sizeof page);
-  CHECK_EQUAL(ql_restore_put(restored, 5, page, 0), SQLITE_OK);
-  CHECK_EQUAL(ql_restore_share(restored, 5, page, 0, source), QL_HOLE);
-  restored_page(restored, source, pin, 5);
-  CHECK_EQUAL(ql_restore_share(restored, QL_MAX_PAGES, page, 0, source), QL_HOLE);
-  CHECK_EQUAL(ql_restore_share(restored, 0, page, 0, source), QL_OUT_OF_RANGE);
-  CHECK_EQUAL(ql_restore_finish(restored, pin->mark.page_count), SQLITE_OK);
-  CHECK(ql_pages_used() <= used + put + 1);
-  CHECK(committed_checksum(restored) == pin->mark.checksum);
-  check_structure(restored);
-  check_hashes(restored);
-  ql_pin_release(pin);
-  ql_store_drop(source);
+static void a_fork_takes_the_root_and_the_dirty_pages(void) {
+  sqlite3 *writer;
+  ql_store *source = filled("source", &writer), *fork;
+  disk_checkpoint(source);
+  SQL(writer, "UPDATE t SET b = 'changed' WHERE a = 7");
+  ql_publish(source, 1);
+  uint32_t records = ql_page_version_count();
+  CHECK_EQUAL(ql_store_fork(source, "fork", &fork), SQLITE_OK);
+  /* The cost does not depend on the number of pages. */
+  CHECK(source->dirty_count > 0 && source->dirty_count < 10);
+  CHECK_EQUAL(ql_page_version_count(), records + source->dirty_count);
+  CHECK_EQUAL(fork->dirty_count, source->dirty_count);
+  uint64_t seen = digest_of(source);
   conn_close(writer);
-  CHECK(digest_of(restored) == seen);
+  ql_store_drop(source);
+  CHECK_EQUAL(disk_collect(), 1);
+  CHECK(digest_of(fork) == seen);
   ql_store_drop(fork);
-  CHECK(digest_of(restored) == seen);
-  ql_store_drop(restored);
 }
 
 /* ---- Random forks: each store must have the content that results from its own commits. */
@@ -278,8 +237,6 @@ static void member_write(member *one) {
   }
 }
 
-static int forgets;
-
 static void member_step(member *one) {
   member_write(one);
   if (random_below(3) == 0) {
@@ -291,12 +248,10 @@ static void member_step(member *one) {
   } else if (ql_publish(one->store, 100) > 0) {
     one->committed = digest_of(one->store);
   }
-  if (forgets && random_below(10) == 0) ql_forget_gone(one->store, (double)one->store->committed.version);
 }
 
 static void a_family_at_random(void) {
   member family[FAMILY] = {{0}};
-  forgets = 1;
   char name[20];
   family[0].store = filled("member0", &family[0].writer);
   family[0].committed = digest_of(family[0].store);
@@ -325,90 +280,12 @@ static void a_family_at_random(void) {
   for (int k = 0; k < FAMILY; k++) member_drop(&family[k]);
 }
 
-/* ---- Checkpoints of forks: the pages on disk with the changes since the last checkpoint must equal the pinned version. */
-
-#define MIRROR_PAGES 8192
-
-typedef struct {
-  member is;
-  ql_pin *reader;
-  double since;
-  uint64_t disk[MIRROR_PAGES];
-} kept;
-
-static void kept_checkpoint(kept *one) {
-  ql_store *store = one->is.store;
-  static uint8_t out[8 + 16 * 64];
-  ql_pin *pin = ql_pin_take(store, 0);
-  int is_given_up = random_below(4) == 0;
-  uint32_t from = 1;
-  do {
-    CHECK_EQUAL(ql_pin_changes(pin, one->since, from, 1 + random_below(3000), 1 + random_below(64), out), SQLITE_OK);
-    for (uint32_t i = 0; i < ql_get_u32(out + 4); i++) {
-      const uint8_t *record = out + 8 + 16 * i;
-      CHECK(ql_get_u32(record) < MIRROR_PAGES);
-      one->disk[ql_get_u32(record)] = ql_get_u32(record + 4) == 1 ? ql_get_u64(record + 8) : 0;
-    }
-    from = ql_get_u32(out);
-    /* Other stores change meanwhile. */
-    if (random_below(4) == 0) {
-      SQL(one->is.writer, "UPDATE t SET b = randomblob(length(b)) WHERE a %% 31 = %u", random_below(31));
-      ql_publish(store, 100);
-      one->is.committed = digest_of(store);
-    }
-    if (is_given_up && random_below(3) == 0) break;
-  } while (from);
-  if (!is_given_up) {
-    uint64_t sum = 0;
-    for (uint32_t i = 0; i < MIRROR_PAGES; i++) sum ^= one->disk[i];
-    CHECK(sum == pin->mark.checksum);
-    one->since = (double)pin->mark.version;
-    ql_forget_gone(store, one->since);
-  }
-  ql_pin_release(pin);
-}
-
-static void kept_drop(kept *one) {
-  if (one->reader) ql_pin_release(one->reader);
-  member_drop(&one->is);
-  memset(one, 0, sizeof *one);
-}
-
-static void checkpoints_of_a_family(void) {
-  static kept family[FAMILY];
-  char name[20];
-  memset(family, 0, sizeof family);
-  forgets = 0;
-  family[0].is.store = filled("kept0", &family[0].is.writer);
-  /* Also with more pages than the small chunks have. */
-  SQL(family[0].is.writer, "INSERT INTO t(b) SELECT randomblob(4000) FROM t, (SELECT 1 UNION ALL SELECT 2 UNION ALL SELECT 3)");
-  ql_publish(family[0].is.store, 100);
-  family[0].is.committed = digest_of(family[0].is.store);
-  for (uint32_t i = 1; i <= 200; i++) {
-    kept *one = &family[random_below(FAMILY)], *other = &family[random_below(FAMILY)];
-    uint32_t what = random_below(10);
-    if (one->is.store && what < 5) member_step(&one->is);
-    else if (one->is.store && what < 8) kept_checkpoint(one);
-    else if (one->is.store && what < 9) {
-      if (one->reader) ql_pin_release(one->reader);
-      one->reader = one->reader ? 0 : ql_pin_take(one->is.store, 0);
-    } else if (other->is.store && one != other) {
-      kept_drop(one);
-      snprintf(name, sizeof name, "kept%u", i);
-      one->is = (member){.store = fork_new(other->is.store, name), .committed = other->is.committed};
-      one->is.writer = conn_open(one->is.store, WRITER);
-    }
-  }
-  for (int k = 0; k < FAMILY; k++) kept_drop(&family[k]);
-}
-
 void test_fork(void) {
-  checkpoints_of_a_family();
   pages_are_shared_until_they_change();
   a_fork_has_what_is_committed_and_nothing_else();
   work_under_way_in_the_source_goes_on();
   readers_of_the_source_keep_their_snapshots();
   a_refused_allocation_leaves_no_fork();
-  restored_relatives_share_what_they_have_in_common();
+  a_fork_takes_the_root_and_the_dirty_pages();
   a_family_at_random();
 }

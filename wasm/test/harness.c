@@ -41,7 +41,8 @@ uint32_t random_below(uint32_t n) { return n ? (uint32_t)((xorshift(&state) >> 1
 
 int poll_answer;
 double ql_import_now(void) { return 1.79e12; }
-int ql_import_poll(void) { return poll_answer; }
+int64_t polls_left = -1;
+int ql_import_poll(void) { return poll_answer || (polls_left >= 0 && polls_left-- == 0); }
 void ql_import_random(void *out, int bytes) {
   for (int i = 0; i < bytes; i++) ((uint8_t *)out)[i] = (uint8_t)(xorshift(&import_state) >> 24);
 }
@@ -52,22 +53,44 @@ void ql_import_call_function(uint32_t id, sqlite3_context *context, int argc, sq
   sqlite3_result_int(context, (int)id * 10 + argc);
 }
 
-/* The same as page-reader.wasm and the host, for reader 0. */
+_Thread_local uint32_t reader_number;
+_Thread_local void (*interleave)(void);
+
+void ql_test_before_load(void) {
+  void (*act)(void) = interleave;
+  if (!act) return;
+  interleave = 0;
+  act();
+  interleave = act;
+}
+
+/* The same as page-reader.wasm and the host. */
+ql_sharing *sharing;
+
 int ql_import_remote_pin(uintptr_t address, uint32_t id, void *mark) {
-  int answer = ql_reader_pin(ql_share(), 0, (ql_store *)address, id);
-  if (answer >= 0) memcpy(mark, &ql_share()->readers[0].mark, sizeof(ql_mark));
+  int answer = ql_reader_pin(sharing, reader_number, (ql_store *)address, id);
+  if (answer >= 0) memcpy(mark, &sharing->readers[reader_number].mark, sizeof(ql_mark));
   return answer;
 }
 
 void ql_import_remote_unpin(uintptr_t address, uint32_t pin) { ql_reader_unpin((ql_store *)address, pin); }
 
 int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno, uint32_t within, void *out,
-                          uint32_t bytes) {
-  const uint8_t *page = ql_reader_find(ql_share(), 0, (const ql_store *)address, id, pin, pgno);
+                          uint32_t bytes, uint8_t *root) {
+  const uint8_t *page = ql_reader_find(sharing, reader_number, (const ql_store *)address, id, pin, pgno);
   intptr_t code = (intptr_t)page;
-  if (page && code > 0) memcpy(out, page + within, bytes);
-  ql_reader_leave(ql_share(), 0);
-  return !page ? QL_READER_HOLE : code < 0 ? (int)code : 0;
+  ql_test_before_load();
+  if (code > 0 && code & 1) memcpy(root, page - 1, QL_ROOT_BYTES);
+  else if (code > 0) memcpy(out, page + within, bytes);
+  ql_reader_leave(sharing, reader_number);
+  return !page ? QL_READER_HOLE : code < 0 ? (int)code : code & 1 ? QL_READER_MISS : 0;
+}
+
+void ql_import_remote_want(uintptr_t address, uint32_t pgno) { ql_reader_want(sharing, reader_number, (ql_store *)address, pgno); }
+
+int remote_read(ql_store *store, uint32_t id, int pin, uint32_t pgno, uint8_t *out) {
+  ql_store remote = {.remote = (uintptr_t)store, .remote_id = id};
+  return ql_remote_read(&(ql_pin){.store = &remote, .remote = (uint32_t)pin}, pgno, 0, out, QL_PAGE_SIZE);
 }
 
 double ql_heap_grown(void) { return 0; }
@@ -254,32 +277,29 @@ void check_structure(ql_store *store) {
       CHECK(page->version <= pin->mark.version);
       if (page->pgno && !pin->doomed) {
         const ql_page_version *seen = ql_page_at(store, page->pgno, pin->mark.version);
-        CHECK(seen == page);
+        CHECK(seen == page || (!seen && page->version < ql_root_at(store, pin->mark.version)->floor));
       }
     }
   }
   CHECK_EQUAL(pins, store->pin_count);
   CHECK_EQUAL(kept, store->kept_count);
   uint64_t checksum = 0;
-  uint32_t superseded = 0;
-  for (uint32_t c = 0; c < store->chunk_end; c++) {
-    const ql_chunk *chunk = store->chunks[c];
-    uint32_t gone = 0;
-    for (uint32_t i = 0; chunk && i < chunk->slot_count; i++) {
-      const ql_slot *slot = &chunk->slots[i];
-      check_slot(store, slot, ql_chunk_first_page(c) + i);
-      for (const ql_page_version *page = slot->newest; page; page = page->older) {
-        gone += page->data == 0;
-        CHECK(page->version <= chunk->changed_at);
-      }
-      if (!slot->committed) continue;
-      checksum ^= slot->committed->hash;
-      CHECK(!slot->committed->data || slot->committed->pgno <= store->committed.page_count);
-      for (const ql_page_version *page = slot->committed->older; page; page = page->older) superseded++;
+  uint32_t superseded = 0, dirty = 0;
+  for (uint32_t pgno = 1; (pgno = ql_next_chunked_page(store, pgno)) != 0; pgno++) {
+    const ql_slot *slot = ql_slot_find(store, pgno);
+    check_slot(store, slot, pgno);
+    if (slot->newest && (!store->root || slot->newest->version > store->root->version)) {
+      CHECK(slot->newest->version <= ql_chunk_find(store, pgno)->changed_at);
     }
-    if (chunk) CHECK_EQUAL(gone, chunk->gone_count);
+    if (!slot->committed) continue;
+    checksum ^= slot->committed->hash;
+    dirty += store->root && slot->committed->version > store->root->version;
+    const ql_page_version *seen = ql_page_at(store, pgno, store->committed.version);
+    CHECK(!seen || !seen->data || pgno <= store->committed.page_count);
+    for (const ql_page_version *page = slot->committed->older; page; page = page->older) superseded++;
   }
-  CHECK(checksum == store->committed.checksum);
+  CHECK(store->root || checksum == store->committed.checksum);
+  CHECK_EQUAL(store->dirty_count, dirty);
   /* Page versions below a committed one are in exactly one keep list. Doomed pins also keep page versions without a slot. */
   CHECK(superseded <= kept);
 }

@@ -41,6 +41,33 @@ int allocation_was_refused(void);
 
 /* Interrupts running statements while not 0. */
 extern int poll_answer;
+/* Interrupts once, after so many more polls. -1: never. */
+extern int64_t polls_left;
+
+/* The result of ql_share, and the reader that this thread is. */
+extern ql_sharing *sharing;
+extern _Thread_local uint32_t reader_number;
+/* If set, this thread calls it before each load from shared memory, and before it reads the disk. */
+extern _Thread_local void (*interleave)(void);
+/* Reads a page as the instance of a reader does. `pin` is from ql_reader_pin. */
+int remote_read(ql_store *store, uint32_t id, int pin, uint32_t pgno, uint8_t *out);
+
+/* disk.c: versions of stores, which env.read_page reads. */
+typedef struct disk_image disk_image;
+/* Writes a checkpoint from the root and the changes of the pin, and compares it with the checksum. */
+disk_image *disk_write(ql_pin *pin);
+/* Adds its root to the store, unless that is 0. From then on it is deleted when no store uses it. */
+void disk_finish(disk_image *written, ql_store *store);
+/* Writes the committed version, and adds its root. */
+void disk_checkpoint(ql_store *store);
+/* Deletes the finished images that ql_root_in_use omits. Returns how many are left. */
+uint32_t disk_collect(void);
+/* A read of this thread fails, or returns a wrong page, after `count` more have succeeded. -1: never. */
+void fail_read_after(int64_t count);
+/* Whether a read has failed since the last call of fail_read_after. */
+int read_was_refused(void);
+/* Reads of images that were deleted. */
+uint32_t disk_late_reads(void);
 
 ql_store *store_new(const char *name);
 /* An empty store with the blank page 1 restored. */
@@ -89,6 +116,8 @@ void test_entries(void);
 void test_imports(void);
 void test_faults(void);
 void test_sharing(void);
+void test_misses(void);
+void test_model(uint32_t rounds);
 void test_threads(uint32_t rounds);
 void test_stress(uint32_t rounds);
 

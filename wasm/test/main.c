@@ -25,6 +25,7 @@ static void configure_sqlite(void) {
 
 static uint32_t rounds = 6000;
 static void run_stress(void) { test_stress(rounds); }
+static void run_model(void) { test_model(rounds); }
 static void run_threads(void) { test_threads(rounds); }
 
 static const struct {
@@ -34,7 +35,7 @@ static const struct {
     {"rules", test_rules},           {"binding", test_binding}, {"authorizer", test_authorizer},
     {"snapshots", test_snapshots},   {"entries", test_entries}, {"imports", test_imports},
     {"checkpoints", test_checkpoints}, {"fork", test_fork}, {"faults", test_faults}, {"stress", run_stress},
-    {"sharing", test_sharing},       {"threads", run_threads},
+    {"sharing", test_sharing},       {"misses", test_misses}, {"model", run_model}, {"threads", run_threads},
 };
 
 int main(int argc, char **argv) {
@@ -61,6 +62,9 @@ int main(int argc, char **argv) {
     CHECK_EQUAL(ql_page_version_count(), records);
     CHECK_EQUAL(ql_store_count(), 0);
     CHECK_EQUAL(ql_file_count(), 0);
+    CHECK_EQUAL(ql_page_table_bytes(), 0);
+    CHECK_EQUAL(ql_dirty_pages(), 0);
+    CHECK_EQUAL(disk_collect(), 0);
     printf(" ok  %.1f s\n", (double)(clock() - start) / CLOCKS_PER_SEC);
   }
   CHECK_EQUAL(sqlite3_shutdown(), SQLITE_OK);

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Compiles the page store natively with the address and undefined-behaviour sanitizers, and runs the tests in this folder.
-# Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries imports checkpoints fork faults stress sharing threads]
+# Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries imports checkpoints fork faults stress sharing
+#                  misses model threads]
 #        native.sh --races [--seed N] [--rounds N]: only the test of threads, with the thread sanitizer
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -19,12 +19,6 @@ static uint32_t remote_pins(ql_store *store) {
   return ql_get_u32(info + 88);
 }
 
-static uint32_t remote_pins_taken(ql_store *store) {
-  uint8_t info[96];
-  ql_store_info(store, info);
-  return ql_get_u32(info + 92);
-}
-
 static void sees_what_is_published(void) {
   ql_store *store = store_new_blank("main");
   sqlite3 *writer = conn_open(store, WRITER);
@@ -38,10 +32,8 @@ static void sees_what_is_published(void) {
   CHECK_EQUAL(query_int(reader, "SELECT count(*) FROM t"), 1);
 
   CHECK_EQUAL(remote_pins(store), 0);
-  uint32_t taken = remote_pins_taken(store);
   SQL(reader, "BEGIN; SELECT * FROM t");
   CHECK_EQUAL(remote_pins(store), 1);
-  CHECK(remote_pins_taken(store) > taken);
   SQL(writer, "INSERT INTO t VALUES (2); DELETE FROM t WHERE a = 1");
   CHECK_EQUAL(held_version(store), -1);
   ql_publish(store, 2);
@@ -180,7 +172,9 @@ static void agrees_with_local_snapshots(void) {
       writer = conn_open(store, WRITER);
     }
     if (random_below(3) == 0) ql_publish(store, 1 + random_below(4));
-    if (random_below(50) == 0) ql_forget_gone(store, (double)store->committed.version);
+    if (i > 500 && random_below(50) == 0) disk_checkpoint(store);
+    if (random_below(10) == 0) ql_evict_pages(random_below(200000));
+    disk_collect();
     int k = (int)random_below(3);
     if (!open[k]) {
       SQL(near[k], "BEGIN");
@@ -204,7 +198,7 @@ static void agrees_with_local_snapshots(void) {
 }
 
 void test_sharing(void) {
-  ql_share();
+  sharing = ql_share();
   CHECK_EQUAL(ql_reader_attach(QL_READERS_MAX), SQLITE_MISUSE);
   CHECK_EQUAL(ql_reader_attach(0), SQLITE_OK);
   sees_what_is_published();

@@ -64,7 +64,7 @@ static void pins_see_one_version_and_keep_no_more(void) {
   for (int i = 0; i < 4000; i++) {
     uint32_t k = random_below(PINS);
     if (held[k].pin) {
-      uint8_t info[24], out[16];
+      uint8_t info[64], out[16];
       ql_pin_info(held[k].pin, info);
       CHECK_EQUAL(ql_get_u32(info + 20), held[k].doomed);
       int code = ql_pin_verify(held[k].pin, 1, QL_MAX_PAGES, out);
@@ -110,9 +110,10 @@ static void pins_see_one_version_and_keep_no_more(void) {
   CHECK_EQUAL(store->kept_count, 0);
   CHECK_EQUAL(store->pin_count, 0);
   /* Without pins, each page has one version, and deleted pages have a page version without content. */
-  ql_forget_gone(store, 1e15);
   CHECK(ql_pages_used() <= store->committed.page_count);
-  CHECK_EQUAL(ql_pages_used(), ql_page_version_count());
+  disk_checkpoint(store);
+  ql_evict_pages(1e12);
+  CHECK_EQUAL(ql_page_table_bytes(), 0);
   check_integrity(writer);
   check_structure(store);
   conn_close(writer);

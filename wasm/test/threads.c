@@ -1,6 +1,8 @@
-/* Readers in separate threads, while a writer commits, publishes, aborts, evicts and drops. The pages of each snapshot must match
-** the checksum of its mark. Also runs with the thread sanitizer (native.sh --races). */
+/* Readers in separate threads, while a writer commits, publishes, aborts, adopts and drops, adds roots, evicts pages and deletes old
+** roots from disk. The pages of each snapshot must match the checksum of its mark. Also runs with the thread sanitizer
+** (native.sh --races). */
 #include <pthread.h>
+#include <unistd.h>
 
 #include "store/page-hash.h"
 #include "harness.h"
@@ -20,34 +22,35 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static ql_store *current;
 static uint32_t current_id;
 static uint32_t is_over;
-/* Set by the writer, read by readers. */
-static ql_sharing *sharing;
+static _Thread_local reader *this_reader;
 
 static uint32_t below(reader *self, uint32_t n) {
   self->random = self->random * 6364136223846793005ull + 1442695040888963407ull;
   return (uint32_t)(self->random >> 33) % n;
 }
 
+/* A race needs whole steps of the writer between two loads of a reader. */
+static void pause_sometimes(void) {
+  if (below(this_reader, 60) == 0) usleep(below(this_reader, 1500));
+}
+
 /* Reads all pages of the pinned version. Returns 0 if the thread should exit while it reads a page and has a pin. */
-static int read_snapshot(reader *self, ql_store *store, uint32_t id, uint32_t pin) {
+static int read_snapshot(reader *self, ql_store *store, uint32_t id, int pin) {
   ql_mark mark = sharing->readers[self->number].mark;
   uint64_t checksum = 0;
   for (uint32_t pgno = 1; pgno <= mark.page_count; pgno++) {
     uint8_t copy[QL_PAGE_SIZE];
-    const uint8_t *page = ql_reader_find(sharing, self->number, store, id, pin, pgno);
-    intptr_t code = (intptr_t)page;
-    if (page && code > 0) memcpy(copy, page, QL_PAGE_SIZE);
-    if (below(self, 20000) == 0) return 0;
-    ql_reader_leave(sharing, self->number);
-    if (code == QL_READER_EVICTED) {
-      self->evicted++;
-      return 1;
+    if (below(self, 5000) == 0) {
+      ql_reader_find(sharing, self->number, store, id, (uint32_t)pin, pgno);
+      return 0;
     }
-    if (code == QL_READER_GONE) {
-      self->gone++;
-      return 1;
-    }
-    if (page) checksum ^= ql_hash_page(pgno, copy);
+    int code = remote_read(store, id, pin, pgno, copy);
+    self->evicted += code == SQLITE_ERROR_SNAPSHOT;
+    self->gone += code == QL_FILE_DOOMED;
+    if (code == SQLITE_ERROR_SNAPSHOT || code == QL_FILE_DOOMED) return 1;
+    if (code == QL_HOLE) continue;
+    CHECK_EQUAL(code, SQLITE_OK);
+    checksum ^= ql_hash_page(pgno, copy);
   }
   CHECK(checksum == mark.checksum);
   self->reads++;
@@ -55,7 +58,9 @@ static int read_snapshot(reader *self, ql_store *store, uint32_t id, uint32_t pi
 }
 
 static void *run_reader(void *argument) {
-  reader *self = argument;
+  reader *self = this_reader = argument;
+  reader_number = self->number;
+  interleave = pause_sometimes;
   while (!QL_LOAD(is_over)) {
     pthread_mutex_lock(&lock);
     ql_store *store = current;
@@ -64,7 +69,7 @@ static void *run_reader(void *argument) {
     int pin = ql_reader_pin(sharing, self->number, store, id);
     if (pin == QL_READER_GONE) continue;
     CHECK(pin >= 0);
-    if (!read_snapshot(self, store, id, (uint32_t)pin)) break;
+    if (!read_snapshot(self, store, id, pin)) break;
     ql_reader_unpin(store, (uint32_t)pin);
   }
   __atomic_store_n(&self->is_running, 0, __ATOMIC_SEQ_CST);
@@ -99,6 +104,30 @@ static sqlite3 *begin_store(uint32_t i, ql_store *source) {
   return writer;
 }
 
+/* The store takes the content of a fork that has changed. */
+static void adopt_a_fork(void) {
+  ql_store *draft;
+  ql_publish(current, UINT32_MAX);
+  CHECK_EQUAL(ql_store_fork(current, "draft", &draft), SQLITE_OK);
+  sqlite3 *writer = conn_open(draft, WRITER);
+  for (uint32_t k = 0; k < 2; k++) {
+    SQL(writer, "UPDATE t SET a = randomblob(length(a)) WHERE id %% 2 = %u", k);
+    ql_publish(draft, 1);
+    if (random_below(2)) disk_checkpoint(draft);
+  }
+  conn_close(writer);
+  CHECK_EQUAL(ql_store_adopt(current, draft), SQLITE_OK);
+  ql_store_drop(draft);
+}
+
+/* Begins a checkpoint, or adds the root of the one that has begun. */
+static void step_checkpoint(disk_image **written) {
+  if (*written) disk_finish(*written, current);
+  ql_pin *pin = *written ? 0 : ql_pin_take(current, 0);
+  *written = pin ? disk_write(pin) : 0;
+  if (pin) ql_pin_release(pin);
+}
+
 void test_threads(uint32_t rounds) {
   static reader readers[THREADS];
   memset(readers, 0, sizeof readers);
@@ -111,6 +140,8 @@ void test_threads(uint32_t rounds) {
     start(&readers[k]);
   }
   uint32_t deaths = 0;
+  disk_image *written = 0;
+  ql_set_page_memory(8 * QL_PAGE_SIZE);
   for (uint32_t i = 1; i <= rounds; i++) {
     uint32_t r = random_below(1000);
     if (r < 500) SQL(writer, "INSERT INTO t(a) VALUES (zeroblob(%u))", random_below(6000));
@@ -123,9 +154,14 @@ void test_threads(uint32_t rounds) {
       writer = conn_open(current, WRITER);
     }
     if (random_below(30) == 0) ql_evict_readers(current, (double)current->committed.version - random_below(5));
-    if (random_below(40) == 0) ql_forget_gone(current, (double)current->committed.version);
+    if (random_below(2)) step_checkpoint(&written);
+    if (random_below(50) == 0) adopt_a_fork();
+    if (random_below(3) == 0) ql_evict_pages(1e12);
+    CHECK(ql_maintain_pages() >= 0);
+    disk_collect();
     if (random_below(400) == 0) {
       ql_store *old = current;
+      if (written) step_checkpoint(&written);
       conn_close(writer);
       writer = begin_store(i, random_below(2) ? old : 0);
       ql_store_drop(old);
@@ -145,7 +181,9 @@ void test_threads(uint32_t rounds) {
   }
   conn_close(writer);
   CHECK_EQUAL(current->pin_count, 0);
+  if (written) step_checkpoint(&written);
   check_structure(current);
+  ql_set_page_memory(1e18);
   ql_store_drop(current);
   printf(" %u snapshots read, %u evicted, %u of dropped stores, %u readers died;", reads, evicted, gone, deaths);
   CHECK(reads > 0);

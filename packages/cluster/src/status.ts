@@ -250,8 +250,7 @@ function shortOfMemory(statuses: readonly NodeStatus[]): string[] {
     const { wasmLimitBytes, growthBytes } = memory
     if (growthBytes >= wasmLimitBytes * MIN_FREE_MEMORY_RATIO) return []
     return [
-      `node ${nodeId} is short of memory: as leader it lets databases grow by ${growthBytes} bytes, ` +
-        `of ${wasmLimitBytes} for all databases`,
+      `node ${nodeId} is short of memory: ${growthBytes} of ${wasmLimitBytes} bytes are free, or can be evicted`,
     ]
   })
 }

@@ -1,4 +1,4 @@
-import { availableParallelism, hostname } from 'node:os'
+import { availableParallelism, hostname, totalmem } from 'node:os'
 import { systemClock, type Clock, type Random } from '@quorumlite/runtime'
 import { inspectFunctions } from '@quorumlite/sql'
 import type { Engine, WebAssemblyMemory } from '@quorumlite/sqlite'
@@ -23,7 +23,7 @@ const BLOCKED = {
 
 /**
  * Opens the node that lives in `dataDir`. With an empty directory, it waits until it has founded or
- * joined a cluster. Resolves when the node answers requests: its pages are loaded and its log is
+ * joined a cluster. Resolves when the node answers requests: its log is
  * replayed. `whenReady` also waits for a leader.
  *
  * @throws QuorumliteError INVALID_ARGUMENT, NOT_A_MEMBER (an empty directory, and neither peers nor
@@ -34,7 +34,9 @@ const BLOCKED = {
  * console.log(node.info.addresses)
  */
 export async function openNode(options: NodeOptions): Promise<MonitoredNode> {
-  const checked = resolveNodeOptions(options, hostname(), availableParallelism())
+  // Without a limit of the container, that is 0 or a huge number.
+  const machineBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
+  const checked = resolveNodeOptions(options, hostname(), availableParallelism(), machineBytes)
   const resolved = await withFunctions(checked, options)
   // Refuses a wrong secret before the directory is created. A file need not exist yet.
   if (resolved.secret !== undefined && !isKeyFile(resolved.secret))

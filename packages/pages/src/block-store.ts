@@ -6,6 +6,7 @@ import { type Root, toBuffer } from './subtree.ts'
 
 /** The part of abstract-level that blocks need, with `view` encodings. */
 export interface BlockLevel {
+  getSync(key: Uint8Array, options: object): Uint8Array | undefined
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   keys(range: {
     readonly gte?: Uint8Array
@@ -121,6 +122,11 @@ export class BlockStore {
     }
   }
 
+  /** Undefined for a block that is missing. Throws the errors of LevelDB. */
+  readSync(block: number): Uint8Array | undefined {
+    return readBlockSync(this.#level, block)
+  }
+
   /** The first `limit` numbers in use from `from` up to `below`. Undefined if LevelDB reports corruption. */
   async list(from: number, below: number, limit: number): Promise<number[] | undefined> {
     try {
@@ -165,6 +171,16 @@ export class BlockStore {
     }
     this.#syncedWrites++
   }
+}
+
+/** The page store is the cache. With both encodings, abstract-level does not copy the options. */
+const UNCACHED = { fillCache: false, keyEncoding: 'view', valueEncoding: 'view' }
+
+export function readBlockSync(
+  level: Pick<BlockLevel, 'getSync'>,
+  block: number,
+): Uint8Array | undefined {
+  return level.getSync(keyOf(block), UNCACHED)
 }
 
 /** Big-endian, so that the order of keys is that of the numbers. */

@@ -6,7 +6,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 import type { BlockSet } from './block-set.ts'
 import type { BlockStore } from './block-store.ts'
-import { type Root, type Subtree, decodeMapBlock } from './subtree.ts'
+import { type Root, type Subtree, decodeMapBlock, encodeRoot } from './subtree.ts'
 
 export interface StoredPage {
   readonly pgno: number
@@ -51,6 +51,11 @@ export class PageMap {
     this.#blocks = blocks
     this.database = database
     this.root = root
+  }
+
+  /** For the page store. */
+  get encodedRoot(): Uint8Array {
+    return encodeRoot(this.root, this.#blocks.fanOut)
   }
 
   /** The last page number that the subtree spans. */

@@ -8,7 +8,14 @@ import { QuorumliteError } from '@quorumlite/wire'
 
 import type { BlockStore } from './block-store.ts'
 import { PageMap } from './page-map.ts'
-import { type Root, type Roots, type Subtree, encodeMapBlock, toBuffer } from './subtree.ts'
+import {
+  type Root,
+  type Roots,
+  type Subtree,
+  decodeRoot,
+  encodeMapBlock,
+  toBuffer,
+} from './subtree.ts'
 
 /** `data` must not change afterwards. */
 export interface PageWrite {
@@ -48,7 +55,7 @@ export class RootWriter implements Disposable {
   readonly #blocks: BlockStore
   readonly #roots: Map<number, Root>
   readonly #changedIndex: number
-  readonly #retained: Disposable
+  readonly #retained: Disposable[]
   /** Appended and not written yet. */
   #pending = new Map<number, Uint8Array>()
   #pendingBytes = 0
@@ -60,7 +67,7 @@ export class RootWriter implements Disposable {
     this.#blocks = blocks
     this.#roots = new Map(roots)
     this.#changedIndex = changedIndex
-    this.#retained = blocks.retain(roots.values(), { andLater: true })
+    this.#retained = [blocks.retain(roots.values(), { andLater: true })]
   }
 
   /** The number of pages that were appended. */
@@ -93,6 +100,20 @@ export class RootWriter implements Disposable {
     }
   }
 
+  /** Replaces the pages of a database by those of a root, which has to be retained at this moment. */
+  setRoot(database: number, encodedRoot: Uint8Array): void {
+    const root = decodeRoot(encodedRoot)
+    if (!root) return void this.#roots.delete(database)
+    if (root.block === this.#roots.get(database)?.block) return
+    this.#retained.push(this.#blocks.retain([root]))
+    this.#roots.set(database, root)
+  }
+
+  /** As `BlockStore.readSync`, also for blocks that are not written yet. */
+  readSync(block: number): Uint8Array | undefined {
+    return this.#pending.get(block) ?? this.#blocks.readSync(block)
+  }
+
   /** Drops all other databases. */
   keepOnly(databases: ReadonlySet<number>): void {
     for (const database of this.#roots.keys()) {
@@ -109,7 +130,7 @@ export class RootWriter implements Disposable {
   /** A running `write` rejects with ABORTED. */
   [Symbol.dispose](): void {
     this.#isDisposed = true
-    this.#retained[Symbol.dispose]()
+    for (const retained of this.#retained) retained[Symbol.dispose]()
   }
 
   #appendPage({ pgno, data, hash, changedIndex = this.#changedIndex }: PageWrite): Replacement {

@@ -24,8 +24,17 @@ export type Root = Subtree
 /** By database id. A database without pages has none. */
 export type Roots = ReadonlyMap<number, Root>
 
-const ENTRY_BYTES = 32
-const OFFSET = { block: 0, depth: 6, hash: 8, changedIndex: 16, crc: 24, pages: 28 } as const
+export const ENTRY_BYTES = 32
+/** Only `encodeRoot` writes `fanOut`. */
+export const OFFSET = {
+  block: 0,
+  depth: 6,
+  fanOut: 7,
+  hash: 8,
+  changedIndex: 16,
+  crc: 24,
+  pages: 28,
+} as const
 const ROOT_BYTES = 8 + ENTRY_BYTES
 
 /** `children` are indexed by their slots. Empty slots at the end are not stored. */
@@ -70,6 +79,19 @@ export function decodeRoots(encoded: Uint8Array): Roots {
     roots.set(Number(bytes.readBigUInt64LE(offset)), root)
   }
   return roots
+}
+
+/** A root for the page store, which needs nothing else to find its pages. Zeros if there are none. */
+export function encodeRoot(root: Root | undefined, fanOut: number): Uint8Array {
+  const bytes = new Uint8Array(ENTRY_BYTES)
+  if (!root) return bytes
+  writeEntry(toBuffer(bytes), 0, root)
+  bytes[OFFSET.fanOut] = fanOut
+  return bytes
+}
+
+export function decodeRoot(encoded: Uint8Array): Root | undefined {
+  return readEntry(toBuffer(encoded), 0, 1)
 }
 
 /** The checksum of the database, as 16 hexadecimal digits. */

@@ -42,7 +42,7 @@ export interface LocalDatabase {
    *
    * - Each statement reads one version: the current state of the node when it starts. Statements
    *   that overlap, or are between BEGIN and COMMIT, read the same version.
-   * - It can stay open as long as the node. If the database was evicted, dropped or replaced, the
+   * - It can stay open as long as the node. If the database was dropped or replaced, the
    *   next statement reads the new copy. Open statements fail with SNAPSHOT_TOO_OLD.
    * - It throws the same errors as the other methods.
    *
@@ -163,7 +163,7 @@ class NodeLocalDatabase implements LocalDatabase {
     )
   }
 
-  /** Tries again with a new connection if the database was evicted or replaced since the last read. */
+  /** Tries again with a new connection if the database was replaced since the last read. */
   #retryReplaced<T>(sql: string, attempt: () => T): T {
     this.#assertReadable()
     try {

@@ -4,7 +4,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 /** Extended code of SQLite: the pages that the connection read are gone. The database may have new ones. */
 const SQLITE_ABORT_ROLLBACK = 516
 
-/** True if the node's copy was evicted, dropped or replaced since the connection was opened. Another may be opened. */
+/** True if the node's copy was dropped or replaced since the connection was opened. Another may be opened. */
 export function isGone(error: unknown): boolean {
   if (error instanceof ClosedError) return error.reason !== 'failed'
   return error instanceof SqliteError && error.code === SQLITE_ABORT_ROLLBACK

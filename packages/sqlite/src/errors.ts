@@ -94,6 +94,8 @@ export type PageStoreErrorCode =
   | 'DIVERGED'
   /** A page does not match its stored hash. */
   | 'PAGE_DAMAGED'
+  /** A page is not in memory, and could not be read from disk. */
+  | 'UNREADABLE'
   /** A store with this name exists. */
   | 'EXISTS'
   /** Not possible now: speculative versions exist, a write transaction or an import is open, or the store has pages. */

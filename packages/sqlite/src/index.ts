@@ -1,8 +1,9 @@
-// SQLite in WebAssembly over a multi-version, in-memory page store.
+// SQLite in WebAssembly over a multi-version page store.
 export { createEngine } from './engine/engine.ts'
 export type { Engine, EngineOptions } from './engine/engine.ts'
 export type { EngineBase, MemoryUsage } from './engine/engine-base.ts'
 export { createMemory, loadModule } from './module/instantiate.ts'
+export type { PageSource } from './module/runtime.ts'
 export { createReaderEngine } from './engine/reader-engine.ts'
 export type { ReaderEngine, ReaderEngineOptions, ReaderStore } from './engine/reader-engine.ts'
 export type { EngineSharing, StoreAddress } from './engine/page-reader.ts'

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import {
   type BlockSet,
   type BlockStore,
+  decodeRoot,
   type GarbageCollector,
   type Roots,
   RootWriter,
@@ -211,6 +212,7 @@ export class LevelGroupStorage implements GroupStorage {
         this.#checkpointedPages += writer.pages - pages
       },
       mapOf: (database) => writer.mapOf(database),
+      setRoot: (database, encodedRoot) => writer.setRoot(database, encodedRoot),
       keepOnly: (databases) => writer.keepOnly(databases),
       finish: async (checkpoint) => {
         assert(checkpoint.index === index, 'the checkpoint is at its index')
@@ -252,6 +254,10 @@ export class LevelGroupStorage implements GroupStorage {
   pinCheckpoint(): PinnedCheckpoint | undefined {
     const row = this.writer.checkpoint
     return row && pinCheckpoint(this.#shared.blocks, { ...row, roots: this.#roots })
+  }
+
+  retainRoots(encodedRoots: readonly Uint8Array[]): Disposable {
+    return this.#shared.blocks.retain(encodedRoots.flatMap((root) => decodeRoot(root) ?? []))
   }
 
   indexBeforeBytes(bytesMax: number, index: Index): Index {

@@ -187,6 +187,10 @@ export class LevelNodeStorage implements NodeStorage {
     return this.#groups.get(id) ?? this.#addGroup(emptyGroup(id, this.#shared.logCacheBytes))
   }
 
+  readBlockSync(block: number): Uint8Array | undefined {
+    return this.#shared.blocks.readSync(block)
+  }
+
   groups(): readonly number[] {
     const written = [...this.#groups.values()].filter((group) => group.hasDurableState)
     return written.map(({ id }) => id).sort((a, b) => a - b)

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
-import { FAN_OUT } from '@quorumlite/pages'
+import { FAN_OUT, openBlockLevel } from '@quorumlite/pages'
 import { syncDirectory } from '@quorumlite/runtime'
 import { QuorumliteError } from '@quorumlite/wire'
 import { ClassicLevel } from 'classic-level'
@@ -15,7 +15,13 @@ import { SEGMENT_BYTES } from './journal/journal.ts'
 import { verifyLevelDirectory } from './leveldb/leveldb-directory.ts'
 import { holdsLock } from './leveldb/own-lock.ts'
 import { type BlockLocation, LevelNodeStorage, type StorageParts } from './node-storage.ts'
-import type { LevelOptions, NodeStorage, StorageLevel, StorageOptions } from './storage.ts'
+import type {
+  DirectoryOptions,
+  LevelOptions,
+  NodeStorage,
+  StorageLevel,
+  StorageOptions,
+} from './storage.ts'
 
 const LOG_CACHE_BYTES = 6 * 1024 * 1024
 const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count) }
@@ -36,7 +42,7 @@ const SYSTEM_RANDOM = { bytes: (count: number): Uint8Array => randomBytes(count)
  */
 export async function openStorage(options: StorageOptions): Promise<NodeStorage> {
   const location = 'level' in options ? 'the given database' : options.location
-  const parts = 'level' in options ? toParts(options) : await openDirectory(location)
+  const parts = 'level' in options ? toParts(options) : await openDirectory(options)
   const { level } = parts
   try {
     assertByteEncodings(level)
@@ -89,7 +95,10 @@ export async function assertBlocksExist(location: string): Promise<void> {
  */
 const OPEN_MARKER = 'OPEN'
 
-export function blockDirectory(location: string): BlockLocation {
+export function blockDirectory(
+  location: string,
+  beforeOpen?: DirectoryOptions['beforeBlocksOpen'],
+): BlockLocation {
   const marker = join(location, OPEN_MARKER)
   const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true })
   return {
@@ -104,8 +113,8 @@ export function blockDirectory(location: string): BlockLocation {
         await mkdir(location, { mode: 0o700 })
       }
       await writeFile(marker, '')
-      const level = openLevelDirectory(location)
-      await level.open()
+      await beforeOpen?.(location)
+      const level = await openBlockLevel(location)
       if (!isInUse) for (const each of [location, dirname(location)]) await syncDirectory(each)
       return level
     },
@@ -122,7 +131,10 @@ function toParts({ level, blocks, files }: LevelOptions): StorageParts {
   return { level, files, blocks: { open, onClosed: () => Promise.resolve() } }
 }
 
-async function openDirectory(location: string): Promise<StorageParts> {
+async function openDirectory({
+  location,
+  beforeBlocksOpen,
+}: DirectoryOptions): Promise<StorageParts> {
   await assertNotOpenHere(location)
   const journal = journalLocation(location)
   try {
@@ -136,7 +148,7 @@ async function openDirectory(location: string): Promise<StorageParts> {
   const path = resolve(location)
   level.on('open', () => openHere.add(path))
   level.on('closed', () => openHere.delete(path))
-  const blocks = blockDirectory(blocksLocation(location))
+  const blocks = blockDirectory(blocksLocation(location), beforeBlocksOpen)
   return { level, blocks, files: journalDirectory(journal) }
 }
 

@@ -26,6 +26,8 @@ interface OpenOptions {
 export interface DirectoryOptions extends OpenOptions {
   /** A directory that nothing else uses. It is created with mode 0700 if it does not exist. */
   readonly location: string
+  /** Called with the directory of the blocks when it is verified, so that another thread can be the first to open it. */
+  readonly beforeBlocksOpen?: ((location: string) => Promise<void>) | undefined
 }
 
 export interface LevelOptions extends OpenOptions {
@@ -160,6 +162,8 @@ export interface NodeStorage extends AsyncDisposable {
   convert(onProgress?: (pages: number) => void): Promise<void>
   /** Returns the same object for the same id. A group that was never written to is empty. */
   group(id: number): GroupStorage
+  /** For `BlockPages`. It blocks the calling thread. */
+  readBlockSync(block: number): Uint8Array | undefined
   /** Ids of the groups that have durable state. */
   groups(): readonly number[]
   /** The error of the first failed write; no write is possible after it. */
@@ -239,6 +243,8 @@ export interface GroupStorage extends RaftStorage {
 
   /** Undefined if there is no checkpoint. Its pages stay on disk until it is disposed. */
   pinCheckpoint(): PinnedCheckpoint | undefined
+  /** Keeps the pages of these roots on disk until the result is disposed. They have to be pinned or retained at this moment. */
+  retainRoots(encodedRoots: readonly Uint8Array[]): Disposable
 
   /**
    * Starts to receive a snapshot; the current state stays in use. Discards a suspended snapshot.
@@ -270,12 +276,16 @@ interface NewPages {
 export interface CheckpointWriter extends NewPages, Disposable {
   /** Writes synced batches of 256 KiB. Rejects with DamagedBlockError if a page map cannot be read. */
   write(changes: readonly PageChange[]): Promise<void>
+  /** The database begins with this root instead, which has to be pinned or retained at this moment. */
+  setRoot(database: number, encodedRoot: Uint8Array): void
   /** Replaces the checkpoint in one atomic write. */
   finish(checkpoint: Checkpoint): Promise<void>
 }
 
 /** A snapshot that is being received. */
 export interface SnapshotStaging extends NewPages {
+  /** For `BlockPages`, with the roots of `mapOf`. It blocks the calling thread. */
+  readBlockSync(block: number): Uint8Array | undefined
   /** True if the snapshot contains only changed pages. */
   readonly merges: boolean
   /** The log index that each received page is current to. With `merges`, includes the pages of the checkpoint. */

@@ -806,8 +806,6 @@ export interface NodeStatus {
   readonly members: readonly Member[]
   /** At `appliedIndex`. */
   readonly databases: readonly DatabaseState[]
-  /** Ids of databases that were evicted from memory. The next access loads them from disk. */
-  readonly evictedDatabases: readonly number[]
   /** On the leader: the progress of each peer. */
   readonly peers: readonly PeerStatus[]
   readonly sessions: number
@@ -855,12 +853,19 @@ export interface MemoryStatus {
   readonly pinnedBytes: number
   /** Other use: connections, page tables, statements, caches. */
   readonly otherBytes: number
-  /** Capacity by which databases may still grow. */
+  /** Free, or taken by pages that can be evicted; without a reserve. New databases need it. */
   readonly growthBytes: number
   /** Resident memory of the process; absent if it is not known. */
   readonly residentBytes?: number | undefined
   /** JavaScript heap of the replica. */
   readonly heapBytes?: number | undefined
+  /** Above this, pages are evicted. 0 in release 0.2, like the next three. */
+  readonly pageLimitBytes: number
+  /** Part of `pageBytes` that no checkpoint contains. */
+  readonly dirtyBytes: number
+  /** Pages that the SQL worker has read from disk, and pages that it has evicted, since its start. */
+  readonly misses: number
+  readonly evictions: number
 }
 
 export declare const MemoryStatus: MessageCodec<MemoryStatus>
@@ -909,8 +914,6 @@ export interface StorageStatus {
   readonly diskFreeBytes?: number | undefined
   /** A leader with less free space accepts no writes. */
   readonly diskReserveBytes: number
-  /** How often an evicted database was loaded. */
-  readonly databaseLoads: number
 }
 
 export declare const StorageStatus: MessageCodec<StorageStatus>

@@ -5766,7 +5766,6 @@ export const NodeStatus = {
     confState: ConfState.create(),
     members: [],
     databases: [],
-    evictedDatabases: [],
     peers: [],
     sessions: 0,
     uptimeMs: 0,
@@ -5873,9 +5872,6 @@ export const NodeStatus = {
     if (m.memory != null) MemoryStatus.encode(m.memory, w.uint32(250).fork(), q + 1).ldelim()
     if (m.integrity != null)
       IntegrityStatus.encode(m.integrity, w.uint32(258).fork(), q + 1).ldelim()
-    if (m.evictedDatabases != null && m.evictedDatabases.length) {
-      w.uint32(266).uint64s(m.evictedDatabases)
-    }
     if (m.limits != null && m.limits.length) {
       for (var i = 0; i < m.limits.length; ++i)
         LimitUsage.encode(m.limits[i], w.uint32(274).fork(), q + 1).ldelim()
@@ -6014,17 +6010,6 @@ export const NodeStatus = {
           if (u !== 2) break
           if (!(m.databases && m.databases.length)) m.databases = []
           m.databases.push(DatabaseState.decode(r, r.size(), undefined, q + 1))
-          continue
-        }
-        case 33: {
-          if (u === 2) {
-            if (!(m.evictedDatabases && m.evictedDatabases.length)) m.evictedDatabases = []
-            r.uint64s(m.evictedDatabases)
-            continue
-          }
-          if (u !== 0) break
-          if (!(m.evictedDatabases && m.evictedDatabases.length)) m.evictedDatabases = []
-          m.evictedDatabases.push(r.uint64())
           continue
         }
         case 15: {
@@ -6171,6 +6156,10 @@ export const MemoryStatus = {
     growthBytes: 0,
     residentBytes: undefined,
     heapBytes: undefined,
+    pageLimitBytes: 0,
+    dirtyBytes: 0,
+    misses: 0,
+    evictions: 0,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -6223,6 +6212,30 @@ export const MemoryStatus = {
       w.uint32(56).uint64(m.growthBytes)
     if (m.residentBytes != null) w.uint32(64).uint64(m.residentBytes)
     if (m.heapBytes != null) w.uint32(72).uint64(m.heapBytes)
+    if (
+      m.pageLimitBytes != null &&
+      (typeof m.pageLimitBytes === 'object'
+        ? m.pageLimitBytes.low || m.pageLimitBytes.high
+        : m.pageLimitBytes !== 0)
+    )
+      w.uint32(80).uint64(m.pageLimitBytes)
+    if (
+      m.dirtyBytes != null &&
+      (typeof m.dirtyBytes === 'object'
+        ? m.dirtyBytes.low || m.dirtyBytes.high
+        : m.dirtyBytes !== 0)
+    )
+      w.uint32(88).uint64(m.dirtyBytes)
+    if (
+      m.misses != null &&
+      (typeof m.misses === 'object' ? m.misses.low || m.misses.high : m.misses !== 0)
+    )
+      w.uint32(96).uint64(m.misses)
+    if (
+      m.evictions != null &&
+      (typeof m.evictions === 'object' ? m.evictions.low || m.evictions.high : m.evictions !== 0)
+    )
+      w.uint32(104).uint64(m.evictions)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6300,6 +6313,30 @@ export const MemoryStatus = {
           if (u !== 0) break
           m.heapBytes = r.uint64()
 
+          continue
+        }
+        case 10: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pageLimitBytes = v
+          else m.pageLimitBytes = 0
+          continue
+        }
+        case 11: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.dirtyBytes = v
+          else m.dirtyBytes = 0
+          continue
+        }
+        case 12: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.misses = v
+          else m.misses = 0
+          continue
+        }
+        case 13: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.evictions = v
+          else m.evictions = 0
           continue
         }
       }
@@ -6532,7 +6569,6 @@ export const StorageStatus = {
     logBytesSinceCheckpoint: 0,
     diskFreeBytes: undefined,
     diskReserveBytes: 0,
-    databaseLoads: 0,
   }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
@@ -6583,13 +6619,6 @@ export const StorageStatus = {
         : m.diskReserveBytes !== 0)
     )
       w.uint32(64).uint64(m.diskReserveBytes)
-    if (
-      m.databaseLoads != null &&
-      (typeof m.databaseLoads === 'object'
-        ? m.databaseLoads.low || m.databaseLoads.high
-        : m.databaseLoads !== 0)
-    )
-      w.uint32(72).uint64(m.databaseLoads)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -6666,12 +6695,6 @@ export const StorageStatus = {
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0)
             m.diskReserveBytes = v
           else m.diskReserveBytes = 0
-          continue
-        }
-        case 9: {
-          if (u !== 0) break
-          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.databaseLoads = v
-          else m.databaseLoads = 0
           continue
         }
       }

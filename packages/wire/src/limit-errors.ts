@@ -58,6 +58,6 @@ export function memoryLow(what: string, room: number): QuorumliteError {
   return limitExceeded(
     'MEMORY_LOW',
     'memoryBytesMax',
-    `${what}; in the memory of the leader databases can grow by ${sizeOf(room)} (${room} pages)`,
+    `${what}; the memory of the leader has room for ${sizeOf(room)} (${room} pages)`,
   )
 }

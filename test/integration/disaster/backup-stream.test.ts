@@ -16,7 +16,7 @@ import { InlineCluster } from '../../support/inline-cluster.ts'
 import { blockKey, rootsOnDisk } from '../../support/page-damage.ts'
 
 async function setUp(nodes: number) {
-  const limits = { evictIdleMs: 1_000, checkpointIntervalMs: 1_000 }
+  const limits = { pageMemoryBytes: 64 << 10, checkpointIntervalMs: 1_000 }
   const cluster = await InlineCluster.start({ seed: 5, nodes, node: { limits } })
   const client = await cluster.connect()
   await cluster.run(client.execute('create table t as select randomblob(600000) as a'))
@@ -34,14 +34,13 @@ async function setUp(nodes: number) {
   return { cluster, client, read }
 }
 
-test('a backup has evicted databases, and nothing of later writes, drops and checkpoints', async () => {
+test('a backup has evicted pages, and nothing of later writes, drops and checkpoints', async () => {
   const { cluster, client, read } = await setUp(1)
   await cluster.run(client.copyDatabase('main', 'copy'))
   await cluster.run(clusterOf(client).access.createJoinToken())
   const before = await read()
   expect(before.state).toMatchObject({ sessions: [], members: [], tokens: [] })
-  const inMemory = () => cluster.machines[0]!.stores.filter(({ closed }) => !closed)
-  await cluster.until(() => inMemory().length === 0, 'eviction')
+  await cluster.until(() => cluster.machines[0]!.engine!.memoryUsage().evictions > 0, 'eviction')
   const stream = streamBackup(client, { window: 1 })
   await cluster.run(stream.head())
   await cluster.run(client.execute('update t set a = randomblob(500000)'))

@@ -1,5 +1,6 @@
 // The events that a batch of the full layer has to meet at least once.
 
+import { PAGE_MEMORY_COUNTERS } from './checks/page-memory-checker.ts'
 import { SNAPSHOT_COUNTERS } from './cluster/snapshot-observer.ts'
 import { OBSERVER_COUNTERS } from './cluster/node-observer.ts'
 import { REPLAY_COUNTERS } from './faults/message-replay.ts'
@@ -27,7 +28,6 @@ const FAULT_COUNTERS: readonly string[] = [
   'disk ENOSPC',
   'disk low',
   'failing syncs',
-  'evicted database loaded',
   'frozen network',
   'heal',
   'hung disk',
@@ -81,6 +81,7 @@ const CLIENT_COUNTERS: readonly string[] = [
   'journal read',
   'list read',
   'list transaction',
+  'long read',
   'note',
   'outcome unknown',
   'register read',
@@ -98,6 +99,7 @@ const ALL_COUNTERS: readonly string[] = [
   ...CLIENT_COUNTERS,
   ...FAULT_COUNTERS,
   ...OBSERVER_COUNTERS,
+  ...PAGE_MEMORY_COUNTERS,
   ...REPLAY_COUNTERS,
   ...SNAPSHOT_COUNTERS,
 ].toSorted()

@@ -3,6 +3,7 @@
 import { DEFAULT_TIMING, type RaftTiming } from '@quorumlite/node'
 import type { SeededRandom } from '../random.ts'
 import { FAN_OUTS } from './checks/block-checker.ts'
+import { PAGE_MEMORIES } from './checks/page-memory-checker.ts'
 import type { ScenarioName } from './faults/fault-injector.ts'
 import type { InlineNodeOptions } from '../../support/inline-cluster.ts'
 
@@ -162,7 +163,7 @@ export function drawPlan(random: SeededRandom): FullPlan {
         // The lowest value that is allowed.
         uncommittedBytesMax: 2 * fragmentsInFlightMax * fragmentBytesMax,
         requestTimeoutMs: 2_000,
-        evictIdleMs: random.pick([240, 60_000]),
+        pageMemoryBytes: random.pick(PAGE_MEMORIES),
         // With the default, scrubbing these few pages takes a second.
         scrubBytesPerSecond: random.pick([1 << 20, 128 << 10, 128 << 10]),
       },

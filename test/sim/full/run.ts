@@ -17,6 +17,7 @@ import { EarlyCollections } from './faults/early-collections.ts'
 import { FaultInjector, PLENTY_BYTES } from './faults/fault-injector.ts'
 import { checkFrozenMachine } from './faults/frozen-machine.ts'
 import { MessageReplay } from './faults/message-replay.ts'
+import { slowCheckpoints } from './faults/slow-checkpoints.ts'
 import { checkStalledNode } from './faults/stalled-node.ts'
 import { ACKNOWLEDGED_MIN, drawPlan, type FullPlan } from './plan.ts'
 import { LEDGER, SCHEMA } from './workload/schema.ts'
@@ -36,6 +37,7 @@ const RUN_MS_MIN = 60_000
 /** Gives the replayed messages a separate random sequence. */
 const REPLAY_SEED_OFFSET = 0x5eed
 const COLLECTION_SEED_OFFSET = 0xb10c
+const DELAY_SEED_OFFSET = 0xde1a
 
 export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
   const coverage = new Coverage()
@@ -58,6 +60,7 @@ export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
     new SeededRandom(seed + COLLECTION_SEED_OFFSET),
     (i) => run?.checkpoint(i),
   )
+  const delays = new SeededRandom(seed + DELAY_SEED_OFFSET)
   const cluster = await InlineCluster.start({
     seed,
     clock,
@@ -74,9 +77,10 @@ export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
     createMemory: createSharedMemory,
     observer: {
       onTransport: (machine, transport) => observer.onTransport(machine, transport),
-      onStorage: (machine, storage) => {
-        observer.onStorage(machine, storage)
+      onStorage: (machine, storage, engine) => {
+        observer.onStorage(machine, storage, engine)
         collections.onStorage(machine, storage)
+        slowCheckpoints(storage, clock, delays)
       },
       onNode: (machine, node) => {
         observer.onNode(machine, node)
@@ -350,21 +354,12 @@ class FullRun {
       'state that all replicas agree on',
       RECOVERY_MS,
     )
-    this.#countDatabaseLoads()
     const violations = await this.#checkIntegrity(operator)
     violations.push(...(await checkFinalState(workload.history, final)))
     if (workload.history.copies.length > 0) this.#coverage.count('copy checked')
     this.#coverage.count('transaction committed', final.journal.length)
     this.#coverage.count('virtual second', Math.floor(cluster.clock.nowMs() / 1000))
     if (violations.length > 0) throw new Error(violations.join('\n'))
-  }
-
-  /** Of the processes that run now; the counts of earlier ones are lost. */
-  #countDatabaseLoads(): void {
-    for (const i of this.#cluster.running()) {
-      const { storage } = this.#cluster.node(i).server.replica.status()
-      this.#coverage.count('evicted database loaded', storage.databaseLoads)
-    }
   }
 
   /** Longer than any operation may take. */

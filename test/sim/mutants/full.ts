@@ -58,8 +58,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a linearizable read does not wait for its read index': [
     'node/src/replica/reads/read-consistency.ts',
-    'this.#whenPublished(index, deadlineMs, runLoaded, fail)',
-    'this.#whenPublished(0, deadlineMs, runLoaded, fail)',
+    'this.#whenPublished(index, deadlineMs, runInTurn, fail)',
+    'this.#whenPublished(0, deadlineMs, runInTurn, fail)',
   ],
   'a leader serves linearizable reads without a quorum': [
     'node/src/replica/reads/read-index-batcher.ts',
@@ -149,13 +149,13 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'a checkpoint omits the pages of some databases': [
     CHECKPOINTER,
-    'writer.keepOnly(new Set(byId.keys()))',
-    'writer.keepOnly(new Set([...byId.keys()].filter((database) => database !== 2)))',
+    'writer.keepOnly(ids)',
+    'writer.keepOnly(new Set([...ids].filter((database) => database !== 2)))',
   ],
   'a checkpoint is taken inside a fragmented commit': [
     'node/src/replica/checkpoint/checkpointer.ts',
-    'if (!state.isAtCommitBoundary) return\n',
-    '',
+    ' || !state.isAtCommitBoundary) return',
+    ') return',
   ],
   'an installed snapshot does not replace the state machine': [
     'node/src/replica/snapshot/snapshot-installer.ts',

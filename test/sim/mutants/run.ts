@@ -6,6 +6,7 @@ import { CORE_MUTANTS } from './core.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import type { Mutant } from './mutant.ts'
+import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
@@ -14,6 +15,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CORE_MUTANTS,
   ...FULL_MUTANTS,
   ...BLOCK_MUTANTS,
+  ...PAGE_MEMORY_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
 ]

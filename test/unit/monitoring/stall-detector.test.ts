@@ -22,7 +22,6 @@ beforeEach(() => {
     appliedIndex: 5,
     publishedIndex: 5,
     pageTransfers: 0,
-    isLoadingDatabase: false,
     isReplacingDatabases: false,
   }
   disk = { progress: undefined }
@@ -102,13 +101,10 @@ test('a request that waits in an idle SQL worker is no stall', () => {
   expect(run(60)).toBeUndefined()
 })
 
-test('a hung disk blocks reads only while a database is loaded from it', () => {
+test('a hung disk does not block reads', () => {
   disk.progress = 1
   run(2)
   expect(detector.blockage).toBeUndefined()
-  apply.isLoadingDatabase = true
-  run(1)
-  expect(detector.blockage?.message).toContain('its disk has made no progress')
 })
 
 describe('the heartbeat of the replica thread', () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { ApplyQueue } from '../../../packages/node/src/replica/apply/apply-queue.ts'
 import { SqlEvents } from './support/checkpointer.ts'
 
-/** A queue that allows 100 bytes ahead. `apply` pushes a commit of 60 bytes. */
+/** A queue that allows three pages ahead. `apply` pushes a commit of 60 bytes that changes two. */
 function setUp(): {
   queue: ApplyQueue
   done: number[]
@@ -11,9 +11,10 @@ function setUp(): {
 } {
   const { on, emit } = new SqlEvents()
   const sql = { on, send: () => undefined }
-  const queue = new ApplyQueue(sql as never, {} as never, { appliedAheadBytesMax: 100 })
+  const queue = new ApplyQueue(sql as never, {} as never, { appliedAheadBytesMax: 3 * 4096 })
   const done: number[] = []
   const commit = { kind: 'committed', database: { id: 1 }, pages: new Uint8Array(60) }
+  commit.pages[8] = 2
   const apply = (index: number): void => {
     queue.push({ ...commit, fragmented: undefined } as never)
     queue.markApplied(index)

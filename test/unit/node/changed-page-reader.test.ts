@@ -7,6 +7,8 @@ const databaseOf = (database: number, pageCount: number): ChangedDatabase => ({
   database,
   pageCount,
   version: 2,
+  root: new Uint8Array(32),
+  rootVersion: 1,
   sinceVersion: 1,
   checksum: '',
 })
@@ -36,12 +38,9 @@ async function batchesOf(databases: readonly ChangedDatabase[]): Promise<string[
 
 test('pages of many small databases go to the disk together', async () => {
   const databases = Array.from({ length: 9 }, (_, i) => databaseOf(i + 1, 1))
-  // The truncation of each database counts as a change, too.
   expect(await batchesOf(databases)).toEqual([
-    ['1.1', '2.1'],
-    ['3.1', '4.1'],
-    ['5.1', '6.1'],
-    ['7.1', '8.1'],
+    ['1.1', '2.1', '3.1', '4.1'],
+    ['5.1', '6.1', '7.1', '8.1'],
     ['9.1'],
   ])
 })

@@ -11,13 +11,13 @@ import {
 import { History, PagePeer } from './support/page-peer.ts'
 
 /** The last checkpoint has databases 1 and 2. `pin` sets the databases that the SQL worker pins for the next one. */
-async function setUp(): Promise<{
+function setUp(): {
   state: StateMachine
   done: string[]
   failures: unknown[]
   pin: (databases: readonly number[]) => void
   checkpoint: () => Promise<void>
-}> {
+} {
   const done: string[] = []
   const failures: unknown[] = []
   const note = (what: string) => (): Promise<void> => {
@@ -41,7 +41,7 @@ async function setUp(): Promise<{
   const sql = {
     send: () => undefined,
     request: () => {
-      const content = { version: 7, pageCount: 1, checksum: NO_CHECKSUM }
+      const content = { version: 7, rootVersion: 7, pageCount: 1, checksum: NO_CHECKSUM }
       const databases = pinned.map((database) => ({ database, ...content }))
       return Promise.resolve({ databases })
     },
@@ -51,7 +51,6 @@ async function setUp(): Promise<{
   const onFailure = (cause: unknown): void => void failures.push(cause)
   const clock = createVirtualClock()
   const checkpointer = createCheckpointer(clock, storage, sql, { state, onFailure })
-  await checkpointer.adopt()
   return {
     state,
     done,
@@ -62,7 +61,7 @@ async function setUp(): Promise<{
 }
 
 test('a checkpoint deletes the pages of a database that was dropped', async () => {
-  const { state, done, failures, pin, checkpoint } = await setUp()
+  const { state, done, failures, pin, checkpoint } = setUp()
   state.databases.drop('b')
   pin([1])
   await checkpoint()
@@ -71,7 +70,7 @@ test('a checkpoint deletes the pages of a database that was dropped', async () =
 })
 
 test('a checkpoint without one of its databases fails the node, and deletes nothing', async () => {
-  const { done, failures, pin, checkpoint } = await setUp()
+  const { done, failures, pin, checkpoint } = setUp()
   pin([1])
   await checkpoint()
   expect(failures).toMatchObject([{ message: /every database of its state/ }])
@@ -88,21 +87,22 @@ test('a fork does not keep a page that its source has deleted and left as a hole
   const pages = all.filter(({ pgno }) => pgno !== 2)
   const hash = pages.reduce((sum, page) => sum ^ Buffer.from(page.hash).readBigUInt64LE(), 0n)
   const content = { pageCount: 3, checksum: checksumOf({ hash } as never) }
-  let databases: object[] = [{ database: source, version: 1 }]
-  const request = ({ kind, database, sinceVersion }: Record<string, unknown>): Promise<unknown> => {
+  using last = peer.group.pinCheckpoint()!
+  const root = last.mapOf(source).encodedRoot
+  const origin = { database: source, version: 3, forkVersion: 1 }
+  const databases = [
+    { database: source, version: 3, root, rootVersion: 1, ...content },
+    { database: 9, version: 1, root, rootVersion: 0, ...content, origin },
+  ]
+  const request = ({ kind, database }: Record<string, unknown>): Promise<unknown> => {
     if (kind === 'pinDatabases') return Promise.resolve({ databases })
     // Only the source knows of the deletion.
     const changed = database === source ? [{ pgno: 2 }] : []
-    return Promise.resolve({ pages: sinceVersion === 0 ? pages : changed, next: 0 })
+    return Promise.resolve({ pages: changed, next: 0 })
   }
   const state = Object.assign(createState(), { appliedIndex: history.index, appliedTerm: 1 })
   const sql = { send: () => undefined, request }
   const checkpointer = createCheckpointer(createVirtualClock(), peer.group, sql, { state })
-  await checkpointer.adopt()
-  databases = [
-    { database: source, version: 3, ...content },
-    { database: 9, version: 2, ...content, origin: { database: source, version: 2 } },
-  ]
   await checkpointer.checkpoint()
   const written = (await peer.group.inspectPages(undefined, 9)).pages
   expect(written.map(({ database, pgno }) => `${database}.${pgno}`)).toEqual([

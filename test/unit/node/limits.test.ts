@@ -97,9 +97,9 @@ test('fragments leave space for other entries', () => {
 })
 
 test('--limit adds to the earlier ones', () => {
-  const earlier = { evictIdleMs: 1, experimental: { openReadsMax: 2 } }
+  const earlier = { diskReserveBytes: 1, experimental: { openReadsMax: 2 } }
   expect(parseLimit('experimental.sessionsMax=3', earlier)).toEqual({
-    evictIdleMs: 1,
+    diskReserveBytes: 1,
     experimental: { openReadsMax: 2, sessionsMax: 3 },
   })
 })

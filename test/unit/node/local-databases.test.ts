@@ -3,14 +3,13 @@ import { createEngine, createMemory, type Engine, type PageStore } from '@quorum
 import { expect, test } from 'vitest'
 import { openSharedMemoryDatabases } from '../../../packages/node/src/host/local-databases.ts'
 import type { AddressReport } from '@quorumlite/sql'
+import { sql, TestWorker } from '../sql/support/sql-worker.ts'
+import { TestDisk } from '../sql/support/test-disk.ts'
 
-/** Replaces the SQL worker: forwards the reports of the test, and answers `loadDatabase` with the address of the database. */
+/** Replaces the SQL worker: forwards the reports of the test, each after a delay. */
 const RELAY = `
-  const { workerData: { reports, port, loaded } } = require('node:worker_threads')
-  reports.on('message', (batch) => port.postMessage(batch))
-  port.on('message', (batch) => {
-    for (const { kind } of batch) if (kind === 'loadDatabase') port.postMessage(loaded)
-  })`
+  const { workerData: { reports, port } } = require('node:worker_threads')
+  reports.on('message', (batch) => setTimeout(() => port.postMessage(batch), 5))`
 
 function storeOf(engine: Engine, name: string, value: number): PageStore {
   const store = engine.createStore(name)
@@ -23,19 +22,18 @@ function storeOf(engine: Engine, name: string, value: number): PageStore {
   return store
 }
 
-test('a read of a database that is being evicted waits until it is loaded again', async () => {
+test('a read of a database that is being replaced waits for its new address', async () => {
   using engine = await createEngine({ memory: createMemory({ shared: true }) })
   const first = storeOf(engine, 'first', 1)
   const second = storeOf(engine, 'second', 2)
   const { port1, port2 } = new MessageChannel()
   const { port1: reportPort, port2: reports } = new MessageChannel()
-  const addressOf = (store: PageStore | 'evicted' | undefined): AddressReport => {
-    const address = typeof store === 'object' ? store.address : store
-    return { kind: 'databaseAddress', database: 1, name: 'main', store: address }
+  const addressOf = (store: PageStore | undefined): AddressReport => {
+    return { kind: 'databaseAddress', database: 1, name: 'main', store: store?.address }
   }
   const worker = new Worker(RELAY, {
     eval: true,
-    workerData: { reports, port: port1, loaded: [addressOf(second)] },
+    workerData: { reports, port: port1 },
     transferList: [reports, port1],
   })
   const report = (...batch: AddressReport[]): void => reportPort.postMessage(batch)
@@ -46,7 +44,7 @@ test('a read of a database that is being evicted waits until it is loaded again'
 
   first[Symbol.dispose]()
   // The report arrives after the next read has started.
-  report(addressOf('evicted'))
+  report(addressOf(second))
   expect(databases.connect('main').cached('SELECT v FROM t').get()).toEqual([2])
 
   second[Symbol.dispose]()
@@ -54,4 +52,37 @@ test('a read of a database that is being evicted waits until it is loaded again'
   expect(() => databases.connect('main')).toThrow(expect.objectContaining({ code: 'UNAVAILABLE' }))
   databases.close()
   await worker.terminate()
+})
+
+test('a point read never reads the disk, and other reads do', async () => {
+  using worker = new TestWorker(await createEngine({ memory: createMemory({ shared: true }) }), {})
+  const { engine } = worker
+  const disk = await TestDisk.open()
+  disk.serve(worker)
+  worker.createDatabase()
+  worker.lead()
+  await worker.run([
+    sql('CREATE TABLE t (id INTEGER PRIMARY KEY)'),
+    sql('INSERT INTO t VALUES (7)'),
+  ])
+  await disk.checkpoint(worker)
+  worker.request({ kind: 'attachReader' })
+  await worker.runPending()
+  engine.evictPages(1 << 30)
+  const { port1, port2 } = new MessageChannel()
+  port1.postMessage([
+    ...worker.of('databaseAddress'),
+    { ...worker.of('readerAttached')[0], requestId: 1 },
+  ])
+  const applied = { position: { index: 1, term: 1 } } as never
+  const databases = await openSharedMemoryDatabases(port2, {}, applied, [], disk.pages())
+  const select = sql('SELECT id FROM t WHERE id = 7')
+  for (let i = 0; i < 5; i++) expect(databases.pointRead('name 1', select)).toBeUndefined()
+  expect(disk.reads).toBe(0)
+  expect(databases.connect('name 1').cached(select.sql).get()).toEqual([7])
+  expect(disk.reads).toBeGreaterThan(0)
+  await worker.rows(select.sql)
+  expect(databases.pointRead('name 1', select)).toMatchObject({ rowCount: 1 })
+  databases.close()
+  port1.close()
 })

@@ -12,7 +12,6 @@ let clock: ReturnType<typeof createVirtualClock>
 let published: PublishedIndex
 let stalenessMs: number
 let isAlone: boolean
-let loaded: (() => void)[] | undefined
 let corruption: QuorumliteError | undefined
 let reads: ReadConsistency
 let results: string[]
@@ -22,7 +21,6 @@ beforeEach(() => {
   published = new PublishedIndex(5)
   stalenessMs = 0
   isAlone = true
-  loaded = undefined
   results = []
   corruption = undefined
   reads = new ReadConsistency({
@@ -44,7 +42,6 @@ beforeEach(() => {
     isAlone: () => isAlone,
     refusal: () => undefined,
     outOfService: () => corruption,
-    whenLoaded: (run) => (loaded ? void loaded.push(run) : run()),
   })
 })
 
@@ -80,15 +77,6 @@ test('a node that catches up refuses a read after an election timeout, although 
   await advance(450)
   expect(results).toEqual([])
   await advance(50)
-  expect(results).toEqual(['UNAVAILABLE'])
-})
-
-test('a read waits an election timeout for the pages of a snapshot, and is not run later', async () => {
-  loaded = []
-  const fail = (error: unknown): void => void results.push((error as { code: string }).code)
-  reads.wait({ consistency: 'stale', stalenessMaxMs: 0 }, 0, () => void results.push('done'), fail)
-  await advance(1_000)
-  for (const run of loaded) run()
   expect(results).toEqual(['UNAVAILABLE'])
 })
 

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 
 import {
+  BlockPages,
   BlockStore,
   decodeRoots,
   encodeRoots,
@@ -40,9 +41,12 @@ class World {
   readonly #random: Random
   readonly #blocks: BlockStore
   readonly versions: Version[] = []
+  /** One for all versions, so that they share its cache. */
+  readonly #source: BlockPages
   #serial = 0
 
   constructor(random: Random, blocks: BlockStore) {
+    this.#source = new BlockPages((block) => blocks.readSync(block))
     this.#random = random
     this.#blocks = blocks
   }
@@ -60,6 +64,7 @@ class World {
       if (random.integer(2) === 0) await writer.persist()
       const database = 1 + random.integer(3)
       if (random.integer(4) === 0) await verify(writer.mapOf(database), model)
+      if (random.integer(4) === 0) this.#setRoot(writer, model, database)
       if (random.integer(12) > 0) continue
       writer.keepOnly(new Set(DATABASES.filter((id) => id !== database)))
       model.set(database, new Map())
@@ -69,11 +74,38 @@ class World {
     this.versions.push({ roots, model, ...this.#blocks.retain(roots.values()) })
     if (this.versions.length <= 3) return
     using released = this.versions.splice(random.integer(4), 1)[0]!
-    for (const map of this.mapsOf(released)) await verify(map, released.model)
+    await this.verify(released)
+  }
+
+  async verify(version: Version): Promise<void> {
+    for (const map of this.mapsOf(version)) {
+      await verify(map, version.model)
+      const pages = version.model.get(map.database)!
+      const others = [...Array.from({ length: 20 }, () => this.#pgno()), 2 ** 28 - 1]
+      for (const pgno of [...pages.keys(), ...others]) this.#verifyPage(map, pgno, pages.get(pgno))
+    }
   }
 
   mapsOf({ roots }: Version): PageMap[] {
     return DATABASES.map((id) => new PageMap(this.#blocks, id, roots.get(id)))
+  }
+
+  #verifyPage({ encodedRoot }: PageMap, pgno: number, serial: number | undefined): void {
+    const hash = Buffer.alloc(8)
+    const page = this.#random.integer(2) === 0 ? Buffer.alloc(`${serial}`.length) : undefined
+    assert.equal(this.#source.read(encodedRoot, pgno, hash, page), serial !== undefined)
+    if (serial === undefined) return
+    assert.equal(hash.readBigUInt64LE(), hashOf(serial))
+    if (page) assert.equal(page.toString(), `${serial}`)
+  }
+
+  /** Takes a database of any version, which may be released while the writer is open. */
+  #setRoot(writer: RootWriter, model: Model, database: number): void {
+    const version = this.versions[this.#random.integer(this.versions.length)]
+    if (!version) return
+    const source = this.mapsOf(version)[this.#random.integer(3)]!
+    writer.setRoot(database, source.encodedRoot)
+    model.set(database, new Map(version.model.get(source.database)))
   }
 
   /** Also applies it to the model. */
@@ -182,7 +214,7 @@ it.each(seeds(18))(
       assert.deepEqual(storedBlocks(disk), await reachableBlocks(maps))
       using version = world.versions.pop()
       if (!version) return
-      for (const map of world.mapsOf(version)) await verify(map, version.model)
+      await world.verify(version)
     }
   },
 )

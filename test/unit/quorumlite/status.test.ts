@@ -83,6 +83,6 @@ test('shows whole problems and the voters, and counts what it leaves to --verbos
   )
   expect(text).toContain('200 databases, 200.0 MiB')
   const verbose = describeStatus(cluster)
-  for (const part of [...problems, 'checksum', 'may grow', '/p2p/K'])
+  for (const part of [...problems, 'checksum', 'available', '/p2p/K'])
     expect(verbose).toContain(part)
 })

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { PinnedPage } from '../../../packages/sql/src/protocol/page-messages.ts'
-import { packPages, type StoredPage } from '../../../packages/sql/src/protocol/page-batch.ts'
 import { MAIN, openWorker, openLeader, sql, type TestWorker } from './support/sql-worker.ts'
+import { TestDisk } from './support/test-disk.ts'
 
 let worker: TestWorker
 
@@ -55,18 +55,16 @@ async function read(
   return { ...pinned, pages }
 }
 
-function restore(
+async function restore(
   into: TestWorker,
   pages: readonly PinnedPage[],
   pageCount: number,
   checksum: string,
-): void {
-  const stored = pages.filter((page): page is StoredPage => page.data !== undefined)
-  into.post({ kind: 'createDatabase', database: MAIN, name: 'main', family: MAIN })
-  for (let at = 0; at < stored.length; at += 5) {
-    into.post({ kind: 'restorePages', database: MAIN, pages: packPages(stored.slice(at, at + 5)) })
-  }
-  into.post({ kind: 'finishRestore', database: MAIN, pageCount, checksum })
+): Promise<void> {
+  const disk = await TestDisk.open()
+  disk.serve(into)
+  const root = await disk.rootOf(pages.toSorted((a, b) => a.pgno - b.pgno))
+  into.post({ kind: 'openDatabase', database: MAIN, name: 'main', root, pageCount, checksum })
 }
 
 describe('the first report', () => {
@@ -96,7 +94,7 @@ describe('pinned databases', () => {
   test('can be restored elsewhere, page by page, to the same checksum', async () => {
     const { pages, pageCount, checksum } = await read(worker, 1, 0)
     using copy = await openWorker()
-    restore(copy, pages, pageCount, checksum)
+    await restore(copy, pages, pageCount, checksum)
     expect(await copy.rows('SELECT id, v FROM t')).toEqual(await worker.rows('SELECT id, v FROM t'))
     expect(await copy.verifiedChecksum()).toBe(checksum)
   })
@@ -115,7 +113,7 @@ describe('pinned databases', () => {
     await worker.runPending()
     const [pinned] = worker.answer(requestId, 'pinned').databases
     using copy = await openWorker()
-    restore(
+    await restore(
       copy,
       worker.answer(part, 'pinnedPages').pages,
       pinned?.pageCount ?? 0,
@@ -126,7 +124,7 @@ describe('pinned databases', () => {
 
   test('return the pages that changed or were removed since a version', async () => {
     const base = await read(worker, 1, 0)
-    worker.post({ kind: 'unpinDatabases', pin: 1, durable: true })
+    worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
     await worker.run("UPDATE t SET v = 'small' WHERE id = 1")
     const updated = await read(worker, 2, base.version)
     expect(updated.pages.length).toBeGreaterThan(0)
@@ -141,7 +139,7 @@ describe('pinned databases', () => {
     }
     expect(Math.max(...stored.keys())).toBe(shrunk.pageCount)
     using copy = await openWorker()
-    restore(copy, [...stored.values()], shrunk.pageCount, shrunk.checksum)
+    await restore(copy, [...stored.values()], shrunk.pageCount, shrunk.checksum)
     expect(await copy.rows('SELECT count(*) FROM t')).toEqual([[0]])
   })
 
@@ -162,7 +160,7 @@ describe('pinned databases', () => {
     const [pinned] = worker.answer(requestId, 'pinned').databases
     expect(worker.answer(part, 'pinnedPages').pages).toHaveLength(pinned?.pageCount ?? 0)
     const before = worker.engine.memoryUsage().pageBytes
-    worker.post({ kind: 'unpinDatabases', pin: 1, durable: true })
+    worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
     await worker.runPending()
     expect(worker.engine.memoryUsage().pageBytes).toBeLessThan(before)
   })
@@ -181,7 +179,7 @@ describe('pinned databases', () => {
       fromPgno: 1,
       pagesMax: 10,
     })
-    worker.post({ kind: 'unpinDatabases', pin: 1, durable: false })
+    worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
     worker.createDatabase()
     await worker.runPending()
     expect(worker.refusal(part).code).toBe('ABORTED')
@@ -189,20 +187,30 @@ describe('pinned databases', () => {
   })
 })
 
-describe('restoring', () => {
-  test('reports corruption if a page does not match its hash', async () => {
-    const { pages, pageCount, checksum } = await read(worker, 1, 0)
-    pages[3]?.data?.fill(7, 100, 200)
-    using copy = await openWorker()
-    restore(copy, pages, pageCount, checksum)
-    await copy.clock.advance(0)
-    expect(copy.corruption?.code).toBe('DIVERGED')
-  })
+describe('opening', () => {
+  test.each([1, 4])(
+    'reports a damaged page %i when a statement needs it, and refuses that',
+    async (pgno) => {
+      const { pages, pageCount, checksum } = await read(worker, 1, 0)
+      pages[pgno - 1]?.data?.fill(7, 100, 200)
+      using copy = await openWorker()
+      await restore(copy, pages, pageCount, checksum)
+      const query = copy.query('SELECT sum(length(v)) FROM t')
+      copy.lead()
+      const write = copy.execute('UPDATE t SET v = length(v)')
+      const begin = copy.request({ kind: 'begin', transaction: 1, database: MAIN, readOnly: true })
+      await copy.runPending()
+      expect(copy.refusal(query).code).toBe('STORAGE_DAMAGED')
+      expect(copy.refusal(write).code).toBe('STORAGE_DAMAGED')
+      expect(copy.answers(begin)).toMatchObject([{ kind: pgno === 1 ? 'refused' : 'begun' }])
+      expect(copy.of('damagedBlock')[0]).toMatchObject({ database: MAIN, pgno })
+    },
+  )
 
   test('reports corruption if the checksum does not match', async () => {
     const { pages, pageCount } = await read(worker, 1, 0)
     using copy = await openWorker()
-    restore(copy, pages, pageCount, '0123456789abcdef')
+    await restore(copy, pages, pageCount, '0123456789abcdef')
     await copy.clock.advance(0)
     expect(copy.corruption?.code).toBe('DIVERGED')
   })

@@ -57,7 +57,10 @@ test('commits that fill the memory are replicated in fragments', async () => {
     }
     await execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v)')
     // Small commits leave no memory for a large one.
-    while (!(await execute('INSERT INTO t (v) VALUES (randomblob(1000))'))) await commit()
+    while (leader.hasMemory) {
+      await execute('INSERT INTO t (v) VALUES (randomblob(1000))')
+      await commit()
+    }
     for (let width = 0; width < 300; width += 5) {
       const code = await execute(`UPDATE t SET v = randomblob(1000) WHERE id % 400 < ${width}`)
       if (code) refusals++

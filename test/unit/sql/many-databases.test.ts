@@ -82,7 +82,6 @@ describe('a copied database', () => {
     kind: 'copyDatabase',
     database: 20,
     name: 'copy',
-    family: 1,
     source: 1,
     pageCount: 2,
   } as const
@@ -90,7 +89,7 @@ describe('a copied database', () => {
   async function checksum(): Promise<string> {
     const requestId = worker.request({ kind: 'pinDatabases', pin: 1 })
     await worker.runPending()
-    worker.post({ kind: 'unpinDatabases', pin: 1, durable: false })
+    worker.post({ kind: 'unpinDatabases', pin: 1, roots: [] })
     return worker.answer(requestId, 'pinned').databases.find(({ database }) => database === 1)!
       .checksum
   }

@@ -12,6 +12,7 @@ import type { SqlClient } from '../../../packages/sql/src/client/sql-client.ts'
 import { POINT_READ } from '../../../packages/sql/src/reader/point-reader.ts'
 import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import { TestWorker, MAIN, sql } from './support/sql-worker.ts'
+import { TestDisk } from './support/test-disk.ts'
 
 let worker: TestWorker
 /** How much each reading of the clock adds. */
@@ -289,4 +290,17 @@ test('a known text that has become slow to compile is given up, and other reads 
   expect(read('SELECT * FROM slow')).toBeUndefined()
   const reads = Array.from({ length: 1000 }, () => read('SELECT v FROM t WHERE id = 1'))
   expect([reads[0], reads.at(-1)]).toEqual([undefined, [['value 1']]])
+})
+
+test('a point read leaves a page that is only on disk to the SQL worker', async () => {
+  const disk = await TestDisk.open()
+  disk.serve(worker)
+  await disk.checkpoint(worker)
+  const select = 'SELECT v FROM t WHERE id = ?'
+  expect(read(select, [1])).toEqual([['value 1']])
+  worker.engine.evictPages(1 << 30)
+  expect(read(select, [4_000])).toBeUndefined()
+  expect(disk.reads).toBe(0)
+  expect(await worker.rows(select, [4_000])).toEqual([['value 4000']])
+  expect(read(select, [4_000])).toEqual([['value 4000']])
 })

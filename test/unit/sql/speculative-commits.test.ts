@@ -254,7 +254,7 @@ describe('divergence', () => {
 
   test('a copy whose checksum does not match is reported as corruption', async () => {
     const { executed: last } = await worker.run([sql('INSERT INTO t VALUES (1)')])
-    const copy = { kind: 'copyDatabase', source: MAIN, family: MAIN } as const
+    const copy = { kind: 'copyDatabase', source: MAIN } as const
     worker.post({ ...copy, database: 2, name: 'a', checksum: checksumAfter(last) })
     await worker.runPending()
     worker.post({ ...copy, database: 3, name: 'b', checksum: '0123456789abcdef' })

@@ -107,26 +107,3 @@ describe('a fork', () => {
     expect(store.fork(`fork ${made}`).verify()).toEqual([])
   })
 })
-
-describe('a restored fork', () => {
-  test('shares the same pages as before the checkpoint', () => {
-    const fork = store.fork('fork')
-    using other = openWriter(fork)
-    other.exec("UPDATE t SET v = 'x' WHERE id % 50 = 0")
-    fork.publish(1)
-    using pin = fork.pin()
-    const own = pageBytes()
-    const restored = database.engine.createStore('restored')
-    const restore = restored.restore({ sharePagesWith: [store] })
-    for (let next: number | undefined = 1; next !== undefined;) {
-      const changed = pin.changedPages(0, next, 1)
-      for (const { pgno, data, hash } of changed.pages) restore.put(pgno, data!.slice(), hash)
-      next = changed.next
-    }
-    restore.finish(pin.pageCount, pin.checksum)
-    const pages = (pageBytes() - own) / 4096
-    expect(pages).toBeGreaterThan(0)
-    expect(pages).toBeLessThan(pin.pageCount / 10)
-    expect(restored.verify()).toEqual([])
-  })
-})

@@ -56,7 +56,7 @@ describe('changedPages', () => {
     for (const maxPages of [1, 2, 3, 7]) expect(changes(pin, 0, maxPages)).toEqual(whole)
   })
 
-  test('deleted pages are listed until they are forgotten', () => {
+  test('deleted pages are listed', () => {
     run('CREATE TABLE a (v); INSERT INTO a VALUES (zeroblob(40000))')
     const since = store.committedVersion
     const pagesBefore = store.pageCount
@@ -67,11 +67,9 @@ describe('changedPages', () => {
     )
     expect(deleted.length).toBeGreaterThan(5)
     using pin = store.pin()
-    const deletedNow = (): number[] =>
-      changes(pin, since, 100).flatMap(([pgno, kind]) => (kind === 'deleted' ? [pgno] : []))
-    expect(deletedNow()).toEqual(expect.arrayContaining(deleted))
-    store.forgetDeletedPages(store.committedVersion)
-    expect(deletedNow()).toEqual([])
+    expect(changes(pin, since, 100).filter(([, kind]) => kind === 'deleted')).toEqual(
+      deleted.map((pgno) => [pgno, 'deleted']),
+    )
   })
 
   test('lists the pages of the pinned version after later commits', () => {

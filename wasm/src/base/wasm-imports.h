@@ -26,11 +26,14 @@ QL_IMPORT("may_grow") int ql_import_may_grow(uint32_t pages);
 QL_IMPORT("random") void ql_import_random(void *out, int bytes);
 /* Calls a function that ql_create_function registered. */
 QL_IMPORT("call_function") void ql_import_call_function(uint32_t id, sqlite3_context *context, int argc, sqlite3_value **argv);
+/* Writes the hash of a page of a root (8 bytes), and its content unless `page` is 0. Returns 0, 1 for a hole, or -1. */
+QL_IMPORT("read_page") int ql_import_read_page(const uint8_t *root, uint32_t pgno, uint8_t *hash, uint8_t *page);
 /* For stores of a reader: functions of page-reader.c on the store at `address` in the writer's memory, and a
 ** copy from there. `pin` writes a ql_mark. */
 QL_IMPORT("remote_pin") int ql_import_remote_pin(uintptr_t address, uint32_t id, void *mark);
 QL_IMPORT("remote_unpin") void ql_import_remote_unpin(uintptr_t address, uint32_t pin);
 QL_IMPORT("remote_read") int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno,
-                                                   uint32_t within, void *out, uint32_t bytes);
+                                                   uint32_t within, void *out, uint32_t bytes, uint8_t *root);
+QL_IMPORT("remote_want") void ql_import_remote_want(uintptr_t address, uint32_t pgno);
 
 #endif

@@ -8,70 +8,68 @@
 #include "store/page-hash.h"
 #include "store/store.h"
 
-/* Applies a record to the committed page, and returns the new page version. 0 if there is no memory. */
-static ql_page_version *build_page(ql_store *store, const ql_record *record) {
-  if (ql_slot_reserve(store, record->pgno) != SQLITE_OK) return 0;
-  ql_page_version *page = ql_page_version_new(record->pgno, 0);
-  if (!page) return 0;
-  if (record->kind == QL_RECORD_RAW) {
-    memcpy(page->data, record->payload, QL_PAGE_SIZE);
-  } else {
-    const ql_page_version *base = ql_slot_find(store, record->pgno)->committed;
-    if (base && base->data) memcpy(page->data, base->data, QL_PAGE_SIZE);
-    else memset(page->data, 0, QL_PAGE_SIZE);
-    ql_delta_apply(record->payload, record->length, page->data);
-  }
-  page->hash = ql_hash_page(record->pgno, page->data);
-  return page;
+static int apply_delta(ql_store *store, const ql_record *record, ql_page_version *page) {
+  const uint8_t *base;
+  int code = page->has_base ? ql_page_read(store, page->pgno, store->committed.version, 0, &base) : QL_HOLE;
+  if (code == QL_UNREADABLE) return code;
+  if (code == SQLITE_OK) memcpy(page->data, base, QL_PAGE_SIZE);
+  else memset(page->data, 0, QL_PAGE_SIZE);
+  ql_delta_apply(record->payload, record->length, page->data);
+  return SQLITE_OK;
 }
 
-/* Builds the page versions of records, and puts them in front of a list linked by `next`. */
+/* Applies a record to the committed page, and puts the new page version in front of the list. */
+static int build_page(ql_store *store, const ql_record *record, ql_page_version **list) {
+  if (record->kind == QL_RECORD_GONE) return ql_gone_list_new(store, &store->committed, record->pgno, record->pgno, list);
+  ql_page_version *page = ql_page_version_new(record->pgno, 0);
+  if (!page) return SQLITE_NOMEM;
+  page->next = *list;
+  *list = page;
+  int code = ql_page_version_prepare(store, &store->committed, page);
+  if (code != SQLITE_OK) return code;
+  if (record->kind == QL_RECORD_RAW) memcpy(page->data, record->payload, QL_PAGE_SIZE);
+  else code = apply_delta(store, record, page);
+  if (code == SQLITE_OK) page->hash = ql_hash_page(record->pgno, page->data);
+  return code;
+}
+
+/* Builds the page versions of records. The caller frees the list after an error. */
 static int build_pages(ql_store *store, const uint8_t *at, uint32_t length, ql_page_version **list) {
-  for (const uint8_t *end = at + length; at < end;) {
+  int code = SQLITE_OK;
+  for (const uint8_t *end = at + length; at < end && code == SQLITE_OK;) {
     ql_record record;
     at = ql_record_read(at, &record);
-    if (record.kind == QL_RECORD_GONE) {
-      if (ql_gone_list_new(store, record.pgno, record.pgno, list) != SQLITE_OK) return SQLITE_NOMEM;
-      continue;
-    }
-    ql_page_version *page = build_page(store, &record);
-    if (!page) return SQLITE_NOMEM;
-    page->next = *list;
-    *list = page;
+    code = build_page(store, &record, list);
   }
-  return SQLITE_OK;
+  return code;
 }
 
 /* Adds the deletions without a record: pages above the entry's page count. */
 static int build_rest(ql_store *store, const ql_entry *entry, ql_page_version **list) {
-  if (entry->page_count >= store->committed.page_count) return SQLITE_OK;
-  return ql_gone_list_new(store, entry->page_count + 1, store->committed.page_count, list);
-}
-
-static uint64_t checksum_with(const ql_store *store, const ql_page_version *list) {
-  uint64_t checksum = store->committed.checksum;
-  for (; list; list = list->next) {
-    const ql_slot *slot = ql_slot_find(store, list->pgno);
-    checksum ^= list->hash ^ (slot->committed ? slot->committed->hash : 0);
-  }
-  return checksum;
+  return ql_gone_list_new(store, &store->committed, entry->page_count + 1, store->committed.page_count, list);
 }
 
 /* The checksum does not include the page count. But it includes page 1, which contains the count at offset 28. */
-static int states_page_count(const ql_store *store, const ql_page_version *list, uint32_t page_count) {
-  while (list && list->pgno != 1) list = list->next;
-  const ql_slot *slot = list ? 0 : ql_slot_find(store, 1);
-  const ql_page_version *first = slot ? slot->committed : list;
-  return first && first->data && ql_get_be32(first->data + 28) == page_count;
+static int verify_pages(ql_store *store, const ql_page_version *list, const ql_entry *entry) {
+  uint64_t checksum = store->committed.checksum;
+  const ql_page_version *first = 0;
+  for (; list; list = list->next) {
+    checksum ^= list->hash ^ list->base_hash;
+    if (list->pgno == 1) first = list;
+  }
+  if (checksum != entry->checksum_after) return QL_CHECKSUM_AFTER;
+  const uint8_t *page1 = first ? first->data : 0;
+  if (!first && ql_page_read(store, 1, store->committed.version, 1, &page1) == QL_UNREADABLE) return QL_UNREADABLE;
+  return page1 && ql_get_be32(page1 + 28) == entry->page_count ? SQLITE_OK : QL_CHECKSUM_AFTER;
 }
 
 /* Makes a complete list of pages the next committed version, or frees the list and `version`. */
 static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, int verify) {
-  if (verify &&
-      (checksum_with(store, pages) != entry->checksum_after || !states_page_count(store, pages, entry->page_count))) {
+  int code = verify ? verify_pages(store, pages, entry) : SQLITE_OK;
+  if (code != SQLITE_OK) {
     ql_page_list_free(pages);
     ql_free(version);
-    return QL_CHECKSUM_AFTER;
+    return code;
   }
   ql_version_begin(store, version);
   while (pages) {

@@ -23,8 +23,10 @@ static ql_version *find_version(const ql_store *store, double wanted) {
 }
 
 /* Appends the record of a page, unless its content has not changed. */
-static int encode_page(const ql_page_version *page, uint32_t page_count, uint32_t flags, uint32_t *records) {
-  const ql_page_version *base = page->older && page->older->data ? page->older : 0;
+static int encode_page(const ql_store *store, const ql_page_version *page, uint32_t page_count, uint32_t flags, uint32_t *records) {
+  const ql_page_version *base = page->has_base ? ql_page_at(store, page->pgno, page->version - 1) : 0;
+  /* To read the base from disk could fail, and the commit exists. */
+  if (page->has_base && !base) flags |= QL_ENCODE_RAW;
   if (!page->data) {
     if (page->pgno > page_count) return SQLITE_OK;
   } else if (base && ql_hash_page(base->pgno, base->data) != base->hash) {
@@ -55,11 +57,12 @@ static int encode_page(const ql_page_version *page, uint32_t page_count, uint32_
 }
 
 /* Encodes `page` and the pages after it, until the buffer would exceed `max_bytes`. Sets *page to the next page. */
-static int encode_pages(const ql_version *version, const ql_page_version **page, uint32_t flags, uint32_t max_bytes, uint8_t *out) {
+static int encode_pages(const ql_store *store, const ql_version *version, const ql_page_version **page, uint32_t flags,
+                        uint32_t max_bytes, uint8_t *out) {
   uint32_t records = 0;
   for (; *page; *page = (*page)->next) {
     if (entry.used > max_bytes - QL_RECORD_HEADER - QL_PAGE_SIZE) break;
-    int code = encode_page(*page, version->mark.page_count, flags, &records);
+    int code = encode_page(store, *page, version->mark.page_count, flags, &records);
     /* The commit exists, so encoding must not fail: without free memory, a fragment is as long as the buffer. */
     if (code == SQLITE_NOMEM && records > 0 && max_bytes < INT32_MAX) break;
     if (code == QL_PAGE_DAMAGED) ql_put_u32(out + 20, (*page)->pgno);
@@ -107,7 +110,7 @@ int ql_encode(ql_store *store, double wanted, uint32_t flags, uint32_t max_bytes
   if (code != SQLITE_OK) return code;
   entry.used = QL_ENTRY_HEADER;
   const ql_page_version *page = version->pages;
-  code = encode_pages(version, &page, flags, max_bytes, out);
+  code = encode_pages(store, version, &page, flags, max_bytes, out);
   if (code != SQLITE_OK) return code;
   version->encoded = 1;
   uint32_t pages = 0;
@@ -128,7 +131,7 @@ int ql_encode_part(ql_store *store, double wanted, uint32_t from, uint32_t flags
   const ql_page_version *page = slot ? slot->newest : 0;
   while (page && page->version != version->mark.version) page = page->older;
   if (!page) return QL_OUT_OF_RANGE;
-  code = encode_pages(version, &page, flags, max_bytes, out);
+  code = encode_pages(store, version, &page, flags, max_bytes, out);
   if (code == SQLITE_OK) put_place(out, 0);
   return code;
 }

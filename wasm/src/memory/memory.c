@@ -14,6 +14,9 @@ void ql_memory(uint8_t *out) {
   ql_put_f64(out + 48, ql_file_count());
   ql_put_f64(out + 56, ql_heap_limit());
   ql_put_f64(out + 64, ql_heap_free_in_large_blocks());
+  ql_put_f64(out + 72, ql_dirty_pages());
+  ql_put_f64(out + 80, ql_cache_misses());
+  ql_put_f64(out + 88, ql_cache_evictions());
 }
 
 void ql_set_memory_limit(double bytes) { ql_heap_set_limit(bytes); }

@@ -30,10 +30,7 @@ int ql_reader_pin(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_
     if (index < QL_SHOWN_PINS) QL_STORE(shown->pins[index], pin);
     else if ((index = claim_pin(shown, pin)) == QL_SHOWN_PINS) return QL_READER_NO_PIN;
   } while (QL_LOAD(shown->sequence) != sequence);
-  if (QL_LOAD(shown->id) == id) {
-    __sync_fetch_and_add(&shown->pins_taken, 1);
-    return (int)index;
-  }
+  if (QL_LOAD(shown->id) == id) return (int)index;
   QL_STORE(shown->pins[index], 0);
   return QL_READER_GONE;
 }
@@ -45,14 +42,28 @@ const uint8_t *ql_reader_find(ql_sharing *sharing, uint32_t reader, const ql_sto
   uint32_t *walking = &sharing->readers[reader].walking;
   uint64_t version = QL_PIN_VERSION(QL_LOAD(store->shown.pins[pin]));
   QL_STORE(*walking, QL_LOAD(sharing->epoch));
-  uint32_t index = ql_chunk_index(pgno);
-  const ql_chunk *chunk = QL_LOAD(store->chunks[index]);
-  const ql_page_version *page = chunk ? QL_LOAD(chunk->slots[pgno % ql_chunk_slot_count(index)].committed) : 0;
+  uint32_t index = pgno / QL_CHUNK_PAGES;
+  const ql_directory *directory = QL_LOAD(store->directory);
+  ql_chunk *chunk = directory && index < directory->count ? QL_LOAD(directory->chunks[index]) : 0;
+  const ql_page_version *page = chunk ? QL_LOAD(chunk->slots[pgno % QL_CHUNK_PAGES].committed) : 0;
   while (page && page->version > version) page = QL_LOAD(page->older);
-  const uint8_t *data = page ? page->data : 0;
+  const ql_root *root = QL_LOAD(store->root);
+  while (root && root->version > version) root = QL_LOAD(root->older);
+  const uint8_t *data = 0;
+  if (page && (!root || page->version >= root->floor)) {
+    ql_chunk_reference(chunk, pgno);
+    data = page->data;
+  } else if (root && !root->is_empty) {
+    data = root->bytes + 1;
+  }
   if (QL_LOAD(store->shown.id) != id) data = (const uint8_t *)(intptr_t)QL_READER_GONE;
   else if (version <= QL_LOAD(store->shown.evicted_through)) data = (const uint8_t *)(intptr_t)QL_READER_EVICTED;
   return data;
 }
 
 void ql_reader_leave(ql_sharing *sharing, uint32_t reader) { QL_STORE(sharing->readers[reader].walking, 0); }
+
+void ql_reader_want(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_t pgno) {
+  QL_STORE(sharing->readers[reader].wanted_store, store);
+  QL_STORE(sharing->readers[reader].wanted_pgno, pgno);
+}

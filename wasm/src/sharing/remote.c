@@ -55,7 +55,22 @@ void ql_remote_unpin(const ql_store *store, uint32_t pin) { ql_import_remote_unp
 
 int ql_remote_read(const ql_pin *pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes) {
   const ql_store *store = pin->store;
-  int answer = ql_import_remote_read(store->remote, store->remote_id, pin->remote, pgno, within, out, bytes);
-  if (answer == QL_READER_HOLE) memset(out, 0, bytes);
-  return code_of(answer);
+  uint8_t root[QL_ROOT_BYTES], failed_root[QL_ROOT_BYTES];
+  for (int has_failed = 0;; has_failed = 1) {
+    int answer = ql_import_remote_read(store->remote, store->remote_id, pin->remote, pgno, within, out, bytes, root);
+    int code = answer == QL_READER_HOLE ? QL_HOLE : code_of(answer);
+    if (answer == QL_READER_MISS) {
+      if (has_failed && memcmp(root, failed_root, QL_ROOT_BYTES) == 0) break;
+      if (ql_read_is_overdue()) return SQLITE_INTERRUPT;
+      const uint8_t *data;
+      uint64_t hash;
+      code = ql_root_read(root, pgno, &data, &hash);
+      if (code == SQLITE_OK) memcpy(out, data + within, bytes);
+    }
+    if (code == QL_HOLE) memset(out, 0, bytes);
+    if (code != QL_UNREADABLE) return code;
+    memcpy(failed_root, root, QL_ROOT_BYTES);
+  }
+  ql_import_remote_want(store->remote, pgno);
+  return QL_UNREADABLE;
 }

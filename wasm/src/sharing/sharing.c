@@ -20,7 +20,9 @@ static uint32_t last_id;
 static ql_store *shown_stores;
 /* Memory that was unlinked in this epoch, and before it. */
 static ql_page_version *limbo_pages, *old_pages;
-static ql_chunk *limbo_chunks, *old_chunks;
+static ql_limbo_link *limbo_others, *old_others;
+/* Page versions with content in these two lists. */
+static uint32_t limbo_page_count, old_page_count;
 
 ql_sharing *ql_share(void) {
   QL_ASSERT(is_shared || ql_store_count() == 0);
@@ -69,6 +71,17 @@ void ql_evict_readers(ql_store *store, double through_version) {
   QL_STORE(store->shown.evicted_through, through);
   ql_store_hold(store, 0);
   ql_limbo_collect();
+}
+
+int ql_wanted_page_take(uint32_t *reader, ql_store **store, uint32_t *pgno) {
+  while (*reader < reader_end) {
+    ql_reader *record = &sharing.readers[(*reader)++];
+    if (!(*pgno = QL_LOAD(record->wanted_pgno))) continue;
+    QL_STORE(record->wanted_pgno, 0);
+    *store = QL_LOAD(record->wanted_store);
+    if ((*store)->shown.id) return 1;
+  }
+  return 0;
 }
 
 /* ---- Versions */
@@ -146,8 +159,8 @@ ql_store *ql_store_memory(void) {
   if (store) {
     /* Keeps the fields that readers use: a reader of the previous store at this address may still clear its pin,
     ** or search for a chunk. That store has removed all chunks. */
-    QL_ASSERT(store->chunk_end == 0);
-    memset(store, 0, offsetof(ql_store, chunks));
+    QL_ASSERT(!store->directory && !store->root);
+    memset(store, 0, offsetof(ql_store, directory));
     store->is_dead = 0;
   } else {
     store = new_shown_store();
@@ -173,15 +186,18 @@ void ql_page_version_forget(ql_page_version *page) {
   }
   page->next = limbo_pages;
   limbo_pages = page;
+  limbo_page_count += page->data != 0;
 }
 
-void ql_chunk_forget(ql_chunk *chunk) {
+uint32_t ql_limbo_pages(void) { return limbo_page_count + old_page_count; }
+
+void ql_memory_forget(ql_limbo_link *memory) {
   if (reader_end == 0) {
-    ql_free(chunk);
+    ql_free(memory);
     return;
   }
-  chunk->next_forgotten = limbo_chunks;
-  limbo_chunks = chunk;
+  memory->next = limbo_others;
+  limbo_others = memory;
 }
 
 static int some_reader_is_behind(void) {
@@ -197,12 +213,14 @@ static void end_epoch(void) {
   ql_page_list_free(old_pages);
   old_pages = limbo_pages;
   limbo_pages = 0;
-  for (ql_chunk *chunk = old_chunks, *next; chunk; chunk = next) {
-    next = chunk->next_forgotten;
-    ql_free(chunk);
+  old_page_count = limbo_page_count;
+  limbo_page_count = 0;
+  for (ql_limbo_link *memory = old_others, *next; memory; memory = next) {
+    next = memory->next;
+    ql_free(memory);
   }
-  old_chunks = limbo_chunks;
-  limbo_chunks = 0;
+  old_others = limbo_others;
+  limbo_others = 0;
   uint32_t next = sharing.epoch + 1;
   QL_STORE(sharing.epoch, next ? next : 1);
 }
@@ -210,7 +228,7 @@ static void end_epoch(void) {
 void ql_limbo_collect(void) {
   /* Two epochs free everything, if no reader is active. */
   for (int i = 0; i < 2; i++) {
-    if (!limbo_pages && !old_pages && !limbo_chunks && !old_chunks) return;
+    if (!limbo_pages && !old_pages && !limbo_others && !old_others) return;
     if (some_reader_is_behind()) return;
     end_epoch();
   }

@@ -2,7 +2,7 @@
 ** is the only one that allocates and changes pages in it. Reader threads read the committed pages meanwhile. Each reader runs SQLite
 ** in a separate memory, and copies pages there (remote.c). So it cannot corrupt the store or use up its memory.
 **
-** A reader writes only its own record in ql_sharing and a pin in ql_shown. It reads marks, chunks, slots and page versions. It
+** A reader writes only its own record in ql_sharing, a pin in ql_shown, and the reference bytes of chunks. It
 ** needs no lock, stack or heap (page-reader/page-reader.c). Both sides use the sequentially consistent QL_LOAD and QL_STORE, so all
 ** accesses have one total order.
 **
@@ -20,13 +20,25 @@
 **    of this epoch cannot reach it.
 **
 ** 4. Evicting snapshots and dropping stores. The writer first sets `evicted_through` or `id`, and unlinks pages afterwards. A reader
-**    checks both fields after it has found a page, so it detects that the page may be wrong. */
+**    checks both fields after it has found a page, so it detects that the page may be wrong.
+**
+** 5. Missing pages. The writer links a root before it evicts a page that only this root has. So a reader looks at the slot first, and
+**    at the roots afterwards. It copies the root and leaves its epoch before it reads the disk. Blocks never change, so a page that
+**    matches its hash is the right one. But the root may have been replaced and its blocks deleted meanwhile: after a failure, the
+**    reader starts again. */
 #ifndef QL_SHARING_H
 #define QL_SHARING_H
 
 #include "store/store.h"
 
-#define QL_LOAD(place) __atomic_load_n(&(place), __ATOMIC_SEQ_CST)
+#ifdef QL_TEST
+/* Tests let the writer act between any two loads of a reader. */
+void ql_test_before_load(void);
+#else
+#define ql_test_before_load() ((void)0)
+#endif
+
+#define QL_LOAD(place) (ql_test_before_load(), __atomic_load_n(&(place), __ATOMIC_SEQ_CST))
 #define QL_STORE(place, value) __atomic_store_n(&(place), (value), __ATOMIC_SEQ_CST)
 
 #define QL_READERS_MAX 32u
@@ -34,8 +46,9 @@
 /* The record of a reader, in a separate cache line. */
 typedef struct {
   uint32_t walking; /* the epoch in which it began to read a page; 0: it is not reading */
-  uint32_t unused[7];
-  ql_mark mark; /* the version that it pinned last */
+  uint32_t wanted_pgno; /* a page that it could not read, until the writer has tried; 0: none */
+  ql_store *wanted_store;
+  _Alignas(32) ql_mark mark; /* the version that it pinned last */
 } ql_reader;
 
 typedef struct ql_sharing {
@@ -51,6 +64,7 @@ typedef struct ql_sharing {
 
 /* Results of reading besides success (0, or an address). */
 #define QL_READER_HOLE 1
+#define QL_READER_MISS 2
 #define QL_READER_GONE (-1)    /* the store was dropped */
 #define QL_READER_EVICTED (-2) /* the snapshot was evicted */
 #define QL_READER_NO_PIN (-3)  /* too many versions are pinned */
@@ -71,18 +85,25 @@ void ql_store_memory_free(ql_store *store);
 
 /* Frees unlinked memory when no reader can be using it. */
 void ql_page_version_forget(ql_page_version *page);
-void ql_chunk_forget(ql_chunk *chunk);
+void ql_memory_forget(ql_limbo_link *memory);
 void ql_limbo_collect(void);
+/* Pages that wait to be freed. */
+uint32_t ql_limbo_pages(void);
+
+/* Takes the next page that a reader from *reader on has asked for. Its number may be any. Returns 0 if there is none. */
+int ql_wanted_page_take(uint32_t *reader, ql_store **store, uint32_t *pgno);
 
 /* ---- page-reader/page-reader.c: functions of readers */
 
 /* Pins C. Returns the number of the pin, and writes the mark to the reader's record; or returns a code. */
 int ql_reader_pin(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_t id);
 void ql_reader_unpin(ql_store *store, uint32_t pin);
-/* Returns the page as seen by the pin, 0 for a hole, or a code as an address. The bytes are valid until
-** ql_reader_leave. */
+/* Returns the page as seen by the pin, 0 for a hole, or a code as an address. For a page that is not in memory, it
+** returns the bytes of its root, with 1 added to their address. The bytes are valid until ql_reader_leave. */
 const uint8_t *ql_reader_find(ql_sharing *sharing, uint32_t reader, const ql_store *store, uint32_t id, uint32_t pin,
                               uint32_t pgno);
 void ql_reader_leave(ql_sharing *sharing, uint32_t reader);
+/* Asks the writer to load a page. So it also learns of a page that is damaged. */
+void ql_reader_want(ql_sharing *sharing, uint32_t reader, ql_store *store, uint32_t pgno);
 
 #endif

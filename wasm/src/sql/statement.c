@@ -50,6 +50,26 @@ static int refresh_schema(sqlite3 *db, int *changed) {
   return sqlite3_finalize(probe);
 }
 
+/* After a failed read, a virtual table may keep wrong state beyond the rollback: FTS5 takes its totals as zero, and would commit
+** them with the next write. So a writer ends its transaction, and discards the schema with its virtual tables. */
+static int end_after_failed_read(sqlite3 *db) {
+  ql_conn *conn = ql_conn_of(db);
+  if (conn && conn->file->writable) {
+    if (!sqlite3_get_autocommit(db)) ql_conn_exec(conn, "ROLLBACK");
+    if (!sqlite3_get_autocommit(db) || ql_conn_exec(conn, "PRAGMA writable_schema = RESET") != SQLITE_OK) conn->file->doomed = 1;
+  }
+  return ql_current_run.read_failure;
+}
+
+static int step(sqlite3_stmt *stmt) {
+  ql_current_run.may_stop_reads = 1;
+  int code = sqlite3_step(stmt);
+  ql_current_run.may_stop_reads = 0;
+  if (!ql_current_run.read_failure || ql_current_run.has_committed) return code;
+  sqlite3_reset(stmt);
+  return end_after_failed_read(sqlite3_db_handle(stmt));
+}
+
 /* Dumps have this statement after their tables with AUTOINCREMENT, so the table exists. Defensive mode would refuse its
 ** name. Returns the length of the statement, or 0 if the text begins with another one. */
 static uint32_t sequence_table_length(const char *sql) {
@@ -58,10 +78,8 @@ static uint32_t sequence_table_length(const char *sql) {
   return strncmp(sql + blanks, create, length) == 0 ? (uint32_t)(blanks + length) : 0;
 }
 
-int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
-                         uint32_t *tail_offset) {
+static int prepare(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt, uint32_t *tail_offset) {
   ql_conn *conn = ql_conn_of(db);
-  QL_RUN(ql_allocations_of(conn));
   int code = compile(db, sql, length, flags, stmt, tail_offset);
   if (code == SQLITE_ERROR && (*tail_offset = sequence_table_length(sql)) > 0) return SQLITE_OK;
   if (code != SQLITE_OK || !conn) return code;
@@ -72,6 +90,17 @@ int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t
   sqlite3_finalize(*stmt);
   *stmt = 0;
   return code == SQLITE_OK ? compile(db, sql, length, flags, stmt, tail_offset) : code;
+}
+
+/* After a failed read, SQLite may compile against an outdated schema, or report that a table does not exist. */
+int ql_prepare_statement(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, sqlite3_stmt **stmt,
+                         uint32_t *tail_offset) {
+  QL_RUN(ql_allocations_of(ql_conn_of(db)));
+  int code = prepare(db, sql, length, flags, stmt, tail_offset);
+  if (!ql_current_run.read_failure) return code;
+  sqlite3_finalize(*stmt);
+  *stmt = 0;
+  return end_after_failed_read(db);
 }
 
 int ql_prepare(sqlite3 *db, const char *sql, uint32_t length, uint32_t flags, uint8_t *out) {
@@ -238,7 +267,7 @@ uint8_t *ql_run(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length) {
   if (code == SQLITE_OK) code = reset_and_bind(stmt, params, length, SQLITE_STATIC);
   if (code == SQLITE_OK) {
     do {
-      code = sqlite3_step(stmt);
+      code = step(stmt);
     } while (code == SQLITE_ROW);
   }
   code = end_run(stmt, code);
@@ -248,7 +277,7 @@ uint8_t *ql_run(sqlite3_stmt *stmt, const uint8_t *params, uint32_t length) {
 
 int ql_step(sqlite3_stmt *stmt) {
   QL_RUN(ql_allocations_of(ql_conn_of(sqlite3_db_handle(stmt))));
-  return sqlite3_step(stmt);
+  return step(stmt);
 }
 
 uint8_t *ql_step_rows(sqlite3_stmt *stmt, uint32_t max_rows, uint32_t max_bytes) {
@@ -260,7 +289,7 @@ uint8_t *ql_step_rows(sqlite3_stmt *stmt, uint32_t max_rows, uint32_t max_bytes)
   if (code == SQLITE_OK && is_doomed(conn)) code = QL_FILE_DOOMED;
   if (code == SQLITE_OK) code = SQLITE_ROW;
   while (code == SQLITE_ROW && rows < max_rows && output.used < max_bytes) {
-    code = sqlite3_step(stmt);
+    code = step(stmt);
     if (code != SQLITE_ROW) break;
     int put = put_row(stmt, sqlite3_column_count(stmt));
     if (put == SQLITE_OK) rows++;

@@ -8,7 +8,7 @@
 /* Some tens to hundreds of microseconds. */
 #define FUEL 32768
 
-volatile struct ql_run_state ql_current_run;
+QL_PER_INSTANCE volatile struct ql_run_state ql_current_run;
 int32_t ql_fuel = FUEL;
 
 static int may_unwind(void) {
@@ -22,10 +22,16 @@ void ql_out_of_fuel(void) {
 }
 #endif
 
+int ql_read_is_overdue(void) {
+  if (!ql_current_run.owner || !ql_current_run.may_stop_reads) return 0;
+  return !ql_current_run.has_committed && !ql_current_run.read_failure && ql_import_poll();
+}
+
 sqlite3 *ql_unwound(void) {
   if (!may_unwind()) return 0;
   ql_conn *conn = (ql_conn *)((char *)ql_current_run.owner - offsetof(ql_conn, allocations));
   ql_current_run.owner = 0;
+  ql_current_run.may_stop_reads = 0;
   return conn->db;
 }
 

@@ -10,17 +10,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/instance.h"
 #include "memory/sqlite-memory.h"
 
 /* Volatile, because it is read after a trap, which the compiler does not expect. */
-extern volatile struct ql_run_state {
+extern QL_PER_INSTANCE volatile struct ql_run_state {
   ql_allocations *owner; /* of the connection that runs; 0 between runs */
   int critical;          /* depth of sections that must not be unwound */
   int has_committed;     /* the run has created a version, so it must not be reported as failed */
+  int may_stop_reads;    /* it steps a statement, for which the host has a deadline */
+  int read_failure;      /* the code of a read that has failed. SQLite goes on after some, as in integrity_check */
 } ql_current_run;
 
 /* Iterations of loops until the next call of env.watchdog. */
 extern int32_t ql_fuel;
+
+/* Whether the statement has to stop before it reads a page. Loops over B-trees consume no fuel, and count(*) is one instruction. */
+int ql_read_is_overdue(void);
 
 /* Accounts for work on memory outside SQLite's loops. */
 static inline void ql_consume_fuel(size_t bytes) {
@@ -37,7 +43,7 @@ static inline void ql_consume_fuel(size_t bytes) {
 static inline ql_allocations *ql_begin_run(ql_allocations *owner) {
   ql_allocations *outer = ql_current_run.owner;
   ql_current_run.owner = owner;
-  if (!ql_current_run.critical) ql_current_run.has_committed = 0;
+  if (!ql_current_run.critical) ql_current_run.has_committed = ql_current_run.may_stop_reads = ql_current_run.read_failure = 0;
   return outer;
 }
 

@@ -1,81 +1,68 @@
-/* A fork is a second store with the committed pages of another one. Both share the chunks of the page table; a
-** store copies a chunk before it changes a page in it (ql_slot_reserve). The copies still share the content of
-** pages, which never changes after it was hashed: a commit creates new page versions. (A repair writes the same
-** content again.) */
-#include <string.h>
-
+/* One store takes the content of another: its root, and the pages that this lacks. Both share the content of these pages, which
+** never changes after it was hashed: a commit creates new page versions. (A repair writes the same content again.) */
 #include "memory/heap.h"
 #include "sharing/sharing.h"
 
-typedef struct {
-  uint64_t settled; /* a chunk that did not change after this version has one version of each page */
-  uint8_t reserved[QL_CHUNKS]; /* by chunk: slots are reserved for a running operation, so the chunk cannot be replaced by a copy any more */
-} fork_source;
-
-static void note_reserved(fork_source *source, const ql_page_version *list) {
-  for (; list; list = list->next) source->reserved[ql_chunk_index(list->pgno)] = 1;
-}
-
-static void look_at(fork_source *source, const ql_store *store) {
-  memset(source, 0, sizeof *source);
-  source->settled = store->committed.version;
-  if (store->oldest_pin && store->oldest_pin->mark.version < source->settled) {
-    source->settled = store->oldest_pin->mark.version;
-  }
-  const ql_transaction *transaction = &store->transaction;
-  for (uint32_t i = 0; i < transaction->frame_count; i++) {
-    source->reserved[ql_chunk_index(transaction->frames[i].page->pgno)] = 1;
-  }
-  note_reserved(source, transaction->gone);
-  if (store->stage) note_reserved(source, store->stage->pages);
-  if (store->import) note_reserved(source, store->import->pages);
-}
-
-static int can_freeze(const fork_source *source, const ql_chunk *chunk, uint32_t index) {
-  return chunk->gone_count == 0 && chunk->changed_at <= source->settled && !source->reserved[index];
-}
-
-static int fork_pages(const ql_store *store, ql_store *fork) {
-  fork_source source;
-  look_at(&source, store);
-  for (uint32_t index = 0; index < store->chunk_end; index++) {
-    ql_chunk *chunk = store->chunks[index];
-    if (!chunk) continue;
-    if (chunk->owners) {
-      chunk->owners++;
-    } else if (can_freeze(&source, chunk, index)) {
-      chunk->owners = 2;
-    } else {
-      chunk = ql_chunk_copy(chunk);
-      if (!chunk) return SQLITE_NOMEM;
-      chunk->changed_at = store->committed.version;
+/* Adds page versions to *list for all committed pages of `source` that are not in its root. */
+static int share_dirty_pages(ql_store *target, const ql_store *source, ql_page_version **list) {
+  uint64_t since = source->root ? source->root->version : 0;
+  for (uint32_t pgno = 1; (pgno = ql_next_chunked_page(source, pgno)) != 0; pgno++) {
+    if (ql_chunk_find(source, pgno)->changed_at <= since) {
+      pgno |= QL_CHUNK_PAGES - 1;
+      continue;
     }
-    QL_STORE(fork->chunks[index], chunk);
-    fork->chunk_end = index + 1;
+    const ql_page_version *dirty = ql_slot_find(source, pgno)->committed;
+    if (!dirty || dirty->version <= since) continue;
+    ql_page_version *page = ql_slot_reserve(target, pgno) == SQLITE_OK ? ql_page_version_share(dirty) : 0;
+    if (!page) return SQLITE_NOMEM;
+    *list = page;
+    list = &page->next;
   }
+  return SQLITE_OK;
+}
+
+int ql_store_adopt(ql_store *target, ql_store *source) {
+  if (source->committed.page_count == 0) return QL_NOT_A_DATABASE;
+  if (target->version_count > 0) return QL_SPECULATIVE;
+  if (target == source || target->transaction.owner || target->import || target->restoring) return SQLITE_BUSY;
+  int needs_root = source->root || target->next_version > 1;
+  ql_page_version *pages = 0;
+  ql_version *version = ql_version_new();
+  ql_root *root = needs_root ? ql_root_new(source->root ? source->root->bytes : 0) : 0;
+  if (!version || (needs_root && !root) || share_dirty_pages(target, source, &pages) != SQLITE_OK) {
+    ql_page_list_free(pages);
+    ql_free(version);
+    ql_free(root);
+    return SQLITE_NOMEM;
+  }
+  ql_stage_drop(target);
+  /* The root gets a version that is never published, and hides all older pages. Those are evicted like any others. */
+  if (root) {
+    root->version = root->floor = target->next_version++;
+    ql_root_link(target, root);
+    ql_dirty_count_set(target, 0);
+  }
+  ql_version_begin(target, version);
+  for (ql_page_version *page = pages; page; page = pages) {
+    pages = page->next;
+    ql_version_link(target, version, page);
+  }
+  version->mark.checksum = source->committed.checksum;
+  ql_version_seal(target, version, source->committed.page_count);
+  ql_publish(target, 1);
+  ql_roots_collect(target);
+  ql_cache_wake();
   return SQLITE_OK;
 }
 
 int ql_store_fork(ql_store *source, const char *name, ql_store **out) {
-  *out = 0;
-  if (source->committed.page_count == 0) return QL_NOT_A_DATABASE;
-  ql_store *fork;
-  int code = ql_store_create(name, &fork);
+  int code = ql_store_create(name, out);
   if (code != SQLITE_OK) return code;
-  if (fork_pages(source, fork) != SQLITE_OK) {
-    ql_store_drop(fork);
-    return SQLITE_NOMEM;
-  }
-  /* Its pages have the versions of the source, and its own versions are higher. */
-  ql_mark mark = source->committed;
-  fork->next_version = mark.version + 1;
-  mark.version = fork->next_version++;
-  mark.change_id = mark.version;
-  fork->committed = mark;
-  fork->speculative = mark;
-  fork->max_pages = source->max_pages;
-  fork->max_transaction_pages = source->max_transaction_pages;
-  ql_store_show(fork);
-  *out = fork;
-  return SQLITE_OK;
+  (*out)->max_pages = source->max_pages;
+  (*out)->max_transaction_pages = source->max_transaction_pages;
+  code = ql_store_adopt(*out, source);
+  if (code == SQLITE_OK) return code;
+  ql_store_drop(*out);
+  *out = 0;
+  return code;
 }

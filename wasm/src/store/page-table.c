@@ -1,78 +1,69 @@
-/* The page table: chunks of slots, which are created on demand, and the page versions of each slot. Forks share
-** chunks until they change them. */
+/* The page table: chunks of slots, which are created on demand, and the page versions of each slot. */
+#include <string.h>
+
 #include "base/check.h"
 #include "memory/heap.h"
 #include "memory/page-slab.h"
 #include "sharing/sharing.h"
 
-static uint32_t page_version_count;
+/* With the headers of the allocators. */
+#define PAGE_COST (QL_PAGE_SIZE + 64u)
+#define PAGE_VERSION_COST 64u
+#define CHUNK_COST 608u
 
-/* Removes one owner. */
-static void chunk_release(ql_chunk *chunk) {
-  if (chunk->owners > 1) {
-    chunk->owners--;
-    return;
-  }
-  for (uint32_t i = 0; i < chunk->slot_count; i++) {
-    ql_page_version *page = chunk->slots[i].newest;
-    while (page) {
-      ql_page_version *older = page->older;
-      ql_page_version_forget(page);
-      page = older;
-    }
-  }
-  ql_chunk_forget(chunk);
-}
+static uint32_t page_version_count, chunk_count;
 
-static ql_chunk *chunk_new(uint32_t slot_count) {
-  ql_chunk *chunk = ql_alloc_zeroed(sizeof *chunk + slot_count * sizeof *chunk->slots);
-  if (chunk) chunk->slot_count = slot_count;
-  return chunk;
-}
-
-ql_chunk *ql_chunk_copy(const ql_chunk *source) {
-  ql_chunk *chunk = chunk_new(source->slot_count);
-  if (!chunk) return 0;
-  chunk->changed_at = source->changed_at;
-  for (uint32_t i = 0; i < source->slot_count; i++) {
-    const ql_page_version *committed = source->slots[i].committed;
-    if (!committed || !committed->data) continue;
-    ql_page_version *page = ql_page_version_share(committed);
-    if (!page) {
-      for (uint32_t k = 0; k < i; k++) ql_page_version_free(chunk->slots[k].newest);
-      ql_free(chunk);
-      return 0;
-    }
-    chunk->slots[i].newest = page;
-    chunk->slots[i].committed = page;
-  }
-  return chunk;
+static int directory_reserve(ql_store *store, uint32_t count) {
+  ql_directory *before = store->directory;
+  uint32_t count_before = before ? before->count : 0;
+  if (count <= count_before) return SQLITE_OK;
+  count += count / 2;
+  ql_directory *directory = ql_alloc_zeroed(sizeof *directory + count * sizeof *directory->chunks);
+  if (!directory) return SQLITE_NOMEM;
+  directory->count = count;
+  if (before) memcpy(directory->chunks, before->chunks, count_before * sizeof *before->chunks);
+  QL_STORE(store->directory, directory);
+  if (before) ql_memory_forget(&before->link);
+  return SQLITE_OK;
 }
 
 int ql_slot_reserve(ql_store *store, uint32_t pgno) {
-  uint32_t index = ql_chunk_index(pgno);
-  QL_ASSERT(pgno > 0 && index < QL_CHUNKS);
-  ql_chunk *before = store->chunks[index];
-  if (before && !before->owners) return SQLITE_OK;
-  /* Copied also by the last owner: a reader of a former owner may still use the chunk, and would read the new
-  ** pages. */
-  ql_chunk *chunk = before ? ql_chunk_copy(before) : chunk_new(ql_chunk_slot_count(index));
+  QL_ASSERT(pgno > 0 && pgno <= QL_MAX_PAGES);
+  if (ql_chunk_find(store, pgno)) return SQLITE_OK;
+  uint32_t index = pgno / QL_CHUNK_PAGES;
+  ql_chunk *chunk = directory_reserve(store, index + 1) == SQLITE_OK ? ql_alloc_zeroed(sizeof *chunk) : 0;
   if (!chunk) return SQLITE_NOMEM;
-  QL_STORE(store->chunks[index], chunk);
-  if (before) chunk_release(before);
-  if (index >= store->chunk_end) store->chunk_end = index + 1;
+  chunk_count++;
+  QL_STORE(store->directory->chunks[index], chunk);
   return SQLITE_OK;
+}
+
+static void chunk_free(ql_store *store, uint32_t index) {
+  ql_chunk *chunk = store->directory->chunks[index];
+  QL_STORE(store->directory->chunks[index], 0);
+  for (uint32_t i = 0; i < QL_CHUNK_PAGES; i++) {
+    for (ql_page_version *page = chunk->slots[i].newest, *older; page; page = older) {
+      older = page->older;
+      ql_page_version_forget(page);
+    }
+  }
+  chunk_count--;
+  ql_memory_forget(&chunk->link);
+}
+
+void ql_chunk_trim(ql_store *store, uint32_t pgno) {
+  if (store->transaction.frame_count > 0 || store->stage || store->import) return;
+  const ql_chunk *chunk = ql_chunk_find(store, pgno);
+  for (uint32_t i = 0; i < QL_CHUNK_PAGES; i++) {
+    if (chunk->slots[i].newest) return;
+  }
+  chunk_free(store, pgno / QL_CHUNK_PAGES);
 }
 
 static ql_page_version *new_record(uint32_t pgno) {
   ql_page_version *page = ql_alloc(sizeof *page);
   if (!page) return 0;
-  page->version = 0;
-  page->hash = 0;
-  page->data = 0;
-  page->older = 0;
-  page->next = 0;
-  page->pgno = pgno;
+  *page = (ql_page_version){.pgno = pgno};
   page_version_count++;
   return page;
 }
@@ -89,8 +80,7 @@ ql_page_version *ql_page_version_new(uint32_t pgno, int gone) {
 ql_page_version *ql_page_version_share(const ql_page_version *other) {
   ql_page_version *page = new_record(other->pgno);
   if (!page) return 0;
-  ql_page_share(other->data);
-  page->version = other->version;
+  if (other->data) ql_page_share(other->data);
   page->data = other->data;
   page->hash = other->hash;
   return page;
@@ -148,46 +138,62 @@ ql_page_version *ql_page_list_sort(ql_page_version *list) {
 }
 
 uint32_t ql_next_chunked_page(const ql_store *store, uint32_t pgno) {
-  for (uint32_t index = ql_chunk_index(pgno); index < store->chunk_end; index++) {
-    if (!store->chunks[index]) continue;
-    uint32_t first = ql_chunk_first_page(index);
+  const ql_directory *directory = store->directory;
+  for (uint32_t index = pgno / QL_CHUNK_PAGES; directory && index < directory->count; index++) {
+    if (!directory->chunks[index]) continue;
+    uint32_t first = index * QL_CHUNK_PAGES;
     return pgno > first ? pgno : first;
   }
   return 0;
 }
 
-int ql_gone_list_new(ql_store *store, uint32_t from, uint32_t to, ql_page_version **list) {
-  ql_page_version *before = *list;
-  uint32_t pgno = from;
-  while ((pgno = ql_next_chunked_page(store, pgno)) != 0 && pgno <= to) {
-    const ql_page_version *newest = ql_slot_find(store, pgno)->newest;
-    if (newest && newest->data) {
-      int code = ql_slot_reserve(store, pgno);
-      ql_page_version *gone = code == SQLITE_OK ? ql_page_version_new(pgno, 1) : 0;
-      if (!gone) {
-        while (*list != before) {
-          gone = *list;
-          *list = gone->next;
-          ql_page_version_free(gone);
-        }
-        return SQLITE_NOMEM;
-      }
-      gone->next = *list;
-      *list = gone;
-    }
-    pgno++;
+/* SQLite also overwrites pages that it has not read. Their hashes are in the page map, so they are not read here either.
+** QL_HOLE, QL_UNREADABLE. */
+static int hash_at(ql_store *store, const ql_mark *mark, uint32_t pgno, uint64_t *hash) {
+  *hash = 0;
+  if (pgno > mark->page_count) return QL_HOLE;
+  const ql_page_version *page = ql_page_at(store, pgno, mark->version);
+  if (!page) return ql_page_miss(store, pgno, mark->version, 0, 0, hash);
+  *hash = page->hash;
+  return page->data ? SQLITE_OK : QL_HOLE;
+}
+
+int ql_page_version_prepare(ql_store *store, const ql_mark *base, ql_page_version *page) {
+  int code = hash_at(store, base, page->pgno, &page->base_hash);
+  page->has_base = code == SQLITE_OK;
+  return code == QL_UNREADABLE ? code : ql_slot_reserve(store, page->pgno);
+}
+
+int ql_gone_list_new(ql_store *store, const ql_mark *base, uint32_t from, uint32_t to, ql_page_version **list) {
+  for (uint32_t pgno = from; pgno <= to; pgno++) {
+    uint64_t hash;
+    int code = hash_at(store, base, pgno, &hash);
+    if (code == QL_HOLE) continue;
+    if (code != SQLITE_OK) return code;
+    ql_page_version *gone = ql_slot_reserve(store, pgno) == SQLITE_OK ? ql_page_version_new(pgno, 1) : 0;
+    if (!gone) return SQLITE_NOMEM;
+    gone->base_hash = hash;
+    gone->has_base = 1;
+    gone->next = *list;
+    *list = gone;
   }
   return SQLITE_OK;
 }
 
 void ql_page_table_free(ql_store *store) {
-  for (uint32_t index = 0; index < store->chunk_end; index++) {
-    ql_chunk *chunk = store->chunks[index];
-    if (!chunk) continue;
-    QL_STORE(store->chunks[index], 0);
-    chunk_release(chunk);
+  ql_directory *directory = store->directory;
+  if (!directory) return;
+  for (uint32_t index = 0; index < directory->count; index++) {
+    if (directory->chunks[index]) chunk_free(store, index);
   }
-  store->chunk_end = 0;
+  QL_STORE(store->directory, 0);
+  ql_memory_forget(&directory->link);
 }
 
 uint32_t ql_page_version_count(void) { return page_version_count; }
+
+uint64_t ql_pages_cost(uint32_t count) { return (uint64_t)count * (PAGE_COST + PAGE_VERSION_COST); }
+
+uint64_t ql_page_table_bytes(void) {
+  return (uint64_t)ql_pages_used() * PAGE_COST + (uint64_t)page_version_count * PAGE_VERSION_COST + (uint64_t)chunk_count * CHUNK_COST;
+}

@@ -9,10 +9,7 @@
 int ql_pin_page(ql_pin *pin, uint32_t pgno, const uint8_t **out) {
   if (pin->doomed) return QL_DOOMED;
   if (pgno == 0 || pgno > pin->mark.page_count) return QL_OUT_OF_RANGE;
-  const ql_page_version *page = ql_page_at(pin->store, pgno, pin->mark.version);
-  if (!page || !page->data) return QL_HOLE;
-  *out = page->data;
-  return SQLITE_OK;
+  return ql_page_read(pin->store, pgno, pin->mark.version, 0, out);
 }
 
 int ql_pin_changes(ql_pin *pin, double since, uint32_t from, uint32_t max_scan, uint32_t max_records, uint8_t *out) {
@@ -21,9 +18,9 @@ int ql_pin_changes(ql_pin *pin, double since, uint32_t from, uint32_t max_scan, 
   uint32_t pgno = from ? from : 1, records = 0, scanned = 0;
   while ((pgno = ql_next_chunked_page(store, pgno)) != 0 && scanned < max_scan && records < max_records) {
     scanned++;
-    uint32_t index = ql_chunk_index(pgno);
-    if ((double)store->chunks[index]->changed_at <= since) {
-      pgno = ql_chunk_first_page(index + 1);
+    /* Pages that were loaded count only if all are asked for. */
+    if (since >= 0 && (double)ql_chunk_find(store, pgno)->changed_at <= since) {
+      pgno = (pgno / QL_CHUNK_PAGES + 1) * QL_CHUNK_PAGES;
       continue;
     }
     const ql_page_version *page = ql_page_at(store, pgno, pin->mark.version);
@@ -44,16 +41,15 @@ int ql_pin_changes(ql_pin *pin, double since, uint32_t from, uint32_t max_scan, 
 int ql_pin_verify(ql_pin *pin, uint32_t from, uint32_t max_pages, uint8_t *out) {
   if (pin->doomed) return QL_DOOMED;
   const ql_store *store = pin->store;
-  uint32_t pgno = from ? from : 1, hashed = 0, damaged = 0;
+  uint32_t pgno = from ? from : 1, damaged = 0;
+  uint64_t end = (uint64_t)pgno + max_pages;
   uint64_t sum = 0;
-  while ((pgno = ql_next_chunked_page(store, pgno)) != 0 && pgno <= pin->mark.page_count && hashed < max_pages &&
-         !damaged) {
+  while ((pgno = ql_next_chunked_page(store, pgno)) != 0 && pgno <= pin->mark.page_count && pgno < end && !damaged) {
     const ql_page_version *page = ql_page_at(store, pgno, pin->mark.version);
     if (page && page->data) {
       uint64_t hash = ql_hash_page(pgno, page->data);
       sum ^= hash;
       if (hash != page->hash) damaged = pgno;
-      hashed++;
     }
     pgno++;
   }
@@ -65,8 +61,7 @@ int ql_pin_verify(ql_pin *pin, uint32_t from, uint32_t max_pages, uint8_t *out) 
 
 int ql_repair_page(ql_store *store, uint32_t pgno, const uint8_t *bytes) {
   if (pgno == 0 || pgno > store->committed.page_count) return QL_OUT_OF_RANGE;
-  ql_slot *slot = ql_slot_find(store, pgno);
-  ql_page_version *page = slot ? slot->committed : 0;
+  ql_page_version *page = ql_page_at(store, pgno, store->committed.version);
   if (!page || !page->data) return QL_OUT_OF_RANGE;
   if (ql_hash_page(pgno, bytes) != page->hash) return QL_PAGE_DAMAGED;
   memcpy(page->data, bytes, QL_PAGE_SIZE);

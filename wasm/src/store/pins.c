@@ -52,6 +52,7 @@ void ql_pin_release(ql_pin *pin) {
     store->kept_count--;
     ql_page_retire(store, page, pin->mark.version);
   }
+  if (store->root && pin->mark.version < store->root->version) ql_cache_wake();
   ql_free(pin);
   if (store->dropped) ql_store_release(store);
 }
@@ -61,4 +62,8 @@ void ql_pin_info(ql_pin *pin, uint8_t *out) {
   ql_put_u64(out + 8, pin->mark.checksum);
   ql_put_u32(out + 16, pin->mark.page_count);
   ql_put_u32(out + 20, pin->doomed ? 1 : 0);
+  const ql_root *root = ql_root_at(pin->store, pin->mark.version);
+  ql_put_f64(out + 24, root ? (double)root->version : 0);
+  if (root) memcpy(out + 32, root->bytes, QL_ROOT_BYTES);
+  else memset(out + 32, 0, QL_ROOT_BYTES);
 }

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "memory/heap.h"
 #include "store/page-hash.h"
-#include "memory/page-slab.h"
 #include "sharing/sharing.h"
 
 /* Offsets in page 1 (https://sqlite.org/fileformat2.html#the_database_header). */
@@ -50,49 +49,22 @@ void ql_blank_page1(uint8_t *out) {
 
 /* ---- Restore */
 
-/* Stores a page version, and replaces an earlier one of the same page. */
-static int put(ql_store *store, uint32_t pgno, const ql_page_version *relative, const uint8_t *bytes, uint64_t hash) {
-  if (ql_slot_reserve(store, pgno) != SQLITE_OK) return SQLITE_NOMEM;
-  ql_page_version *page = relative ? ql_page_version_share(relative) : ql_page_version_new(pgno, 0);
+int ql_restore_put(ql_store *store, uint32_t pgno, const uint8_t *bytes, const uint8_t *kept_hash) {
+  if (!store->restoring && (store->committed.page_count > 0 || store->version_count > 0 || store->import)) return QL_NOT_EMPTY;
+  if (pgno == 0 || pgno > QL_MAX_PAGES) return QL_OUT_OF_RANGE;
+  uint64_t hash = ql_hash_page(pgno, bytes);
+  if (kept_hash && ql_get_u64(kept_hash) != hash) return QL_PAGE_DAMAGED;
+  ql_page_version *page = ql_slot_reserve(store, pgno) == SQLITE_OK ? ql_page_version_new(pgno, 0) : 0;
   if (!page) return SQLITE_NOMEM;
   if (!store->restoring) store->restoring = store->next_version++;
   page->version = store->restoring;
-  if (!relative) {
-    memcpy(page->data, bytes, QL_PAGE_SIZE);
-    page->hash = hash;
-  }
-  store->chunks[ql_chunk_index(pgno)]->changed_at = page->version;
+  memcpy(page->data, bytes, QL_PAGE_SIZE);
+  page->hash = hash;
+  ql_chunk_find(store, pgno)->changed_at = page->version;
   ql_slot *slot = ql_slot_find(store, pgno);
   ql_page_version_free(slot->newest);
   slot->newest = page;
   return SQLITE_OK;
-}
-
-static int check_restore(const ql_store *store, uint32_t pgno) {
-  if (!store->restoring) {
-    if (store->committed.page_count > 0 || store->version_count > 0 || store->import) return QL_NOT_EMPTY;
-  }
-  return pgno == 0 || pgno > QL_MAX_PAGES ? QL_OUT_OF_RANGE : SQLITE_OK;
-}
-
-static int is_kept(uint64_t hash, const uint8_t *kept_hash) { return !kept_hash || ql_get_u64(kept_hash) == hash; }
-
-int ql_restore_put(ql_store *store, uint32_t pgno, const uint8_t *bytes, const uint8_t *kept_hash) {
-  int code = check_restore(store, pgno);
-  if (code != SQLITE_OK) return code;
-  uint64_t hash = ql_hash_page(pgno, bytes);
-  return is_kept(hash, kept_hash) ? put(store, pgno, 0, bytes, hash) : QL_PAGE_DAMAGED;
-}
-
-int ql_restore_share(ql_store *store, uint32_t pgno, const uint8_t *bytes, const uint8_t *kept_hash, ql_store *relative) {
-  int code = check_restore(store, pgno);
-  if (code != SQLITE_OK) return code;
-  const ql_slot *slot = ql_slot_find(relative, pgno);
-  const ql_page_version *page = slot ? slot->committed : 0;
-  if (!page || !page->data || memcmp(page->data, bytes, QL_PAGE_SIZE) != 0) return QL_HOLE;
-  /* A corrupt page must not be copied to the new store. */
-  if (ql_hash_page(pgno, bytes) != page->hash) return QL_HOLE;
-  return is_kept(page->hash, kept_hash) ? put(store, pgno, page, 0, 0) : QL_PAGE_DAMAGED;
 }
 
 int ql_restore_finish(ql_store *store, uint32_t page_count) {
@@ -133,9 +105,12 @@ int ql_import_put(ql_store *store, uint32_t pgno, const uint8_t *bytes) {
   ql_version *import = store->import;
   if (!import) return QL_NO_IMPORT;
   if (pgno == 0 || pgno > QL_MAX_PAGES) return QL_OUT_OF_RANGE;
-  if (ql_slot_reserve(store, pgno) != SQLITE_OK) return SQLITE_NOMEM;
   ql_page_version *page = ql_page_version_new(pgno, 0);
-  if (!page) return SQLITE_NOMEM;
+  int code = page ? ql_page_version_prepare(store, &store->speculative, page) : SQLITE_NOMEM;
+  if (code != SQLITE_OK) {
+    ql_page_version_free(page);
+    return code;
+  }
   memcpy(page->data, bytes, QL_PAGE_SIZE);
   page->hash = ql_hash_page(pgno, bytes);
   if (import->last) import->last->next = page;
@@ -145,14 +120,13 @@ int ql_import_put(ql_store *store, uint32_t pgno, const uint8_t *bytes) {
 }
 
 /* Adapts the imported page 1 to be the next version of this store. */
-static void adapt_page1(const ql_store *store, ql_page_version *page, uint32_t page_count) {
+static int adapt_page1(ql_store *store, ql_page_version *page, uint32_t page_count) {
   uint8_t *bytes = page->data;
   uint32_t cookie = ql_get_be32(bytes + SCHEMA_COOKIE_AT);
-  const ql_page_version *old = ql_page_at(store, 1, store->speculative.version);
-  if (old && old->data) {
-    uint32_t old_cookie = ql_get_be32(old->data + SCHEMA_COOKIE_AT);
-    if (old_cookie > cookie) cookie = old_cookie;
-  }
+  const uint8_t *old;
+  int code = ql_page_read(store, 1, store->speculative.version, 0, &old);
+  if (code == QL_UNREADABLE) return code;
+  if (code == SQLITE_OK && ql_get_be32(old + SCHEMA_COOKIE_AT) > cookie) cookie = ql_get_be32(old + SCHEMA_COOKIE_AT);
   bytes[WRITE_FORMAT_AT] = WAL_FORMAT;
   bytes[READ_FORMAT_AT] = WAL_FORMAT;
   ql_put_be32(bytes + SCHEMA_COOKIE_AT, cookie + 1);
@@ -160,19 +134,18 @@ static void adapt_page1(const ql_store *store, ql_page_version *page, uint32_t p
   /* SQLite uses the page count only if these two fields are equal. */
   ql_put_be32(bytes + VERSION_VALID_FOR_AT, ql_get_be32(bytes + CHANGE_COUNTER_AT));
   page->hash = ql_hash_page(1, bytes);
+  return SQLITE_OK;
 }
 
 /* Adds deletions of all pages of S that are not in the import, which is sorted. */
 static int list_gone(ql_store *store, const ql_page_version *imported, uint32_t page_count, ql_page_version **gone) {
   uint32_t next = 1;
   for (; imported && imported->pgno <= page_count; imported = imported->next) {
-    if (imported->pgno > next && ql_gone_list_new(store, next, imported->pgno - 1, gone) != SQLITE_OK) {
-      return SQLITE_NOMEM;
-    }
+    int code = ql_gone_list_new(store, &store->speculative, next, imported->pgno - 1, gone);
+    if (code != SQLITE_OK) return code;
     next = imported->pgno + 1;
   }
-  if (next > store->speculative.page_count) return SQLITE_OK;
-  return ql_gone_list_new(store, next, store->speculative.page_count, gone);
+  return ql_gone_list_new(store, &store->speculative, next, store->speculative.page_count, gone);
 }
 
 int ql_import_finish(ql_store *store, uint32_t page_count) {
@@ -186,12 +159,13 @@ int ql_import_finish(ql_store *store, uint32_t page_count) {
   while (first && first->next && first->next->pgno == 1) first = first->next;
   if (!first || first->pgno != 1 || !ql_is_page1(first->data)) return QL_NOT_A_DATABASE;
   ql_page_version *gone = 0;
-  if (list_gone(store, import->pages, page_count, &gone) != SQLITE_OK) {
+  int code = list_gone(store, import->pages, page_count, &gone);
+  if (code == SQLITE_OK) code = adapt_page1(store, first, page_count);
+  if (code != SQLITE_OK) {
     ql_page_list_free(gone);
-    return SQLITE_NOMEM;
+    return code;
   }
 
-  adapt_page1(store, first, page_count);
   ql_page_version *pages = import->pages;
   store->import = 0;
   import->pages = 0;

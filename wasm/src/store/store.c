@@ -19,6 +19,8 @@ uint32_t ql_abi(void) { return QL_ABI; }
 
 uint32_t ql_store_count(void) { return store_count; }
 
+ql_store *ql_store_first(void) { return stores; }
+
 ql_store *ql_store_find(const char *name) {
   ql_store *store = stores;
   while (store && strcmp(store->name, name) != 0) store = store->next;
@@ -60,6 +62,7 @@ void ql_store_release(ql_store *store) {
 void ql_store_drop(ql_store *store) {
   ql_abort(store);
   ql_stage_drop(store);
+  ql_cache_forget(store);
   for (ql_store **link = &stores; *link; link = &(*link)->next) {
     if (*link != store) continue;
     *link = store->next;
@@ -79,6 +82,7 @@ void ql_store_drop(ql_store *store) {
     pin->kept = 0;
   }
   ql_page_table_free(store);
+  ql_roots_free(store);
   ql_limbo_collect();
   ql_store_release(store);
 }
@@ -114,5 +118,5 @@ void ql_store_info(ql_store *store, uint8_t *out) {
   uint32_t remote_pins = 0, pin_end = QL_LOAD(store->shown.pin_end);
   for (uint32_t i = 0; i < pin_end; i++) remote_pins += QL_LOAD(store->shown.pins[i]) != 0;
   ql_put_u32(out + 88, remote_pins);
-  ql_put_u32(out + 92, QL_LOAD(store->shown.pins_taken));
+  ql_put_u32(out + 92, store->dirty_count);
 }

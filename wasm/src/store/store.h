@@ -6,7 +6,11 @@
 ** A page version is visible at version v if it is the newest one with a version <= v. Page versions above C belong to the list of
 ** their ql_version until it is published or aborted. When a newer version of a page is published, the older one is visible only to
 ** pins in between. Without such a pin, it is freed immediately. Otherwise it is in the keep list of the newest pin that sees it, and
-** moves to the next older one when that pin is released. So an old reader keeps only the pages that it can see. */
+** moves to the next older one when that pin is released. So an old reader keeps only the pages that it can see.
+**
+** The table is a cache of a database on disk. A *root* is one version of it there, and root(v) is the newest root that is not newer
+** than v. A page that has no version <= v in the table is read from root(v). So a page version may leave the table if it is the
+** oldest of its slot, and root(v) contains it for every v that sees it. */
 #ifndef QL_STORE_H
 #define QL_STORE_H
 
@@ -14,12 +18,8 @@
 
 #include "quorumlite.h"
 
-/* A chunk of the page table has slots for 1024 pages. Chunks of the first 1024 pages have only 64, because there
-** may be thousands of small databases. */
-#define QL_CHUNK_PAGES 1024u
-#define QL_SMALL_CHUNK_PAGES 64u
-#define QL_SMALL_CHUNKS (QL_CHUNK_PAGES / QL_SMALL_CHUNK_PAGES)
-#define QL_CHUNKS (QL_MAX_PAGES / QL_CHUNK_PAGES + QL_SMALL_CHUNKS)
+/* Few, because there may be thousands of small databases, or pages that are scattered over a large one. */
+#define QL_CHUNK_PAGES 64u
 
 typedef struct ql_page_version ql_page_version;
 typedef struct ql_version ql_version;
@@ -28,10 +28,12 @@ typedef struct ql_file ql_file;
 struct ql_page_version {
   uint64_t version;
   uint64_t hash;          /* 0 if the page is deleted */
+  uint64_t base_hash;     /* of the content that it replaces, which need not be in memory; 0 if there is none */
   uint8_t *data;          /* 0: the page is deleted from this version on */
   ql_page_version *older; /* of the same page */
   ql_page_version *next;  /* in the list of its unpublished version, or in the keep list of a pin */
   uint32_t pgno;          /* 0: not reachable from its slot any more (aborted, kept for a doomed pin) */
+  int has_base;
 };
 
 typedef struct {
@@ -39,14 +41,33 @@ typedef struct {
   ql_page_version *committed;
 } ql_slot;
 
-typedef struct ql_chunk ql_chunk;
-struct ql_chunk {
-  uint64_t changed_at; /* all pages of the chunk have lower or equal versions */
-  uint32_t gone_count; /* number of page versions that mark deleted pages */
-  uint32_t slot_count;
-  uint32_t owners;     /* 0: one store uses it. Otherwise it is shared by forks and never changes: a store copies it before a change */
-  ql_chunk *next_forgotten; /* in limbo */
-  ql_slot slots[];
+/* The first member of all but page versions that may have to wait in limbo (sharing.h). */
+typedef struct ql_limbo_link {
+  struct ql_limbo_link *next;
+} ql_limbo_link;
+
+typedef struct {
+  ql_limbo_link link;
+  uint64_t changed_at; /* no commit after this version has changed one of its pages */
+  ql_slot slots[QL_CHUNK_PAGES];
+  uint8_t referenced[QL_CHUNK_PAGES]; /* set by each use of a page, cleared by the eviction */
+} ql_chunk;
+
+/* Replaced by a copy when it grows. */
+typedef struct {
+  ql_limbo_link link;
+  uint32_t count;
+  ql_chunk *chunks[];
+} ql_directory;
+
+typedef struct ql_root ql_root;
+struct ql_root {
+  ql_limbo_link link;
+  ql_root *older;
+  uint64_t version; /* the version of the store that it contains */
+  uint64_t floor;   /* page versions below this belong to content that ql_store_adopt has replaced */
+  uint8_t bytes[QL_ROOT_BYTES];
+  int is_empty;     /* all pages are holes */
 };
 
 /* The description of a version, without its pages. */
@@ -93,7 +114,6 @@ typedef struct {
   ql_mark marks[2];
   uint64_t evicted_through; /* snapshots up to this version were evicted */
   uint32_t pin_end;         /* all pins are below this index */
-  uint32_t pins_taken;      /* by readers, modulo 2^32. It shows whether the store is being read */
   uint64_t pins[QL_SHOWN_PINS];
 } ql_shown;
 
@@ -133,7 +153,7 @@ struct ql_store {
   ql_version *oldest;    /* speculative versions, ascending */
   ql_version *newest;
   uint32_t version_count;
-  uint32_t chunk_end; /* all chunks are below this index */
+  uint32_t dirty_count; /* committed page versions that the newest root lacks; 0 without a root */
   uint32_t max_pages;
   uint32_t max_transaction_pages;
   int limit_reached; /* a write exceeded max_pages or max_transaction_pages */
@@ -150,8 +170,9 @@ struct ql_store {
   uintptr_t remote; /* in a reader: address and id of the writer's store. Such a store has no pages here (remote.c) */
   uint32_t remote_id;
   ql_transaction transaction;
-  ql_chunk *chunks[QL_CHUNKS];
   /* The fields below keep their meaning when the memory is reused for another store. */
+  ql_directory *directory;
+  ql_root *root; /* the newest one; 0: all pages are in the table */
   ql_shown shown;
   ql_store *next_shown;
   int is_dead;
@@ -162,42 +183,48 @@ struct ql_store {
 /* Frees a dropped store when it has no connections and pins any more. */
 void ql_store_release(ql_store *store);
 uint32_t ql_store_count(void);
+/* The others follow by `next`. */
+ql_store *ql_store_first(void);
 
 /* ---- page-table.c */
 
-static inline uint32_t ql_chunk_index(uint32_t pgno) {
-  return pgno < QL_CHUNK_PAGES ? pgno / QL_SMALL_CHUNK_PAGES : pgno / QL_CHUNK_PAGES + QL_SMALL_CHUNKS - 1;
-}
-
-static inline uint32_t ql_chunk_slot_count(uint32_t index) {
-  return index < QL_SMALL_CHUNKS ? QL_SMALL_CHUNK_PAGES : QL_CHUNK_PAGES;
-}
-
-/* The page number of the chunk's first slot. */
-static inline uint32_t ql_chunk_first_page(uint32_t index) {
-  return index < QL_SMALL_CHUNKS ? index * QL_SMALL_CHUNK_PAGES : (index - QL_SMALL_CHUNKS + 1) * QL_CHUNK_PAGES;
+static inline ql_chunk *ql_chunk_find(const ql_store *store, uint32_t pgno) {
+  const ql_directory *directory = store->directory;
+  return directory && pgno / QL_CHUNK_PAGES < directory->count ? directory->chunks[pgno / QL_CHUNK_PAGES] : 0;
 }
 
 static inline ql_slot *ql_slot_find(const ql_store *store, uint32_t pgno) {
-  uint32_t index = ql_chunk_index(pgno);
-  ql_chunk *chunk = index < QL_CHUNKS ? store->chunks[index] : 0;
-  return chunk ? &chunk->slots[pgno % ql_chunk_slot_count(index)] : 0;
+  ql_chunk *chunk = ql_chunk_find(store, pgno);
+  return chunk ? &chunk->slots[pgno % QL_CHUNK_PAGES] : 0;
 }
 
-/* The page version that is visible at `version`, which may mark a deleted page. 0 if the page was never written. */
+/* Readers in other threads call it too. It rarely writes, so that they can share the cache line. */
+static inline void ql_chunk_reference(ql_chunk *chunk, uint32_t pgno) {
+  uint8_t *referenced = &chunk->referenced[pgno % QL_CHUNK_PAGES];
+  if (!__atomic_load_n(referenced, __ATOMIC_RELAXED)) __atomic_store_n(referenced, 1, __ATOMIC_RELAXED);
+}
+
+/* root(version), or 0. */
+static inline ql_root *ql_root_at(const ql_store *store, uint64_t version) {
+  ql_root *root = store->root;
+  while (root && root->version > version) root = root->older;
+  return root;
+}
+
+/* The page version that is visible at `version`, which may mark a deleted page. 0 if it is not in memory. */
 static inline ql_page_version *ql_page_at(const ql_store *store, uint32_t pgno, uint64_t version) {
   ql_slot *slot = ql_slot_find(store, pgno);
   if (!slot) return 0;
   ql_page_version *page = version <= store->committed.version ? slot->committed : slot->newest;
   while (page && page->version > version) page = page->older;
-  return page;
+  const ql_root *root = ql_root_at(store, version);
+  return page && root && page->version < root->floor ? 0 : page;
 }
 
-/* Makes sure that a page version can be linked for this page, in a chunk that only this store uses.
-** SQLITE_NOMEM. */
+/* Makes sure that a page version can be linked for this page, while a write of the store is open. SQLITE_NOMEM. */
 int ql_slot_reserve(ql_store *store, uint32_t pgno);
-/* A chunk with the committed page versions of another one, which share the content. 0 if there is no memory. */
-ql_chunk *ql_chunk_copy(const ql_chunk *source);
+/* Frees the chunk of this page if it is empty, and no write may have reserved a slot in it. */
+void ql_chunk_trim(ql_store *store, uint32_t pgno);
 /* A page version of `pgno`, with memory for its content unless `gone` is set. 0 if there is no memory. */
 ql_page_version *ql_page_version_new(uint32_t pgno, int gone);
 /* A page version that shares the content of another store's. 0 if there is no memory. */
@@ -207,12 +234,59 @@ void ql_page_version_free(ql_page_version *page);
 void ql_page_list_free(ql_page_version *page);
 /* Sorts a list linked by `next` by page number. The sort is stable. */
 ql_page_version *ql_page_list_sort(ql_page_version *list);
-/* Adds page versions to *list that mark all existing pages of S in from..to as deleted. SQLITE_NOMEM. */
-int ql_gone_list_new(ql_store *store, uint32_t from, uint32_t to, ql_page_version **list);
+/* Reserves the slot of a page version that follows version `base`, and notes what it replaces. SQLITE_NOMEM, QL_UNREADABLE. */
+int ql_page_version_prepare(ql_store *store, const ql_mark *base, ql_page_version *page);
+/* Adds page versions to *list that mark all existing pages of `base` in from..to as deleted. After SQLITE_NOMEM or QL_UNREADABLE
+** the caller frees the list. */
+int ql_gone_list_new(ql_store *store, const ql_mark *base, uint32_t from, uint32_t to, ql_page_version **list);
 /* Number of the first page >= pgno that has a chunk, or 0. */
 uint32_t ql_next_chunked_page(const ql_store *store, uint32_t pgno);
 void ql_page_table_free(ql_store *store);
 uint32_t ql_page_version_count(void);
+/* Memory of so many pages with their page versions. */
+uint64_t ql_pages_cost(uint32_t count);
+/* Memory of the pages, page versions and chunks of all stores. */
+uint64_t ql_page_table_bytes(void);
+
+/* ---- roots.c */
+
+/* A root that is not linked. `bytes` may be 0, for an empty one. 0 if there is no memory. */
+ql_root *ql_root_new(const uint8_t *bytes);
+/* Makes it the newest root. */
+void ql_root_link(ql_store *store, ql_root *root);
+/* Frees the roots that no version uses. Not within ql_publish, where readers may use a version that has no pin yet. */
+void ql_roots_collect(ql_store *store);
+void ql_roots_free(ql_store *store);
+/* Whether each pin from `version` up to but not including `until` finds that version of a page in its root. */
+int ql_roots_of_pins_have(const ql_store *store, uint64_t version, uint64_t until);
+/* Reads a page from disk, and verifies it. *data is valid until the next call; `data` may be 0, which only looks up the hash.
+** QL_HOLE, QL_UNREADABLE. */
+int ql_root_read(const uint8_t *root, uint32_t pgno, const uint8_t **data, uint64_t *hash);
+void ql_dirty_count_set(ql_store *store, uint32_t count);
+uint32_t ql_dirty_pages(void);
+
+/* ---- page-cache.c */
+
+/* Finds a page that is not in memory at `version`: as ql_root_read. With `load`, adds it to the table if there is room. */
+int ql_page_miss(ql_store *store, uint32_t pgno, uint64_t version, int load, const uint8_t **data, uint64_t *hash);
+
+/* The content of a page at a version, valid until the next read. QL_HOLE, QL_UNREADABLE. */
+static inline int ql_page_read(ql_store *store, uint32_t pgno, uint64_t version, int load, const uint8_t **data) {
+  const ql_page_version *page = ql_page_at(store, pgno, version);
+  uint64_t hash;
+  if (!page) return ql_page_miss(store, pgno, version, load, data, &hash);
+  ql_chunk_reference(ql_chunk_find(store, pgno), pgno);
+  *data = page->data;
+  return page->data ? SQLITE_OK : QL_HOLE;
+}
+
+/* Pages may have become evictable. */
+void ql_cache_wake(void);
+/* Called before a store is dropped. */
+void ql_cache_forget(ql_store *store);
+/* Pages that were read from disk, and pages that were evicted, since the start. */
+double ql_cache_misses(void);
+double ql_cache_evictions(void);
 
 /* ---- version.c */
 
@@ -239,8 +313,8 @@ ql_pin *ql_pin_new(void);
 ** SQLITE_ABORT_ROLLBACK (the writer's store was dropped). */
 int ql_remote_pin(ql_store *store, ql_pin **out);
 void ql_remote_unpin(const ql_store *store, uint32_t pin);
-/* Copies bytes of a page as seen by the pin. SQLITE_ABORT_ROLLBACK, SQLITE_ERROR_SNAPSHOT (the snapshot was
-** evicted). */
+/* Copies bytes of a page as seen by the pin. QL_HOLE (they are zeros), QL_UNREADABLE, SQLITE_INTERRUPT,
+** SQLITE_ABORT_ROLLBACK, SQLITE_ERROR_SNAPSHOT (the snapshot was evicted). */
 int ql_remote_read(const ql_pin *pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes);
 
 /* ---- restore.c and import.c */

@@ -1,6 +1,6 @@
 /* The write transaction: collects frames until SQLite releases the WRITE lock, and then creates a version or
 ** discards them. Releasing the lock cannot report an error, so everything is reserved before: version and pin
-** with the lock, a page version and its slot with each frame, and the deletions of a shrinking database with the
+** with the lock, a page version, its slot and the hash of its base with each frame, and the deletions of a shrinking database with the
 ** commit frame. */
 #include "base/check.h"
 #include "memory/heap.h"

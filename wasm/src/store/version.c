@@ -16,8 +16,9 @@ void ql_version_link(ql_store *store, ql_version *version, ql_page_version *page
   ql_slot *slot = ql_slot_find(store, page->pgno);
   QL_ASSERT(slot);
   ql_page_version *below = slot->newest;
-  version->mark.checksum ^= page->hash ^ (below ? below->hash : 0);
-  if (below && below->version == version->mark.version) {
+  int is_repeated = below && below->version == version->mark.version;
+  version->mark.checksum ^= page->hash ^ (is_repeated ? below->hash : page->base_hash);
+  if (is_repeated) {
     /* Written twice in one transaction, for example after a cache spill: the later content counts. */
     uint8_t *stale = below->data;
     below->data = page->data;
@@ -33,9 +34,9 @@ void ql_version_link(ql_store *store, ql_version *version, ql_page_version *page
   if (version->last) version->last->next = page;
   else version->pages = page;
   version->last = page;
-  ql_chunk *chunk = store->chunks[ql_chunk_index(page->pgno)];
+  ql_chunk *chunk = ql_chunk_find(store, page->pgno);
   chunk->changed_at = page->version;
-  if (!page->data) chunk->gone_count++;
+  ql_chunk_reference(chunk, page->pgno);
 }
 
 void ql_version_seal(ql_store *store, ql_version *version, uint32_t page_count) {
@@ -64,14 +65,15 @@ static void page_drop(ql_store *store, ql_page_version *page) {
     ql_page_version *newer = slot->committed;
     while (newer->older != page) newer = newer->older;
     QL_STORE(newer->older, page->older);
-    if (!page->data) store->chunks[ql_chunk_index(page->pgno)]->gone_count--;
   }
   ql_page_version_forget(page);
 }
 
 void ql_page_retire(ql_store *store, ql_page_version *page, uint64_t until) {
   ql_pin *pin = pin_below(store, until);
-  if (!pin || pin->mark.version < page->version) {
+  int is_seen = pin && pin->mark.version >= page->version;
+  /* A reader would find an older version in the slot before it asks its root. */
+  if (!is_seen || (page->pgno && !page->older && ql_roots_of_pins_have(store, page->version, until))) {
     page_drop(store, page);
     return;
   }
@@ -89,9 +91,12 @@ static void publish_oldest(ql_store *store) {
   store->committed = version->mark;
   /* The pages are linked before the mark is published, because a reader that uses the new mark must find them.
   ** Only then are readers with the old mark outdated. */
+  uint32_t dirty_count = store->dirty_count;
   for (ql_page_version *page = version->pages; page; page = page->next) {
+    if (store->root && (!page->older || page->older->version <= store->root->version)) dirty_count++;
     QL_STORE(ql_slot_find(store, page->pgno)->committed, page);
   }
+  ql_dirty_count_set(store, dirty_count);
   ql_store_show(store);
   ql_store_hold(store, &superseded);
   for (ql_page_version *page = version->pages, *next; page; page = next) {
@@ -127,7 +132,6 @@ uint32_t ql_abort(ql_store *store) {
       next = page->next;
       ql_slot *slot = ql_slot_find(store, page->pgno);
       slot->newest = slot->committed;
-      if (!page->data) store->chunks[ql_chunk_index(page->pgno)]->gone_count--;
       /* Not reachable any more, but the holder of a doomed pin may have its address. */
       page->pgno = 0;
       page->older = 0;
@@ -142,26 +146,4 @@ uint32_t ql_abort(ql_store *store) {
   store->speculative = store->committed;
   ql_store_show(store);
   return lost;
-}
-
-void ql_forget_gone(ql_store *store, double version) {
-  for (uint32_t index = 0; index < store->chunk_end; index++) {
-    ql_chunk *chunk = store->chunks[index];
-    if (!chunk || chunk->gone_count == 0) continue;
-    for (uint32_t i = 0; i < chunk->slot_count; i++) {
-      ql_slot *slot = &chunk->slots[i];
-      ql_page_version **link = &slot->newest;
-      while (*link && (*link)->older) link = &(*link)->older;
-      ql_page_version *last = *link;
-      /* A deletion without older versions has no effect for readers. */
-      if (!last || last->data || (double)last->version > version || last->version > store->committed.version) continue;
-      /* If it is superseded, it is in the keep list of a pin, and is freed with it. */
-      if (slot->committed != last) continue;
-      QL_STORE(slot->committed, 0);
-      QL_STORE(*link, 0);
-      chunk->gone_count--;
-      ql_page_version_forget(last);
-    }
-  }
-  ql_limbo_collect();
 }

@@ -4,6 +4,9 @@
 #include "memory/heap.h"
 #include "vfs/vfs.h"
 
+/* Pages in memory between two checks of the deadline: a tenth of a millisecond or more. */
+#define READS_PER_POLL 256u
+
 static const ql_mark *mark_of(const ql_file *file) {
   if (file->pin) return &file->pin->mark;
   return file->speculative ? &file->store->speculative : &file->store->committed;
@@ -31,6 +34,7 @@ static int read_remote(ql_file *file, uint64_t pgno, uint32_t within, void *out,
   if (code != SQLITE_OK) return code;
   if (pgno <= pin->mark.page_count && within + bytes <= QL_PAGE_SIZE) {
     code = ql_remote_read(pin, (uint32_t)pgno, within, out, bytes);
+    if (code == QL_HOLE) code = SQLITE_OK;
   } else {
     memset(out, 0, bytes);
     code = SQLITE_IOERR_SHORT_READ;
@@ -39,23 +43,36 @@ static int read_remote(ql_file *file, uint64_t pgno, uint32_t within, void *out,
   return code;
 }
 
+int ql_file_read_page(const ql_file *file, uint32_t pgno, const uint8_t **data) {
+  static const uint8_t hole[QL_PAGE_SIZE];
+  uint64_t version = mark_of(file)->version;
+  if (!ql_page_at(file->store, pgno, version) && ql_read_is_overdue()) return SQLITE_INTERRUPT;
+  int code = ql_page_read(file->store, pgno, version, 1, data);
+  if (code == QL_HOLE) *data = hole;
+  return code == QL_HOLE ? SQLITE_OK : code;
+}
+
+/* SQLite reads whole pages or parts of one. */
+static int read_local(const ql_file *file, uint64_t pgno, uint32_t within, void *out, uint32_t bytes) {
+  if (pgno > mark_of(file)->page_count || within + bytes > QL_PAGE_SIZE) {
+    memset(out, 0, bytes);
+    return SQLITE_IOERR_SHORT_READ;
+  }
+  const uint8_t *data;
+  int code = ql_file_read_page(file, (uint32_t)pgno, &data);
+  if (code == SQLITE_OK) memcpy(out, data + within, bytes);
+  return code;
+}
+
 static int main_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offset) {
   QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   if (file->doomed) return QL_FILE_DOOMED;
+  if (++file->reads % READS_PER_POLL == 0 && ql_read_is_overdue()) return ql_read_result(SQLITE_INTERRUPT);
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
   uint32_t within = (uint32_t)((uint64_t)offset % QL_PAGE_SIZE);
-  if (file->store->remote) return read_remote(file, pgno, within, out, (uint32_t)bytes);
-  /* SQLite reads whole pages or parts of one. */
-  const ql_mark *mark = mark_of(file);
-  if (pgno <= mark->page_count && within + (uint32_t)bytes <= QL_PAGE_SIZE) {
-    const ql_page_version *page = ql_page_at(file->store, (uint32_t)pgno, mark->version);
-    if (page && page->data) memcpy(out, page->data + within, (size_t)bytes);
-    else memset(out, 0, (size_t)bytes); /* a hole */
-    return SQLITE_OK;
-  }
-  memset(out, 0, (size_t)bytes);
-  return SQLITE_IOERR_SHORT_READ;
+  if (file->store->remote) return ql_read_result(read_remote(file, pgno, within, out, (uint32_t)bytes));
+  return ql_read_result(read_local(file, pgno, within, out, (uint32_t)bytes));
 }
 
 static int main_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int64 offset) {

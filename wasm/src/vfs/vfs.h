@@ -20,6 +20,7 @@ struct ql_file {
   ql_pin *pin;     /* set while it holds a read lock or the WRITE lock */
   uint64_t change_id; /* identifies the content that its wal-index header describes */
   uint16_t shared_locks;
+  uint32_t reads;
   uint8_t **regions; /* its private wal-index */
   uint32_t region_count;
 };
@@ -39,6 +40,17 @@ void ql_file_closed(void);
 
 /* The file of a connection's main database; 0 if another VFS opened it. */
 ql_file *ql_file_of(sqlite3 *conn);
+
+/* A page of the file's version in this instance, valid until the next read. A hole has zeros. SQLITE_INTERRUPT, QL_UNREADABLE. */
+int ql_file_read_page(const ql_file *file, uint32_t pgno, const uint8_t **data);
+
+/* Returns the code of a read for SQLite, after noting a failure that has to end the statement. The pager discards its cache only
+** after an I/O error, which it must if the read was part of a rollback. */
+static inline int ql_read_result(int code) {
+  if (code != SQLITE_INTERRUPT && code != QL_UNREADABLE) return code;
+  ql_current_run.read_failure = code;
+  return QL_UNREADABLE;
+}
 
 extern const sqlite3_io_methods ql_main_methods; /* main-file.c */
 extern const sqlite3_io_methods ql_wal_methods;  /* wal-file.c */

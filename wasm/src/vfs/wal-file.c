@@ -14,7 +14,6 @@
 #define NO_FRAME 0xffffffffu
 
 static const uint8_t no_header[FRAME_HEADER];
-static const uint8_t no_page[QL_PAGE_SIZE];
 
 static int wal_close(sqlite3_file *base) {
   (void)base;
@@ -22,8 +21,8 @@ static int wal_close(sqlite3_file *base) {
 }
 
 /* The address of byte `within` of frame `index` (from 0), and the number of bytes after it in the frame; 0 if
-** the frame does not exist. */
-static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t within, uint32_t *available) {
+** the frame does not exist, or if *code is set. */
+static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t within, uint32_t *available, int *code) {
   const ql_transaction *transaction = &file->store->transaction;
   int in_header = within < FRAME_HEADER;
   *available = in_header ? FRAME_HEADER - within : FRAME_BYTES - within;
@@ -37,8 +36,9 @@ static const uint8_t *frame_at(const ql_file *file, uint64_t index, uint32_t wit
   if (!pgno || !file->pin) return 0;
   /* Checksums of committed frames are only used for those of later frames, which are never verified. */
   if (in_header) return no_header + within;
-  const ql_page_version *page = ql_page_at(file->store, pgno, file->pin->mark.version);
-  return (page && page->data ? page->data : no_page) + (within - FRAME_HEADER);
+  const uint8_t *data;
+  *code = ql_file_read_page(file, pgno, &data);
+  return *code == SQLITE_OK ? data + (within - FRAME_HEADER) : 0;
 }
 
 static int wal_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offset) {
@@ -51,12 +51,14 @@ static int wal_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offs
   while (left > 0) {
     uint32_t available;
     const uint8_t *from;
+    int code = SQLITE_OK;
     if (at < WAL_HEADER) {
       from = file->store->transaction.wal_header + at;
       available = WAL_HEADER - (uint32_t)at;
     } else {
-      from = frame_at(file, (at - WAL_HEADER) / FRAME_BYTES, (uint32_t)((at - WAL_HEADER) % FRAME_BYTES), &available);
+      from = frame_at(file, (at - WAL_HEADER) / FRAME_BYTES, (uint32_t)((at - WAL_HEADER) % FRAME_BYTES), &available, &code);
     }
+    if (code != SQLITE_OK) return ql_read_result(code);
     if (!from) {
       memset(to, 0, left);
       return SQLITE_IOERR_SHORT_READ;
@@ -99,13 +101,15 @@ static int prepare_frame(ql_store *store, const ql_frame *frame) {
   uint32_t pgno = ql_get_be32(frame->header), page_count = ql_get_be32(frame->header + 4);
   if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return reach_limit(store);
   frame->page->pgno = pgno;
-  if (ql_slot_reserve(store, pgno) != SQLITE_OK) return SQLITE_IOERR_NOMEM;
-  ql_transaction *transaction = &store->transaction;
-  if (page_count == 0 || page_count >= store->speculative.page_count) return SQLITE_OK;
-  ql_page_list_free(transaction->gone);
-  transaction->gone = 0;
-  int code = ql_gone_list_new(store, page_count + 1, store->speculative.page_count, &transaction->gone);
-  return code == SQLITE_OK ? SQLITE_OK : SQLITE_IOERR_NOMEM;
+  const ql_mark *base = &store->speculative;
+  int code = ql_page_version_prepare(store, base, frame->page);
+  if (code == SQLITE_OK && page_count > 0 && page_count < base->page_count) {
+    ql_transaction *transaction = &store->transaction;
+    ql_page_list_free(transaction->gone);
+    transaction->gone = 0;
+    code = ql_gone_list_new(store, base, page_count + 1, base->page_count, &transaction->gone);
+  }
+  return code == SQLITE_NOMEM ? SQLITE_IOERR_NOMEM : code;
 }
 
 static int write_header(ql_transaction *transaction, const uint8_t *from, uint32_t at, uint32_t n) {
@@ -140,6 +144,7 @@ static int wal_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int6
   const ql_file *file = ((ql_wal_file *)base)->main;
   ql_store *store = file->store;
   if (file->doomed || !ql_file_writes(file)) return SQLITE_IOERR_WRITE;
+  if (ql_current_run.owner && ql_current_run.read_failure) return QL_UNREADABLE;
   const uint8_t *from = in;
   uint32_t left = (uint32_t)bytes;
   uint64_t at = (uint64_t)offset;

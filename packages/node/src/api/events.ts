@@ -109,7 +109,7 @@ export interface SlowStatementEvent extends Pick<SlowStatement, 'database' | 'sq
 
 /**
  * Pages of this node are corrupt. In memory: the node answers no requests until they are repaired.
- * On disk: it continues, and writes the pages again from memory.
+ * On disk: it writes the pages again from memory, or else fetches them from a peer in the same way.
  */
 export interface DamagedEvent {
   readonly kind: 'damaged'

@@ -22,11 +22,21 @@ export const LIMITS_RULE: OptionRule = ruleOf(STABLE_LIMITS, {
   experimental: ruleOf(EXPERIMENTAL_LIMITS),
 })
 
+/** The default page memory takes no more of the machine. The rest is for the service and the file cache. */
+const MACHINE_RATIO = 1 / 4
+
 export const DEFAULT_NODE_LIMITS: NodeLimits = resolveNodeLimits()
 
 /** Adds the limits that are not given. `options` has passed `LIMITS_RULE`. @throws OptionError */
-export function resolveNodeLimits({ experimental, ...stable }: LimitOptions = {}): NodeLimits {
+export function resolveNodeLimits(
+  { experimental, ...stable }: LimitOptions = {},
+  machineBytes: number = Infinity,
+): NodeLimits {
   const values: Record<string, number> = { ...stable, ...experimental }
+  const machineShare = Math.floor(machineBytes * MACHINE_RATIO)
+  if (stable.memoryBytesMax === undefined && machineShare < STABLE_LIMITS.pageMemoryBytes[2]!) {
+    values['pageMemoryBytes'] ??= machineShare
+  }
   const valueOf = (it: number | Ratio): number =>
     typeof it === 'number' ? it : Math.max(it.atLeast, Math.ceil(it.factor * values[it.of]!))
   for (const [name, [byDefault]] of Object.entries({ ...STABLE_LIMITS, ...EXPERIMENTAL_LIMITS })) {
@@ -66,6 +76,7 @@ function ruleOf(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS, nested
       if (name === 'databaseBytesMax') return 'cannot be set here: it is set by setSizeLimit'
       if (name === 'transactionIdleMs')
         return 'is replaced: a transaction asks for its time with timeoutMs, up to transactionTotalMs'
+      if (name === 'evictIdleMs') return 'is replaced: pages are evicted above pageMemoryBytes'
       return known.includes(name)
         ? `cannot be set here: it is the ${describeLimit(name)}`
         : undefined

@@ -184,6 +184,7 @@ export function resolveNodeOptions(
   options: NodeOptions,
   hostname: string,
   cores = 1,
+  machineBytes: number = Infinity,
 ): ResolvedNodeOptions {
   checkOptions(options, rule.object(NODE_RULES))
   if (options.joinToken !== undefined && !options.peers?.length) {
@@ -212,6 +213,7 @@ export function resolveNodeOptions(
     timing: resolveTiming(options.timing),
     limits: resolveNodeLimits(
       metrics ? limits : { ...limits, slowStatementMs: limits?.slowStatementMs ?? Infinity },
+      machineBytes,
     ),
     metrics,
     pipeline: true,

@@ -1,7 +1,9 @@
+import { BlockPages } from '@quorumlite/pages'
 import type { Engine } from '@quorumlite/sqlite'
 import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
 import { importFunctions, type SqlCommand, type SqlReport } from '@quorumlite/sql'
 import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
+import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
 import type { LocalDatabases, Node, NodeInfo } from '../api/node.ts'
@@ -31,14 +33,21 @@ export async function openInlineNode(
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const functions = options.functions ? await importFunctions(options.functions) : []
-  const databases: InlineDatabases = new InlineDatabases((id) => sql.loadDatabase(id))
+  const databases = new InlineDatabases()
+  let storage: NodeStorage | undefined
+  const openStorage: Platform['openStorage'] = async (...given) =>
+    (storage = await platform.openStorage(...given))
+  const pageSource = new BlockPages((block) => storage?.readBlockSync(block))
   const sqlOptions = { port: sqlPort, options, functions, clock, random, storeListener: databases }
-  const sql: SqlSupervisor = new SqlSupervisor(sqlOptions, engine)
+  const sql = new SqlSupervisor({ ...sqlOptions, pageSource }, engine)
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))
   try {
     const events = { onFailure: fail, ...listeners }
-    const server = await NodeServer.start(options, replicaPort, events, platform)
+    const server = await NodeServer.start(options, replicaPort, events, {
+      ...platform,
+      openStorage,
+    })
     return new InlineNode(server, sql, databases, failed, platform)
   } catch (cause) {
     sql.close()

@@ -3,6 +3,7 @@ import {
   ClosedError,
   type Connection,
   type FunctionDefinition,
+  type PageSource,
   type ReaderEngine,
   type ReaderStore,
   type StoreAddress,
@@ -22,7 +23,7 @@ import type { LocalDatabases, LocalDatabasesOptions, LocalPointRows } from '../a
 import { AppliedPosition } from './applied-position.ts'
 
 const TIME_LIMIT_MS = 1_000
-/** Between two checks whether an evicted database is loaded. */
+/** Between two checks whether the report of a replaced database has arrived. */
 const POLL_MS = 1
 /** SQL texts that are remembered. */
 const TEXTS_MAX = 1_024
@@ -37,8 +38,9 @@ export async function openSharedMemoryDatabases(
   { timeLimitMs = TIME_LIMIT_MS }: LocalDatabasesOptions,
   applied: AppliedPosition = new AppliedPosition(),
   functions: readonly FunctionDefinition[] = [],
+  pageSource?: PageSource,
 ): Promise<LocalDatabases> {
-  const databases = new AttachedDatabases(port, applied, timeLimitMs, functions)
+  const databases = new AttachedDatabases(port, applied, timeLimitMs, functions, pageSource)
   try {
     await databases.attach()
   } finally {
@@ -55,6 +57,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
   readonly #timeLimitMs: number
   readonly #functions: readonly FunctionDefinition[]
   readonly #directory = new StoreDirectory()
+  readonly #pageSource: PageSource | undefined
   #current: SharedMemoryDatabases | undefined
   /** The request id of the last `attach`, which supersedes earlier ones. */
   #attempt = 0
@@ -66,7 +69,9 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     applied: AppliedPosition,
     timeLimitMs: number,
     functions: readonly FunctionDefinition[],
+    pageSource: PageSource | undefined,
   ) {
+    this.#pageSource = pageSource
     this.#functions = functions
     this.#port = port
     this.#applied = applied
@@ -91,6 +96,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
     const engine = await openReader(answer)
     if (this.#closed || requestId !== this.#attempt) return engine[Symbol.dispose]()
     engine.defineFunctions(this.#functions)
+    engine.setPageSource(this.#pageSource)
     engine.setTimeLimit(this.#timeLimitMs, 'local.timeLimitMs')
     this.#current = new SharedMemoryDatabases(
       engine,
@@ -110,7 +116,7 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
   }
 
   pointRead(database: string, statement: Statement): LocalPointRows | undefined {
-    return this.#current?.pointRead(database, statement)
+    return this.#current?.pointRead(database, statement, this.#pageSource)
   }
 
   close(): void {
@@ -153,15 +159,13 @@ class AttachedDatabases implements LocalDatabases, SqlWorkerPort {
 /** The addresses of the databases in the memory of the SQL worker, by name. */
 class StoreDirectory {
   readonly #stores = new Map<string, DatabaseAddress>()
-  onEvicted: (name: string) => void = () => undefined
 
   update(address: DatabaseAddress): void {
     this.#stores.set(address.name, address)
-    if (address.store === 'evicted') this.onEvicted(address.name)
   }
 
   /** @throws QuorumliteError DATABASE_NOT_FOUND, UNAVAILABLE */
-  get(name: string): DatabaseAddress & { readonly store: object | string } {
+  get(name: string): DatabaseAddress & { readonly store: StoreAddress } {
     const found = this.#stores.get(name)
     if (!found) throw notFound(name)
     const { store } = found
@@ -169,10 +173,8 @@ class StoreDirectory {
     return { ...found, store }
   }
 
-  /** Undefined if the database is not in memory. */
   find(name: string): StoreAddress | undefined {
-    const store = this.#stores.get(name)?.store
-    return typeof store === 'object' ? store : undefined
+    return this.#stores.get(name)?.store
   }
 }
 
@@ -184,7 +186,7 @@ interface SqlWorkerPort {
 }
 
 /** The databases as one reader engine sees them. */
-class SharedMemoryDatabases implements LocalDatabases {
+class SharedMemoryDatabases {
   readonly #engine: ReaderEngine
   readonly #reader: number
   readonly #directory: StoreDirectory
@@ -210,7 +212,6 @@ class SharedMemoryDatabases implements LocalDatabases {
     this.#applied = applied
     this.#timeLimitMs = timeLimitMs
     this.#points = new PointReaderCache(engine, () => systemClock.nowMs())
-    directory.onEvicted = (name) => this.#close(name)
   }
 
   get isClosed(): boolean {
@@ -222,22 +223,26 @@ class SharedMemoryDatabases implements LocalDatabases {
     if (this.#engine.isInFunction)
       throw new QuorumliteError('SQL_ERROR', 'an SQL function cannot use the database')
     const endMs = systemClock.nowMs() + this.#timeLimitMs
-    let isRequested = false
     for (;;) {
       this.#worker.receivePending()
       const { database: id, store: address } = this.#directory.get(database)
-      const isEvicted = address === 'evicted'
-      const store = isEvicted ? undefined : this.#open(address, database)
+      if (this.#opened.get(database)?.id !== address.id) {
+        this.#worker.send({ kind: 'loadDatabase', database: id })
+      }
+      const store = this.#open(address, database)
       if (store) return store.connect({ profile: 'reader' })
-      if (isEvicted && !isRequested) this.#worker.send({ kind: 'loadDatabase', database: id })
-      isRequested = isEvicted
-      if (systemClock.nowMs() >= endMs) throw isEvicted ? beingLoaded(database) : absent(database)
-      // Blocks this thread while the workers load the database, since `connect` is synchronous.
+      if (systemClock.nowMs() >= endMs) throw absent(database)
+      // Blocks this thread, since `connect` is synchronous.
       Atomics.wait(SLEEP, 0, 0, POLL_MS)
     }
   }
 
-  pointRead(database: string, statement: Statement): LocalPointRows | undefined {
+  /** Never reads the disk. `pageSource` is that of all other reads. */
+  pointRead(
+    database: string,
+    statement: Statement,
+    pageSource: PageSource | undefined,
+  ): LocalPointRows | undefined {
     if (this.#engine.closed || this.#engine.isInFunction) return undefined
     if (!this.#isRepeated(statement.sql)) return undefined
     const address = this.#directory.find(database)
@@ -246,12 +251,14 @@ class SharedMemoryDatabases implements LocalDatabases {
       return undefined
     }
     this.#engine.setStepLimit(POINT_READ.stepsMax)
+    this.#engine.setPageSource(undefined)
     try {
       const rows = this.#points.query(database, address, statement)
       // Read after the rows, which may be newer than the position before them.
       const position = rows && this.#applied.position
       return position && Object.assign(rows, { position })
     } finally {
+      this.#engine.setPageSource(pageSource)
       if (!this.#engine.closed) this.#engine.setStepLimit(undefined)
     }
   }
@@ -297,29 +304,18 @@ class SharedMemoryDatabases implements LocalDatabases {
 
 /** The databases of a node whose SQL worker runs in the calling thread. */
 export class InlineDatabases implements LocalDatabases, StoreListener {
-  readonly #stores = new Map<string, { readonly database: number; readonly store: StoreState }>()
-  readonly #requestLoad: (database: number) => void
+  readonly #stores = new Map<string, StoreState>()
   #closed = false
 
-  /** `requestLoad` loads an evicted database. */
-  constructor(requestLoad: (database: number) => void) {
-    this.#requestLoad = requestLoad
-  }
-
-  onStore(database: number, name: string, store: StoreState): void {
-    this.#stores.set(name, { database, store })
+  onStore(_database: number, name: string, store: StoreState): void {
+    this.#stores.set(name, store)
   }
 
   connect(database: string): Connection {
     if (this.#closed) throw closed()
-    const found = this.#stores.get(database)
-    if (!found) throw notFound(database)
-    const { store } = found
-    if (!store) throw absent(database)
-    if (store !== 'evicted') return store.connect({ view: 'committed', profile: 'reader' })
-    // It cannot be loaded while this function runs, because that needs the same thread.
-    this.#requestLoad(found.database)
-    throw beingLoaded(database)
+    const store = this.#stores.get(database)
+    if (!store) throw this.#stores.has(database) ? absent(database) : notFound(database)
+    return store.connect({ view: 'committed', profile: 'reader' })
   }
 
   pointRead(): undefined {
@@ -329,11 +325,6 @@ export class InlineDatabases implements LocalDatabases, StoreListener {
   close(): void {
     this.#closed = true
   }
-}
-
-function beingLoaded(database: string): QuorumliteError {
-  const message = `database ${database} was idle, and its pages are being read from the disk`
-  return new QuorumliteError('UNAVAILABLE', message)
 }
 
 function notFound(database: string): QuorumliteError {

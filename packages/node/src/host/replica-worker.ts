@@ -18,6 +18,7 @@ import type { NodeEvent } from '../api/events.ts'
 import type { NodeHealth, NodeInfo } from '../api/node.ts'
 import type { ResolvedNodeOptions } from '../api/options.ts'
 import type { ResolvedStopOptions } from '../api/stop-options.ts'
+import { openNodeStorage } from '../lifecycle/data-directory.ts'
 import { NodeServer } from '../lifecycle/node-server.ts'
 import { systemPlatform } from '../lifecycle/platform.ts'
 import { AppliedPosition } from './applied-position.ts'
@@ -30,6 +31,8 @@ export type HostCommand =
   | { readonly kind: 'connect'; readonly port: MessagePort; readonly peerId: string }
   /** Answered by `metrics`, in the order of the commands. */
   | { readonly kind: 'collectMetrics' }
+  /** Answers `openBlocks`, with the error of LevelDB if it has failed. */
+  | { readonly kind: 'blocksOpened'; readonly error?: { message: string; code: unknown } }
   /** Ends the wait for other nodes. */
   | { readonly kind: 'abortStart' }
   | { readonly kind: 'drain'; readonly options: ResolvedStopOptions }
@@ -37,6 +40,8 @@ export type HostCommand =
 
 /** Messages from the replica worker to the host thread. */
 export type HostReport =
+  /** The host thread opens the blocks first, since it outlives all workers: see `openBlockLevel`. */
+  | { readonly kind: 'openBlocks'; readonly location: string }
   | { readonly kind: 'ready'; readonly info: NodeInfo }
   | { readonly kind: 'progress'; readonly pages: number; readonly pagesTotal: number }
   | { readonly kind: 'health'; readonly health: NodeHealth }
@@ -86,7 +91,14 @@ export function startReplicaWorker({
     in: SQL_REPORT_PACKING,
   })
   const applied = new AppliedPosition(appliedMemory)
-  const platform = { ...systemPlatform, openReader }
+  let onBlocksOpened: (error: object | undefined) => void = () => undefined
+  const openInHost = async (location: string): Promise<void> => {
+    host.post({ kind: 'openBlocks', location })
+    const error = await new Promise<object | undefined>((resolve) => (onBlocksOpened = resolve))
+    if (error) throw Object.assign(new Error(), error)
+  }
+  const openStorage = () => openNodeStorage(options, openInHost)
+  const platform = { ...systemPlatform, openStorage, openReader }
   const starting = new AbortController()
   const started = NodeServer.start(
     options,
@@ -111,6 +123,7 @@ export function startReplicaWorker({
   void started.then((server) => server && host.post({ kind: 'ready', info: server.info }))
 
   async function handle(command: HostCommand): Promise<void> {
+    if (command.kind === 'blocksOpened') return onBlocksOpened(command.error)
     if (command.kind === 'stop' || command.kind === 'abortStart') starting.abort()
     if (command.kind === 'abortStart') return
     const server = await started

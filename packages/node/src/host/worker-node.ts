@@ -1,4 +1,5 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
+import { type OpenBlocks, openBlocks } from '@quorumlite/pages'
 import { createThreadPort, systemClock, workerEntry } from '@quorumlite/runtime'
 import { type FunctionModule, importFunctions, startSqlWorker } from '@quorumlite/sql'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -58,6 +59,9 @@ class WorkerNode implements Node {
   readonly #sqlWorker: Worker
   readonly #replicaWorker: Worker
   readonly #metricsWaiters: ((metrics: NodeMetrics) => void)[] = []
+  #blocks: Promise<OpenBlocks | undefined> | undefined
+  /** Resolves when both workers have ended. */
+  readonly #exited: Promise<unknown>
   #fail: (cause: Error) => void = () => undefined
   #onStopped: (isClosed: boolean) => void = () => undefined
   #onDrained: (error: Error | undefined) => void = () => undefined
@@ -96,7 +100,7 @@ class WorkerNode implements Node {
       })
       void this.failed.then(reject)
     })
-    for (const worker of [this.#sqlWorker, this.#replicaWorker]) this.#watch(worker)
+    this.#exited = Promise.all([this.#sqlWorker, this.#replicaWorker].map((it) => this.#watch(it)))
   }
 
   get info(): NodeInfo {
@@ -118,7 +122,8 @@ class WorkerNode implements Node {
 
   async openLocalDatabases(options: LocalDatabasesOptions = {}): Promise<LocalDatabases> {
     const functions = await importFunctions(this.#functions)
-    return openSharedMemoryDatabases(this.#localPort, options, this.#applied, functions)
+    const pages = (await this.#blocks)?.pages
+    return openSharedMemoryDatabases(this.#localPort, options, this.#applied, functions, pages)
   }
 
   collectMetrics(): Promise<NodeMetrics> {
@@ -164,14 +169,20 @@ class WorkerNode implements Node {
     const isClosed =
       this.#replicaWorker.threadId === -1 || (await this.#heartbeat.unlessStalled(stopped, false))
     // A thread cannot be terminated while it waits for a disk.
-    if (!isClosed) this.#replicaWorker.unref()
-    await Promise.all([this.#sqlWorker.terminate(), isClosed && this.#replicaWorker.terminate()])
+    if (isClosed) void this.#replicaWorker.terminate()
+    void this.#sqlWorker.terminate()
+    const released = this.#exited.then(async () => (await this.#blocks)?.close())
+    if (isClosed) await released
+    else for (const worker of [this.#sqlWorker, this.#replicaWorker]) worker.unref()
     this.#hostPort.close()
     this.#localPort.close()
   }
 
   #onReport(report: HostReport, onReady: () => void): void {
     switch (report.kind) {
+      case 'openBlocks':
+        this.#blocks = this.#openBlocks(report.location)
+        return
       case 'ready':
         this.#info = report.info
         return onReady()
@@ -192,8 +203,22 @@ class WorkerNode implements Node {
     }
   }
 
-  /** The node fails if one of its workers exits. The process of the application continues. */
-  #watch(worker: Worker): void {
+  async #openBlocks(location: string): Promise<OpenBlocks | undefined> {
+    const answer = (command: HostCommand): void => this.#hostPort.postMessage([command])
+    try {
+      const blocks = await openBlocks(location)
+      this.#sqlWorker.postMessage(location)
+      answer({ kind: 'blocksOpened' })
+      return blocks
+    } catch (error) {
+      const { message, code } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
+      answer({ kind: 'blocksOpened', error: { message, code } })
+      return undefined
+    }
+  }
+
+  /** The node fails if one of its workers exits. The process of the application continues. Resolves at the exit. */
+  #watch(worker: Worker): Promise<unknown> {
     const onExit = (cause: Error): void => {
       if (this.#stopping) return this.#onStopped(true)
       this.#fail(
@@ -205,6 +230,7 @@ class WorkerNode implements Node {
     }
     worker.on('error', onExit)
     worker.on('exit', (code) => onExit(new Error(`its exit code is ${code}`)))
+    return new Promise((resolve) => worker.once('exit', resolve))
   }
 }
 

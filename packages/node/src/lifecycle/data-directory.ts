@@ -25,14 +25,17 @@ const NEXT_KEY_FILE = 'node.key.next'
 const TOKEN_USES_FILE = 'token-uses.json'
 
 /** Creates the directory if necessary. Opens and locks the storage in it. */
-export async function openNodeStorage({ dataDir }: ResolvedNodeOptions): Promise<NodeStorage> {
+export async function openNodeStorage(
+  { dataDir }: ResolvedNodeOptions,
+  beforeBlocksOpen?: (location: string) => Promise<void>,
+): Promise<NodeStorage> {
   // Otherwise the node would count as empty, and might found a cluster without the data.
   if (existsSync(joinPath(dataDir, SEED_DIRECTORY))) {
     throw new QuorumliteError('INVALID_ARGUMENT', `a restore into ${dataDir} has not finished`, {
       hint: `Run it again, or delete the subdirectory '${SEED_DIRECTORY}'.`,
     })
   }
-  return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY) })
+  return openStorage({ location: joinPath(dataDir, STORAGE_DIRECTORY), beforeBlocksOpen })
 }
 
 /** If the data of all nodes was set aside, they would found an empty cluster. @throws QuorumliteError NOT_A_MEMBER */

@@ -194,7 +194,6 @@ export class NodeServer implements AsyncDisposable {
         storageFailure: () => storage.failed,
         onEvent,
         onHealth,
-        onProgress: events.onProgress,
         onApplied: (state) => {
           logins.refresh(state.access)
           events.onApplied?.(state)

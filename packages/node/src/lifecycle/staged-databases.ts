@@ -1,7 +1,11 @@
+import { BlockPages, checksumOf } from '@quorumlite/pages'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { SnapshotStaging } from '@quorumlite/storage'
+import { PAGE_BYTES } from '@quorumlite/wire'
 
 const BATCH_PAGES = 1_024
+/** Changed pages that stay in memory between commits: 32 MiB. */
+const DIRTY_PAGES_MAX = 8_192
 
 /** Lets commits be applied to staged pages. Changes collect in page stores, until they are flushed. */
 export class StagedDatabases implements Disposable {
@@ -9,8 +13,7 @@ export class StagedDatabases implements Disposable {
   readonly #engine: Engine
   readonly #pageCounts: Map<number, number>
   readonly #changedIndex: number
-  /** `version`: the one that is staged. */
-  readonly #open = new Map<number, { readonly store: PageStore; readonly version: number }>()
+  readonly #open = new Map<number, PageStore>()
 
   /** `pageCounts`: of the staged databases. */
   constructor(
@@ -23,6 +26,8 @@ export class StagedDatabases implements Disposable {
     this.#engine = engine
     this.#pageCounts = pageCounts
     this.#changedIndex = changedIndex
+    engine.setPageSource(new BlockPages((block) => staging.readBlockSync(block)))
+    engine.setPageMemory(2 * DIRTY_PAGES_MAX * PAGE_BYTES)
   }
 
   async create(database: number, data: Uint8Array): Promise<void> {
@@ -43,17 +48,13 @@ export class StagedDatabases implements Disposable {
 
   /** The store is valid until the next call. */
   async open(database: number): Promise<PageStore> {
+    if (this.#engine.maintainPages(() => undefined) > DIRTY_PAGES_MAX) await this.flush()
     const open = this.#open.get(database)
-    if (open) return open.store
-    await this.flush()
+    if (open) return open
     const store = this.#engine.createStore(String(database))
-    this.#open.set(database, { store, version: 0 })
-    const writer = store.restore()
-    for await (const pages of this.#staging.mapOf(database).pages()) {
-      for (const { pgno, data, hash } of pages) writer.put(pgno, data, hash)
-    }
-    writer.finish(this.#pageCounts.get(database)!)
-    this.#open.set(database, { store, version: store.committedVersion })
+    this.#open.set(database, store)
+    const { encodedRoot, root } = this.#staging.mapOf(database)
+    store.openRoot(encodedRoot, this.#pageCounts.get(database)!, checksumOf(root))
     return store
   }
 
@@ -63,18 +64,18 @@ export class StagedDatabases implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const { store } of this.#open.values()) store[Symbol.dispose]()
+    for (const store of this.#open.values()) store[Symbol.dispose]()
   }
 
   async #flush(database: number): Promise<void> {
     const open = this.#open.get(database)
     if (!open) return
     this.#open.delete(database)
-    using store = open.store
+    using store = open
     using pin = store.pin()
     const changedIndex = this.#changedIndex
     for (let from: number | undefined = 1; from !== undefined;) {
-      const { pages, next } = pin.changedPages(open.version, from, BATCH_PAGES)
+      const { pages, next } = pin.changedPages(pin.rootVersion, from, BATCH_PAGES)
       await this.#staging.putPages(
         pages.map((page) => ({ ...page, data: page.data?.slice(), database, changedIndex })),
       )

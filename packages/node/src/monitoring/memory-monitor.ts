@@ -63,4 +63,8 @@ const NO_FIGURES: MemoryFigures = {
   pinnedBytes: 0,
   otherBytes: 0,
   growthBytes: 0,
+  pageLimitBytes: 0,
+  dirtyBytes: 0,
+  misses: 0,
+  evictions: 0,
 }

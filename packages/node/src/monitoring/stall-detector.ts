@@ -22,9 +22,8 @@ export interface ApplyProgress {
   /** Of the state machine. The SQL worker has been sent all changes up to it. */
   readonly appliedIndex: number
   readonly publishedIndex: number
-  /** Grows while a checkpoint is written or an evicted database is loaded: applying may wait for both. */
+  /** Grows while a checkpoint is written: applying may wait for it. */
   readonly pageTransfers: number
-  readonly isLoadingDatabase: boolean
   /** A snapshot or a repair replaces the databases. Nothing is published meanwhile. */
   readonly isReplacingDatabases: boolean
 }
@@ -110,10 +109,8 @@ export class StallDetector {
     this.#observe(progress)
     this.#report(this.#findStall())
     const { electionTimeoutMs } = timing
-    const waitsForDisk = progress.isLoadingDatabase && this.#disk.ms >= electionTimeoutMs
     if (this.#worker.ms >= electionTimeoutMs)
       this.#block(describeStall({ part: 'SQL worker', ms: this.#worker.ms }))
-    else if (waitsForDisk) this.#block(describeStall({ part: 'disk', ms: this.#disk.ms }))
     else this.#blockage = undefined
   }
 

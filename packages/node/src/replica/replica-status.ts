@@ -9,7 +9,6 @@ import type { DiskSpaceMonitor } from '../monitoring/disk-space-monitor.ts'
 import type { MemoryMonitor } from '../monitoring/memory-monitor.ts'
 import { describeStall, type StallDetector } from '../monitoring/stall-detector.ts'
 import type { Checkpointer } from './checkpoint/checkpointer.ts'
-import type { EvictedDatabaseLoader } from './checkpoint/evicted-database-loader.ts'
 import type { Repair } from './integrity/repair.ts'
 import type { Scrubber } from './integrity/scrubber.ts'
 import { roleSettingsOf } from './membership/role-policy.ts'
@@ -23,7 +22,6 @@ export interface StatusSources {
   readonly state: StateMachine
   readonly storage: GroupStorage
   readonly network: PeerNetwork
-  readonly loader: EvictedDatabaseLoader
   readonly checkpointer: Checkpointer
   readonly snapshots: SnapshotExchange
   readonly repair: Repair
@@ -40,7 +38,7 @@ export interface StatusSources {
 
 /** The state of this node and, on the leader, of its peers. */
 export function describeStatus(sources: StatusSources, withoutDatabases: boolean): NodeStatus {
-  const { raft, state, storage, network, loader, snapshots, repair, diskSpace } = sources
+  const { raft, state, storage, network, snapshots, repair, diskSpace } = sources
   const { id, role, leader, term, commit, firstIndex, lastIndex, peers } = raft.status()
   const { stall } = sources.stalls
   return {
@@ -63,7 +61,6 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     roleChanges: withoutDatabases ? [] : state.members.roleChanges,
     databases: withoutDatabases ? [] : state.databases.encode(),
     databasePagesMax: state.databases.defaultPagesMax,
-    evictedDatabases: withoutDatabases ? [] : [...loader.evicted].toSorted((a, b) => a - b),
     peers: peers
       .filter((peer) => peer.id !== id)
       .map((peer) => ({
@@ -91,7 +88,6 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
       ...sources.checkpointer.metrics,
       diskFreeBytes: diskSpace.freeBytes,
       diskReserveBytes: diskSpace.reserveBytes,
-      databaseLoads: loader.loads,
     },
     memory: sources.memory.status,
     receiving: snapshots.receiving,

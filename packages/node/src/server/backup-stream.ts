@@ -34,7 +34,11 @@ export class BackupStream {
   /** Answers the request, with chunks or with an error. */
   start(timeoutMs: number): void {
     this.#checkStall()
-    if (!this.#hasFailed) this.#run(timeoutMs).catch((cause: unknown) => this.interrupt(cause))
+    if (this.#hasFailed) return
+    this.#run(timeoutMs).catch((cause: unknown) => {
+      this.interrupt(cause)
+      this.#replica.snapshots.onReadFailed(cause)
+    })
   }
 
   /** Resolves after the last chunk. */

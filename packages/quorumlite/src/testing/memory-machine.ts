@@ -54,8 +54,6 @@ export class MemoryMachine {
       secret,
       client: { ...options.client, clock },
       timing: resolveTiming(options.timing, TIMING),
-      // A synchronous read could not wait for an evicted database, which this thread has to load.
-      limits: { ...options.limits, evictIdleMs: options.limits?.evictIdleMs ?? Infinity },
     }
   }
 

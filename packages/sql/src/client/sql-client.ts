@@ -47,7 +47,9 @@ export class SqlClient {
   constructor(port: Port<SqlCommand, SqlReport>) {
     this.#port = port
     port.onBatch((batch) => {
-      for (const report of batch) this.#deliver(report)
+      // A repair answers the request that has met the damage, so that its client tries another node.
+      for (const report of batch) if (report.kind === 'damagedBlock') this.#deliver(report)
+      for (const report of batch) if (report.kind !== 'damagedBlock') this.#deliver(report)
       this.#emit({ kind: 'batchEnd' })
     })
     this.on('started', ({ signals }) => (this.#signals = new ThreadSignals(signals)))

@@ -6,12 +6,17 @@ import {
   type PinnedVersion,
 } from '@quorumlite/sqlite'
 import { PAGE_BYTES } from '@quorumlite/wire'
-import type { ForkOrigin, PinnedPage, PinnedDatabase } from '../protocol/page-messages.ts'
+import { failure } from '../execution/errors.ts'
+import type { SendReport } from '../protocol/messages.ts'
+import type {
+  ForkOrigin,
+  PinnedPage,
+  PinnedDatabase,
+  ReadPinnedPagesCommand,
+} from '../protocol/page-messages.ts'
 
-/** A store, and what is added to its versions in checkpoints. */
-export interface PinnableStore {
+interface PinnableStore {
   readonly store: PageStore
-  readonly versionOffset: number
   readonly origin: ForkOrigin | undefined
 }
 
@@ -19,107 +24,61 @@ interface Pinned extends PinnableStore {
   readonly pinned: PinnedVersion
 }
 
-/** A pin that waits for databases which are being loaded. */
-interface PendingPin {
-  pending: number
-  readonly added: PinnedDatabase[]
-  /** Undefined: the pin was released before. */
-  readonly onComplete: (added: PinnedDatabase[] | undefined) => void
-}
-
-/** Versions that checkpoints and snapshots read, also of databases that were dropped since. */
+/** Versions that checkpoints read, also of databases that were dropped since. */
 export class CheckpointPins {
   readonly #pins = new Map<number, Map<number, Pinned>>()
-  readonly #pending = new Map<number, PendingPin>()
   /** Stores of dropped databases that are still pinned. */
   readonly #retired = new Set<PageStore>()
-  /** The newest version of each store that is on disk. */
-  readonly #durable = new WeakMap<PageStore, number>()
 
   pin(pin: number, stores: Iterable<readonly [number, PinnableStore]>): PinnedDatabase[] {
     assert(!this.#pins.has(pin), `pin ${pin} is new`)
     const pinned = new Map<number, Pinned>()
-    this.#pins.set(pin, pinned)
     try {
-      for (const [database, store] of stores) pinned.set(database, pinStore(store))
+      for (const [database, { store, origin }] of stores) {
+        pinned.set(database, { store, origin, pinned: store.pin() })
+      }
     } catch (error) {
-      this.unpin(pin, false)
+      for (const each of pinned.values()) each.pinned.release()
       throw error
     }
+    this.#pins.set(pin, pinned)
     return [...pinned].map(([database, each]) => describe(database, each))
   }
 
-  /** A checkpoint or a snapshot reads versions, which keeps their pages in memory. */
+  /** A checkpoint reads versions, which keeps their pages in memory. */
   get areHeld(): boolean {
     return this.#pins.size > 0
   }
 
-  /** Calls `onComplete` after `pending` calls of `add`. */
-  whenComplete(pin: number, pending: number, onComplete: PendingPin['onComplete']): void {
-    if (pending === 0) onComplete([])
-    else this.#pending.set(pin, { pending, added: [], onComplete })
-  }
-
-  /** Adds a database that was loaded for the pin; undefined: it was dropped before. */
-  add(pin: number, database: number, store: PinnableStore | undefined): void {
-    const pendingPin = this.#pending.get(pin)
-    if (!pendingPin) return
-    if (store) {
-      const pinned = pinStore(store)
-      this.#pins.get(pin)?.set(database, pinned)
-      pendingPin.added.push(describe(database, pinned))
+  /** @throws PageStoreError PAGE_DAMAGED. Corrupt pages must not reach the disk or a peer. */
+  read(command: ReadPinnedPagesCommand, report: SendReport): void {
+    const { requestId, pin, database, sinceVersion, fromPgno, pagesMax } = command
+    const all = this.#pins.get(pin)
+    if (!all) {
+      const why = failure('ABORTED', 'the pinned versions were replaced by a snapshot')
+      return report({ kind: 'refused', requestId, failure: why })
     }
-    if (--pendingPin.pending > 0) return
-    this.#pending.delete(pin)
-    pendingPin.onComplete(pendingPin.added)
-  }
-
-  /** The newest version on disk; undefined: none. */
-  durableVersion(store: PageStore): number | undefined {
-    return this.#durable.get(store)
-  }
-
-  noteDurable(store: PageStore, version: number): void {
-    this.#durable.set(store, version)
-  }
-
-  /**
-   * Pages that changed after `sinceVersion`; undefined if the pin was released.
-   *
-   * @throws PageStoreError PAGE_DAMAGED. Corrupt pages must not reach the disk or a peer.
-   */
-  read(
-    pin: number,
-    database: number,
-    range: { readonly sinceVersion: number; readonly fromPgno: number; readonly pagesMax: number },
-  ): { pages: PinnedPage[]; next: number; buffer: ArrayBuffer } | undefined {
-    const pinned = this.#pins.get(pin)
-    if (!pinned) return undefined
-    const found = pinned.get(database)
-    assert(found, `database ${database} is pinned by pin ${pin}`)
-    const { pinned: version, versionOffset } = found
-    const sinceVersion = Math.max(0, range.sinceVersion - versionOffset)
-    const changed = version.changedPages(sinceVersion, range.fromPgno, range.pagesMax)
-    const copied = copyPages(changed.pages)
-    for (const { pgno, data } of copied.pages) {
+    const version = all.get(database)?.pinned
+    assert(version, `database ${database} is pinned by pin ${pin}`)
+    const changed = version.changedPages(sinceVersion, fromPgno, pagesMax)
+    const { pages, buffer } = copyPages(changed.pages)
+    for (const { pgno, data } of pages) {
       if (data && version.verify(pgno, 1).corrupt.length > 0) throw corruptPage(database, pgno)
     }
-    return { ...copied, next: changed.next ?? 0 }
+    report({ kind: 'pinnedPages', requestId, pages, next: changed.next ?? 0 }, [buffer])
   }
 
-  /** `durable`: the pinned versions are on disk. Changes since older versions are not read again. */
-  unpin(pin: number, durable: boolean): void {
+  /** The pinned version of the database is on disk. @throws PageStoreError NO_MEMORY */
+  addRoot(pin: number, database: number, root: Uint8Array): void {
+    const found = this.#pins.get(pin)?.get(database)
+    found?.store.addRoot(found.pinned.version, root)
+  }
+
+  unpin(pin: number): void {
     const pinned = this.#pins.get(pin)
     if (!pinned) return
     this.#pins.delete(pin)
-    const pendingPin = this.#pending.get(pin)
-    this.#pending.delete(pin)
-    pendingPin?.onComplete(undefined)
     for (const { store, pinned: version } of pinned.values()) {
-      if (durable) {
-        store.forgetDeletedPages(version.version)
-        this.noteDurable(store, version.version)
-      }
       version.release()
       if (this.#retired.has(store) && !this.#isPinned(store)) this.#dispose(store)
     }
@@ -134,7 +93,7 @@ export class CheckpointPins {
   /** Returns whether there were any pins. */
   releaseAll(): boolean {
     const pins = [...this.#pins.keys()]
-    for (const pin of pins) this.unpin(pin, false)
+    for (const pin of pins) this.unpin(pin)
     return pins.length > 0
   }
 
@@ -151,19 +110,10 @@ export class CheckpointPins {
   }
 }
 
-function pinStore({ store, versionOffset, origin }: PinnableStore): Pinned {
-  return { store, versionOffset, origin, pinned: store.pin() }
-}
-
-function describe(database: number, { pinned, versionOffset, origin }: Pinned): PinnedDatabase {
-  const { version, pageCount, checksum } = pinned
-  return {
-    database,
-    version: versionOffset + version,
-    pageCount,
-    checksum,
-    ...(origin && { origin }),
-  }
+function describe(database: number, { pinned, origin }: Pinned): PinnedDatabase {
+  const { version, pageCount, checksum, root, rootVersion } = pinned
+  const isNewFork = origin !== undefined && rootVersion < origin.forkVersion
+  return { database, version, pageCount, checksum, root, rootVersion, ...(isNewFork && { origin }) }
 }
 
 const HASH_BYTES = 8

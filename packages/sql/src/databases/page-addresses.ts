@@ -5,7 +5,7 @@ import type { AddressCommand, AddressReport, DatabaseAddress } from '../protocol
 import type { SendReport } from '../protocol/messages.ts'
 
 /** Undefined: the database was dropped or replaced. */
-export type StoreState = PageStore | 'evicted' | undefined
+export type StoreState = PageStore | undefined
 
 /** Receives the store of each named database, for reads in the host thread. */
 export interface StoreListener {
@@ -20,7 +20,7 @@ export class PageAddresses {
   /** By name. A dropped database may exist for a while beside a newer one of the same name. */
   readonly #newest = new Map<string, { readonly database: number; readonly store: StoreState }>()
   #isReplicaAttached = false
-  /** The log is replayed over pages that may be ahead of it: the host thread must not read them. */
+  /** The log is replayed from the last checkpoint: the host thread must not read older data than before. */
   #isReplaying = false
 
   constructor(engine: Engine, report: SendReport, hostThread: StoreListener | undefined) {
@@ -49,18 +49,17 @@ export class PageAddresses {
     if (!this.#isReplaying) this.#hostThread?.onStore(database, name, store)
   }
 
-  /** Called before the pages are freed, and when an evicted database is dropped. */
-  onClosing(database: number, name: string, state: 'evicted' | undefined): void {
-    if (this.#isReplicaAttached) this.#report(addressOf(database, name, state))
+  /** Called before the pages are freed. */
+  onClosing(database: number, name: string): void {
+    if (this.#isReplicaAttached) this.#report(addressOf(database, name, undefined))
     if (this.#newest.get(name)?.database !== database) return
-    if (state) this.#newest.set(name, { database, store: state })
-    else this.#newest.delete(name)
-    this.#hostThread?.onStore(database, name, state)
+    this.#newest.delete(name)
+    this.#hostThread?.onStore(database, name, undefined)
   }
 
   /** Withdraws all addresses, without using the engine. */
   onEngineFailed(): void {
-    for (const [name, { database }] of this.#newest) this.onClosing(database, name, undefined)
+    for (const [name, { database }] of this.#newest) this.onClosing(database, name)
     this.#report({ kind: 'engineFailed' })
   }
 
@@ -111,6 +110,5 @@ export function connectHostThread(
 }
 
 function addressOf(database: number, name: string, store: StoreState): DatabaseAddress {
-  const address = typeof store === 'object' ? store.address : store
-  return { kind: 'databaseAddress', database, name, store: address }
+  return { kind: 'databaseAddress', database, name, store: store?.address }
 }

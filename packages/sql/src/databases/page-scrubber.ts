@@ -49,7 +49,7 @@ export class PageScrubber {
     const { corrupt, next = pin.pageCount + 1 } = pin.verify(from, pagesMax)
     if (corrupt.length > 0) throw corruptPage(database, corrupt[0]!)
     this.#pgno = next
-    return next - from
+    return Math.min(next - from, pagesMax)
   }
 }
 

@@ -42,6 +42,7 @@ export class RowError extends Error {
 
 const SQLITE_ABORT_ROLLBACK = 516
 const SQLITE_ERROR_SNAPSHOT = 769
+const SQLITE_IOERR_DATA = 8202
 const SQLITE_PROTOCOL = 15
 const SQLITE_NOMEM = 7
 const SQLITE_READONLY = 8
@@ -67,6 +68,8 @@ const FAILED_FUNCTION = /^function \S+\(\) /
 const FAILED_FUNCTION_HINT = 'The function is from the module of the option `functions`.'
 const UNKNOWN_FUNCTION_HINT =
   'Correct its name, or define it on every node, with the option `functions`: see docs/functions.md.'
+const DAMAGED_HINT =
+  'The node replaces the page by that of a peer. If none has it, restore the database from a backup.'
 const REJOIN_HINT =
   'The memory or the disk of this node lost or changed pages: move its data directory away, and let it join again from its peers.'
 
@@ -115,7 +118,12 @@ export function toCorruptionFailure(error: Error): Failure {
   return errorToFailure(new QuorumliteError('DIVERGED', error.message, { cause: error }))
 }
 
-const CORRUPTION_CODES: ReadonlySet<string> = new Set(['DIVERGED', 'BASE_MISMATCH', 'PAGE_DAMAGED'])
+const CORRUPTION_CODES: ReadonlySet<string> = new Set([
+  'DIVERGED',
+  'BASE_MISMATCH',
+  'PAGE_DAMAGED',
+  'UNREADABLE',
+])
 
 /** The WebAssembly module has trapped. */
 export function isTrap(error: unknown): error is ClosedError & { reason: 'failed' } {
@@ -124,7 +132,7 @@ export function isTrap(error: unknown): error is ClosedError & { reason: 'failed
 
 /** SQLite has found an error by itself, and was not interrupted: the connection is open, and another attempt is cheap. */
 export function isOrdinarySqlError(error: unknown): error is SqliteError {
-  return error instanceof SqliteError && error.interruptedBy === undefined
+  return error instanceof SqliteError && error.interruptedBy === undefined && !isUnreadable(error)
 }
 
 /** The request has used up its time, was cancelled, or has crashed SQLite. It must not run again. */
@@ -142,11 +150,18 @@ export function isOutOfMemory(error: unknown): error is PageStoreError {
   return error instanceof PageStoreError && error.code === 'NO_MEMORY'
 }
 
-/** Opens a connection. @throws QuorumliteError MEMORY_LOW, after which nothing is left open */
+/** A page is not in memory, and this thread could not read it from disk. */
+export function isUnreadable(error: unknown): error is Error {
+  if (error instanceof SqliteError) return error.code === SQLITE_IOERR_DATA
+  return error instanceof PageStoreError && error.code === 'UNREADABLE'
+}
+
+/** Opens a connection. @throws QuorumliteError MEMORY_LOW, STORAGE_DAMAGED; nothing is left open */
 export function connectOrRefuse<T>(connect: () => T): T {
   try {
     return connect()
   } catch (error) {
+    if (isUnreadable(error)) throw readError(error)
     if (!isOutOfMemory(error)) throw error
     const message = 'there is no memory for a connection to the database'
     throw limitExceeded('MEMORY_LOW', 'memoryBytesMax', message, { cause: error })
@@ -162,6 +177,12 @@ function toQuorumliteError(error: unknown, source: FailureSource): QuorumliteErr
   if (error instanceof QuorumliteError) return error
   if (error instanceof ParameterError) {
     return new QuorumliteError(error.code, error.message, { cause: error })
+  }
+  if (isUnreadable(error)) {
+    return new QuorumliteError('STORAGE_DAMAGED', error.message, {
+      cause: error,
+      hint: DAMAGED_HINT,
+    })
   }
   if (error instanceof SqliteError) return fromSqlite(error, source)
   if (isTrap(error)) {

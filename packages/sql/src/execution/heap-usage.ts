@@ -3,19 +3,19 @@ import { PAGE_BYTES } from '@quorumlite/wire'
 import type { MemoryFigures } from '../protocol/replication-messages.ts'
 
 /**
- * Databases may not grow into this fraction of the memory. Running transactions, versions that
+ * New databases may not take this fraction of the memory. Running transactions, versions that
  * readers keep, and commits of a leader whose memory is less fragmented need it: followers cannot
  * reject them.
  */
 const RESERVE_RATIO = 1 / 8
-/** Memory is low when less than this fraction is left for growth. */
+/** Memory is low when less than this fraction is left beyond that. */
 const LOW_RATIO = 1 / 32
 /** A transaction may always write this much, since deleting rows writes pages as well. */
 const TRANSACTION_PAGES_MIN = 64
 
 /** How many more pages fit into the memory of a node. */
 export interface HeapCapacity {
-  /** Pages by which databases may still grow. */
+  /** Pages that fit beside the reserve, after all that are on disk were evicted. */
   readonly growthPages: number
   /** Pages that one transaction may write. */
   readonly transactionPages: number
@@ -23,14 +23,12 @@ export interface HeapCapacity {
   readonly isLow: boolean
 }
 
-/** Frees memory by evicting databases and by waiting for checkpoints. */
+/** Frees memory by evicting pages and by waiting for checkpoints. */
 export interface MemoryReclaimer {
-  /** True while a checkpoint that allows evictions is awaited: work that needs memory waits, too. */
+  /** True while a checkpoint that allows evictions is awaited: writes wait, too. */
   readonly isAwaitingCheckpoint: boolean
-  /** Evicts idle databases while memory is low, or would be with `pages` more. May request a checkpoint. */
-  reserve(pages?: number): void
-  /** Waits for the running checkpoint, if there is one: it keeps the versions that it reads in memory. */
-  awaitRunningCheckpoint(): void
+  /** Frees all that it can for a write that has lacked memory. Returns true if that is worth another attempt. */
+  reclaim(): boolean
   /** Runs `work`. If it lacks memory, frees some and runs it again, until there is nothing left to free. */
   retry<T>(work: () => T): T
 }
@@ -41,7 +39,7 @@ export function heapCapacity(engine: Pick<Engine, 'memoryUsage'>): HeapCapacity 
   const leftBytes = limitBytes - usedBytes(usage)
   const growthBytes = leftBytes - limitBytes * RESERVE_RATIO
   return {
-    growthPages: toPages(growthBytes),
+    growthPages: toPages(growthBytes + usage.pageBytes - usage.dirtyPages * PAGE_BYTES),
     transactionPages: Math.max(TRANSACTION_PAGES_MIN, toPages(leftBytes / 2)),
     isLow: growthBytes < limitBytes * LOW_RATIO,
   }
@@ -51,6 +49,7 @@ export function heapCapacity(engine: Pick<Engine, 'memoryUsage'>): HeapCapacity 
 export function measureMemory(
   engine: Pick<Engine, 'memoryUsage'>,
   stores: Iterable<PageStore>,
+  pageLimitBytes: number,
 ): MemoryFigures {
   const usage = engine.memoryUsage()
   let pinnedPages = 0
@@ -63,6 +62,10 @@ export function measureMemory(
     pinnedBytes: pinnedPages * PAGE_BYTES,
     otherBytes: Math.max(0, usedBytes(usage) - usage.pageBytes),
     growthBytes: heapCapacity(engine).growthPages * PAGE_BYTES,
+    pageLimitBytes,
+    dirtyBytes: usage.dirtyPages * PAGE_BYTES,
+    misses: usage.misses,
+    evictions: usage.evictions,
   }
 }
 

@@ -7,8 +7,6 @@ import type {
   IntegrityReport,
   CheckpointCommand,
   CheckpointReport,
-  EvictionCommand,
-  EvictionReport,
 } from './page-messages.ts'
 import type {
   DatabaseCommand,
@@ -40,7 +38,6 @@ export type SqlCommand =
   | ReplicationCommand
   | DatabaseCommand
   | CheckpointCommand
-  | EvictionCommand
   | IntegrityCommand
   | AddressCommand
 
@@ -50,7 +47,6 @@ export type SqlReport =
   | ReplicationReport
   | DatabaseReport
   | CheckpointReport
-  | EvictionReport
   | IntegrityReport
   | AddressReport
 

@@ -3,10 +3,14 @@ import type { EngineSharing, StoreAddress } from '@quorumlite/sqlite'
 import type { PageBatch } from './page-batch.ts'
 import type { Refused } from './request-messages.ts'
 
-// Checkpoints and snapshots read pinned versions of databases.
+// Checkpoints read pinned versions of databases.
 
-export type CheckpointCommand = PinDatabasesCommand | ReadPinnedPagesCommand | UnpinDatabasesCommand
-export type CheckpointReport = Pinned | PinnedPages
+export type CheckpointCommand =
+  | PinDatabasesCommand
+  | ReadPinnedPagesCommand
+  | UnpinDatabasesCommand
+  | ListRootsCommand
+export type CheckpointReport = Pinned | PinnedPages | RootsInUse | DirtyPages
 
 /**
  * Pins the committed versions of all databases, after the commands sent before. Answer: `pinned`.
@@ -17,7 +21,7 @@ export interface PinDatabasesCommand {
   readonly pin: number
 }
 /**
- * Pages of a pinned database that changed after `sinceVersion` (0: all pages). Also a dropped
+ * Pages of a pinned database that changed after `sinceVersion` (0: all in memory). Also a dropped
  * database stays readable. Answer: `pinnedPages`, or `refused` with ABORTED if the pin was
  * released.
  */
@@ -33,8 +37,13 @@ export interface ReadPinnedPagesCommand {
 export interface UnpinDatabasesCommand {
   readonly kind: 'unpinDatabases'
   readonly pin: number
-  /** The pinned versions are on disk: changes since older versions will not be read. */
-  readonly durable: boolean
+  /** The new roots of pinned versions that are on disk now. */
+  readonly roots: readonly { readonly database: number; readonly root: Uint8Array }[]
+}
+/** Answer: `roots`. The SQL worker will not use any other root that it was given before. */
+export interface ListRootsCommand {
+  readonly kind: 'listRoots'
+  readonly requestId: number
 }
 
 export interface Pinned {
@@ -45,21 +54,21 @@ export interface Pinned {
 }
 export interface PinnedDatabase {
   readonly database: number
-  /** The value for `sinceVersion` in the next checkpoint. It has no meaning on other nodes. */
+  /** Versions have no meaning on other nodes. */
   readonly version: number
   readonly pageCount: number
   readonly checksum: string
-  /**
-   * For a fork: its source, and the version that this had then. The versions of the fork continue
-   * those of the source.
-   */
+  /** The pages are those of this root, except for those that changed after its version. */
+  readonly root: Uint8Array
+  readonly rootVersion: number
+  /** For a fork that no checkpoint contains. */
   readonly origin?: ForkOrigin | undefined
-  /** The pages are not in memory, and those on disk are current. */
-  readonly evicted?: true
 }
+/** Version `forkVersion` of a fork has the content of this version of another database. */
 export interface ForkOrigin {
   readonly database: number
   readonly version: number
+  readonly forkVersion: number
 }
 export interface PinnedPages {
   readonly kind: 'pinnedPages'
@@ -75,90 +84,26 @@ export interface PinnedPage {
   readonly hash?: Uint8Array
 }
 
-// Databases that are idle are evicted from memory, and loaded again from disk when they are used.
-
-export type EvictionCommand =
-  | LoadPagesCommand
-  | FailLoadCommand
-  | ReserveMemoryCommand
-  | CheckpointFinishedCommand
-export type EvictionReport =
-  | DatabaseEvicted
-  | EvictionEnded
-  | PagesRequested
-  | LoadedPages
-  | CheckpointRequested
-  | MemoryReserved
-
-/** The pages are only on disk. The replica sends commands for the database as before. */
-export interface DatabaseEvicted {
-  readonly kind: 'databaseEvicted'
-  readonly database: number
-}
-/** The database was loaded, dropped, or replaced. */
-export interface EvictionEnded {
-  readonly kind: 'evictionEnded'
-  readonly database: number
-}
-/** Requests the pages of an evicted database. `loadPages` repeats the number `load`. */
-export interface PagesRequested {
-  readonly kind: 'pagesRequested'
-  readonly database: number
-  readonly load: number
-  /** The number of all pages. */
-  readonly pageCount: number
-}
-export interface LoadedPages {
-  readonly kind: 'loadedPages'
+export interface RootsInUse {
+  readonly kind: 'roots'
   readonly requestId: number
+  readonly roots: readonly Uint8Array[]
 }
-
-/** Pages of an evicted database, in order. Answer: `loadedPages` or `refused`. */
-export interface LoadPagesCommand {
-  readonly kind: 'loadPages'
-  readonly requestId: number
-  readonly database: number
-  readonly load: number
-  readonly pages: PageBatch
-  readonly last: boolean
+/** Sent whenever the level changes. It begins as 'low'. */
+export interface DirtyPages {
+  readonly kind: 'dirtyPages'
+  readonly level: DirtyLevel
 }
-
-/** The pages on disk are corrupt. */
-export interface FailLoadCommand {
-  readonly kind: 'failLoad'
-  readonly database: number
-  readonly load: number
-  readonly message: string
-}
-
-/** A checkpoint would allow evictions. Writes and loads wait until `checkpointFinished`. */
-export interface CheckpointRequested {
-  readonly kind: 'checkpointRequested'
-}
-/** The requested checkpoint has finished or failed. */
-export interface CheckpointFinishedCommand {
-  readonly kind: 'checkpointFinished'
-}
-
 /**
- * Makes room before a commit of another node is applied, which cannot be refused. The database is
- * loaded if it is evicted; 0: a new database. Answer: `memoryReserved`, also if no room can be
- * made. The replica can make a checkpoint meanwhile, because no commit is waiting for pages.
+ * How much of the page memory only a checkpoint can free. 'due': it should start. 'full': writes wait
+ * for it, and a follower should stop applying.
  */
-export interface ReserveMemoryCommand {
-  readonly kind: 'reserveMemory'
-  readonly requestId: number
-  readonly database: number
-}
-export interface MemoryReserved {
-  readonly kind: 'memoryReserved'
-  readonly requestId: number
-}
+export type DirtyLevel = 'low' | 'due' | 'full'
 
 // Pages are compared with their hashes, in memory and on disk.
 
 export type IntegrityCommand = ScrubMemoryCommand | CheckPagesCommand
-export type IntegrityReport = Scrubbed | CheckedPages | Corruption
+export type IntegrityReport = Scrubbed | CheckedPages | Corruption | DamagedBlock
 
 /** Checks the next pages in memory. Answer: `scrubbed`. */
 export interface ScrubMemoryCommand {
@@ -192,6 +137,12 @@ export interface Corruption {
    * Pages in memory that do not match their hashes. Empty if a commit did not match its database.
    */
   readonly pages: readonly CorruptPage[]
+  /** A commit needs a page that cannot be read from disk. `damagedBlock` has named it. */
+  readonly isUnreadable?: true
+}
+/** A page, or a map block above it, could not be read from disk. Statements that need it are refused with STORAGE_DAMAGED. */
+export interface DamagedBlock extends CorruptPage {
+  readonly kind: 'damagedBlock'
 }
 export interface CorruptPage {
   readonly database: number
@@ -211,7 +162,7 @@ export interface DetachReaderCommand {
   readonly kind: 'detachReader'
   readonly reader: number
 }
-/** Loads the database if it is evicted. No answer. */
+/** The database is in use, so that its pages are loaded if they fit. No answer. */
 export interface LoadDatabaseCommand {
   readonly kind: 'loadDatabase'
   readonly database: number
@@ -232,8 +183,8 @@ export interface DatabaseAddress {
   readonly kind: 'databaseAddress'
   readonly database: number
   readonly name: string
-  /** 'evicted': `loadDatabase` brings the pages back. Undefined: the database was dropped or replaced. */
-  readonly store: StoreAddress | 'evicted' | undefined
+  /** Undefined: the database was dropped or replaced. */
+  readonly store: StoreAddress | undefined
 }
 /** The shared memory is not used any more, and all addresses were withdrawn. Readers have to attach again. */
 export interface EngineFailed {

@@ -1,5 +1,4 @@
 import type { Failure, MemoryStatus } from '@quorumlite/wire'
-import type { PageBatch } from './page-batch.ts'
 
 // Committed entries are applied, in log order. On the leader the SQL worker has executed them
 // before, as speculative commits.
@@ -107,48 +106,51 @@ export interface EncodedFragment {
   readonly header: Uint8Array | undefined
 }
 
-// Databases are created, copied, restored, and dropped.
+// Databases are created, copied, opened, and dropped.
 
 export type DatabaseCommand =
   | CreateDatabaseCommand
   | CopyDatabaseCommand
-  | RestorePagesCommand
-  | FinishRestoreCommand
+  | OpenDatabaseCommand
+  | AdoptDraftCommand
   | DropDatabaseCommand
   | ResetDatabasesCommand
+  | DiscardDatabasesCommand
   | SetSizeLimitCommand
   | MeasureMemoryCommand
 
 export type DatabaseReport = Started | SqlFailed | MemoryReport
 
-/** Creates a database. With `page1` it is complete, otherwise `restorePages` follows. */
 export interface CreateDatabaseCommand {
   readonly kind: 'createDatabase'
   readonly database: number
   readonly name: string
-  /** Databases of one family may have pages in common; 0: unknown. */
-  readonly family: number
-  readonly page1?: Uint8Array
+  readonly page1: Uint8Array
 }
 /** Copies the committed content of `source`. Another checksum is reported as `corruption`. */
 export interface CopyDatabaseCommand {
   readonly kind: 'copyDatabase'
   readonly database: number
   readonly name: string
-  readonly family: number
   readonly source: number
   /** 16 hex digits. */
   readonly checksum: string
 }
-/** Pages of a new database, from a checkpoint or a snapshot. */
-export interface RestorePagesCommand {
-  readonly kind: 'restorePages'
+/** Publishes the content of `draft` as the next version of `database`, which has no speculative commit and no transaction. */
+export interface AdoptDraftCommand {
+  readonly kind: 'adoptDraft'
   readonly database: number
-  readonly pages: PageBatch
+  readonly draft: number
+  /** 16 hex digits. Another checksum is reported as `corruption`. */
+  readonly checksum: string
 }
-export interface FinishRestoreCommand {
-  readonly kind: 'finishRestore'
+/** A database of a checkpoint or a snapshot. Reads no page. */
+export interface OpenDatabaseCommand {
+  readonly kind: 'openDatabase'
   readonly database: number
+  readonly name: string
+  /** Its blocks have to stay until `listRoots` omits it. */
+  readonly root: Uint8Array
   readonly pageCount: number
   /** 16 hex digits. Another checksum is reported as `corruption`. */
   readonly checksum: string
@@ -161,6 +163,11 @@ export interface DropDatabaseCommand {
 /** Drops all databases and their size limits. The only command that runs after `corruption`. */
 export interface ResetDatabasesCommand {
   readonly kind: 'resetDatabases'
+}
+/** Has the effects of `corruption`, without its report: the replica repairs damaged blocks. */
+export interface DiscardDatabasesCommand {
+  readonly kind: 'discardDatabases'
+  readonly failure: Failure
 }
 export interface SetSizeLimitCommand {
   readonly kind: 'setSizeLimit'

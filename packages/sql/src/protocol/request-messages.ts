@@ -193,7 +193,7 @@ export interface ReleaseResultCommand {
   /** The `requestId` of its report. */
   readonly request: number
 }
-/** Refuses the requests of a stream that wait for a writer or an evicted database, with UNAVAILABLE. No answer of its own. */
+/** Refuses the requests of a stream that wait for a writer, with UNAVAILABLE. No answer of its own. */
 export interface WithdrawStreamCommand {
   readonly kind: 'withdrawStream'
   readonly stream: number

@@ -5,6 +5,7 @@ import {
   QuorumliteError,
   errorToFailure,
 } from '@quorumlite/wire'
+import { isUnreadable, readError } from '../execution/errors.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { SendReport } from '../protocol/messages.ts'
@@ -86,6 +87,7 @@ export class DatabaseExports {
     try {
       data = readPages(pin, nextPgno, pages)
     } catch (error) {
+      if (isUnreadable(error)) return this.#refuse(running, readError(error))
       if (!(error instanceof ClosedError)) throw error
       return this.#refuse(running, new QuorumliteError('SNAPSHOT_TOO_OLD', error.message))
     }

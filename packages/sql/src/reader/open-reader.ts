@@ -1,3 +1,4 @@
+import { openBlocks } from '@quorumlite/pages'
 import {
   createReaderEngine,
   type EngineSharing,
@@ -11,6 +12,8 @@ import { QuorumliteError } from '@quorumlite/wire'
 export interface AttachedReader {
   readonly sharing: EngineSharing
   readonly reader: number
+  /** For a worker thread: the directory of the blocks. Without it, the engine reads only pages in memory. */
+  readonly blocks?: string | undefined
 }
 
 /**
@@ -19,11 +22,11 @@ export interface AttachedReader {
  * @throws QuorumliteError UNAVAILABLE if the system has no address space for it
  */
 export async function openReader(
-  { sharing, reader }: AttachedReader,
+  { sharing, reader, blocks }: AttachedReader,
   hooks: Pick<ReaderEngineOptions, 'mayGrow'> = {},
 ): Promise<ReaderEngine> {
   try {
-    return await createReaderEngine({
+    const engine = await createReaderEngine({
       sharing,
       reader,
       now: () => systemClock.wallMs(),
@@ -31,6 +34,8 @@ export async function openReader(
       random: (into) => into.set(systemRandom.bytes(into.length)),
       ...hooks,
     })
+    if (blocks !== undefined) engine.setPageSource((await openBlocks(blocks)).pages)
+    return engine
   } catch (cause) {
     if (!(cause instanceof RangeError)) throw cause
     const hint = 'Read with query(), which needs no memory here.'

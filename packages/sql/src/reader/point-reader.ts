@@ -8,6 +8,7 @@ import {
 } from '@quorumlite/sqlite'
 import type { Statement as StatementText } from '@quorumlite/wire'
 import { LRUCache } from 'lru-cache'
+import { isUnreadable } from '../execution/errors.ts'
 import { areNamesShort } from '../execution/result-encoding.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
 
@@ -91,7 +92,8 @@ export class PointReader {
       if (!plan?.isPointRead && !this.#isPointRead(statement, sql)) return this.#skip(sql)
       return this.#run(statement, text)
     } catch (error) {
-      if (error instanceof ParameterError) return undefined
+      // This thread does not read the disk. The SQL worker loads the page for the next time.
+      if (error instanceof ParameterError || isUnreadable(error)) return undefined
       if (!(error instanceof SqliteError)) throw error
       return this.#skip(sql)
     }

@@ -30,6 +30,8 @@ export interface ReaderSetup {
   /** The buffer of the `ReaderMemory` of all threads. */
   readonly memory: SharedArrayBuffer
   readonly functions?: FunctionModule | undefined
+  /** The directory of the blocks. */
+  readonly blocks?: string | undefined
 }
 
 /** Other reads avoid a thread whose statement has run for this time. */

@@ -39,7 +39,7 @@ export class ImportChecks {
       if (failure && engine.closed) return report({ kind: 'refused', requestId, failure })
       if (copy) this.#discard(copy, CHECK_ENDED)
       if (failure?.code === 'MEMORY_LOW' && mayWait) {
-        memory.awaitRunningCheckpoint()
+        memory.reclaim()
         if (memory.isAwaitingCheckpoint) return void this.#waiting.push(command)
       }
       this.#onChecked({ ...command, isChecked: true, failure })

@@ -2,23 +2,22 @@ import assert from 'node:assert'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
 import type { Port } from '@quorumlite/runtime'
 import { errorToFailure, failureToError, type Failure, type NodeLimits } from '@quorumlite/wire'
-import { CheckpointReads } from '../databases/checkpoint-reads.ts'
 import { DatabaseFactory } from '../databases/database-factory.ts'
 import type { Database } from '../databases/database.ts'
 import { Databases } from '../databases/databases.ts'
-import { EvictedDatabases } from '../databases/evicted-databases.ts'
-import { Evictor } from '../databases/evictor.ts'
 import { PageAddresses } from '../databases/page-addresses.ts'
+import { PageMemory } from '../databases/page-memory.ts'
 import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
 import {
   cancelled,
   failure,
   isCorruption,
   isTrap,
+  isUnreadable,
   toCorruptionFailure,
   toNodeFailure,
 } from '../execution/errors.ts'
-import { measureMemory } from '../execution/heap-usage.ts'
+import { heapCapacity, measureMemory } from '../execution/heap-usage.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
@@ -56,9 +55,7 @@ export class SqlService {
   readonly #addresses: PageAddresses
   readonly #databases: Databases
   readonly #factory: DatabaseFactory
-  readonly #evicted: EvictedDatabases
-  readonly #evictor: Evictor
-  readonly #checkpoints: CheckpointReads
+  readonly #memory: PageMemory
   readonly #scrubber: PageScrubber
   readonly #snapshots: SnapshotRegistry
   readonly #queries: QueryRunner
@@ -83,6 +80,7 @@ export class SqlService {
       () => {
         if (steps) Atomics.add(steps, 0, 1)
         this.#verifyAfterTrap()
+        if (!engine.closed) this.#memory.maintain()
       },
     )
     const report: SendReport = (message, transfer) => {
@@ -101,11 +99,12 @@ export class SqlService {
     engine.setOnPoll(() => running.isCancelled)
 
     this.#addresses = new PageAddresses(engine, report, storeListener)
-    const databases = new Databases({
-      scheduler,
+    const databases: Databases = new Databases({
       sizeLimits,
       addresses: this.#addresses,
       connectedMax: limits.connectedDatabasesMax,
+      isMemoryLow: () => heapCapacity(engine).isLow,
+      onUse: (store) => memory.onUse(store),
       onClosing: (store, why) => this.#endReads(store, why),
     })
     this.#databases = databases
@@ -123,17 +122,16 @@ export class SqlService {
         ? new ReaderThreads(engine, readServices, readerThreads)
         : undefined
     this.#threads = threads
-    const memory = new Evictor({
+    const memory = new PageMemory({
       engine,
       scheduler,
       limits,
       databases,
       snapshots,
-      threads,
       report,
-      onEvicted: (id, database) => this.#evicted.add(id, database),
+      onRoom: () => scheduler.atSliceEnd(() => this.#resumeWrites()),
     })
-    this.#evictor = memory
+    this.#memory = memory
 
     this.#pausedPrincipals = new PausedPrincipals(clock)
     this.#unsentResults = new UnsentResults(limits)
@@ -153,17 +151,7 @@ export class SqlService {
       report,
     }
     this.#imports = new ImportChecks(writerServices, threads, (command) => this.#handle(command))
-    const factory = new DatabaseFactory(databases, writerServices)
-    this.#factory = factory
-    this.#evicted = new EvictedDatabases({
-      databases,
-      factory,
-      memory,
-      limits,
-      report,
-      onReady: (command) => this.#handle(command),
-    })
-    this.#checkpoints = new CheckpointReads(databases, this.#evicted, memory, report)
+    this.#factory = new DatabaseFactory(databases, writerServices)
     this.#scrubber = new PageScrubber(() => databases.entries())
 
     this.#queries = new QueryRunner(readServices)
@@ -176,9 +164,9 @@ export class SqlService {
     scheduler.run(() => this.#start(limits, steps))
   }
 
-  /** Loads a database if it is evicted. */
+  /** Another thread uses the database. */
   loadDatabase(database: number): void {
-    this.#scheduler.run(() => this.#evicted.load(database))
+    this.#scheduler.run(() => this.#handle({ kind: 'loadDatabase', database }))
   }
 
   /** Stops at once. Requests that run or wait get no answer. */
@@ -215,20 +203,20 @@ export class SqlService {
 
   #stopTimers(): void {
     this.#snapshots.close()
-    this.#evictor.close()
   }
 
   /** Corruption costs the databases, a trap the engine, any other error the node: its consequences are unknown. */
   #onError(error: unknown): void {
     this.#running.end()
     try {
-      if (isCorruption(error)) return this.#discardDatabases(toCorruptionFailure(error))
+      if (isCorruption(error)) return this.#onCorruption(error)
     } catch (cause) {
       error = cause
     }
     if (isTrap(error) && this.#onEngineFailed) {
       const why = failure('DIVERGED', `its engine has crashed (${String(error.cause)})`)
       this.#threads?.close()
+      this.#report({ kind: 'dirtyPages', level: 'low' })
       this.#report({ kind: 'corruption', failure: why, pages: [] })
       this.#addresses.onEngineFailed()
       this.#onEngineFailed(why)
@@ -239,14 +227,28 @@ export class SqlService {
     this.#scheduler.stop()
   }
 
+  #onCorruption(error: Error): void {
+    const isOnDisk = isUnreadable(error)
+    // Reports the page while its store exists.
+    if (isOnDisk) this.#memory.maintain()
+    const pages = findCorruptPages(this.#databases.entries())
+    const why = toCorruptionFailure(error)
+    this.#discardDatabases(why)
+    this.#report({
+      kind: 'corruption',
+      failure: why,
+      pages,
+      ...(isOnDisk && { isUnreadable: true }),
+    })
+  }
+
   /** No request may read pages that are corrupt, or may be. */
   #discardDatabases(why: Failure): void {
-    const pages = findCorruptPages(this.#databases.entries())
     this.#corruption = why
     this.#unsentResults.releaseAll()
     this.#leadership.term = 0
     this.#reset(why)
-    this.#report({ kind: 'corruption', failure: why, pages })
+    this.#memory.maintain()
   }
 
   #receive(command: SqlCommand): void {
@@ -271,7 +273,6 @@ export class SqlService {
   }
 
   #handle(command: SqlCommand): void {
-    if (this.#evicted.hold(command)) return
     const databases = this.#databases
     switch (command.kind) {
       case 'execute':
@@ -348,42 +349,47 @@ export class SqlService {
       case 'createDatabase':
         return this.#factory.create(command)
       case 'copyDatabase':
-        this.#factory.copy(command)
-        return this.#evicted.onCopied(command.database)
-      case 'restorePages':
-        return this.#factory.restorePages(command.database, command.pages)
-      case 'finishRestore':
-        return this.#factory.finishRestore(command.database, command.pageCount, command.checksum)
+        return this.#factory.copy(command)
+      case 'openDatabase':
+        return this.#factory.open(command)
+      case 'adoptDraft':
+        this.#factory.adopt(command)
+        return this.#memory.load(databases.get(command.database).store)
       case 'dropDatabase':
         return databases.drop(command.database)
       case 'resetDatabases':
         return this.#reset()
-      case 'loadPages':
-        return this.#evicted.loadPages(command)
-      case 'failLoad':
-        return this.#evicted.failLoad(command)
+      case 'discardDatabases':
+        return this.#discardDatabases(command.failure)
       case 'loadDatabase':
-        return this.#evicted.load(command.database)
-      case 'reserveMemory':
-        return this.#evicted.reserveMemory(command)
-      case 'checkpointFinished':
-        return this.#onCheckpointFinished()
+        return void databases.use(command.database)
       case 'setSizeLimit':
         return this.#sizeLimits.set(command.database, command.pagesMax)
       case 'measureMemory': {
         const { requestId } = command
-        const figures = measureMemory(this.#engine, databases.stores())
+        databases.trimConnections()
+        const figures = measureMemory(this.#engine, databases.stores(), this.#memory.bytes)
         this.#running.reportTimes()
         return this.#report({ kind: 'memory', requestId, ...figures })
       }
-      case 'pinDatabases':
-        return this.#checkpoints.pin(command)
+      case 'pinDatabases': {
+        const { requestId, pin } = command
+        const pinned = this.#memory.retry(() => databases.pins.pin(pin, databases.entries()))
+        return this.#report({ kind: 'pinned', requestId, pin, databases: pinned })
+      }
       case 'readPinnedPages':
-        return this.#checkpoints.read(command)
+        return databases.pins.read(command, this.#report)
       case 'unpinDatabases':
-        databases.pins.unpin(command.pin, command.durable)
-        if (command.durable) this.#evictor.onDurable()
-        return
+        for (const { database, root } of command.roots) {
+          this.#memory.retry(() => databases.pins.addRoot(command.pin, database, root))
+        }
+        databases.pins.unpin(command.pin)
+        return this.#memory.onCheckpoint()
+      case 'listRoots': {
+        this.#engine.collectReaders()
+        const roots = this.#engine.rootsInUse()
+        return this.#report({ kind: 'roots', requestId: command.requestId, roots })
+      }
       case 'scrubMemory': {
         const pages = this.#scrubber.next(command.pagesMax)
         return this.#report({ kind: 'scrubbed', requestId: command.requestId, pages })
@@ -397,10 +403,7 @@ export class SqlService {
     }
   }
 
-  /** Loads databases before writers run: writers may request the next checkpoint. */
-  #onCheckpointFinished(): void {
-    this.#evictor.onCheckpointFinished()
-    this.#evicted.onCheckpointFinished()
+  #resumeWrites(): void {
     this.#imports.onCheckpointFinished()
     for (const { writer } of this.#databases.all()) writer.run()
   }
@@ -423,12 +426,8 @@ export class SqlService {
       const why = failure('NOT_LEADER', 'this node lost its leadership before the request ran')
       for (const { writer } of this.#databases.all()) writer.failQueue(why)
       this.#imports.refuseAll(why)
-      this.#evicted.withdraw((_, role) => role === 'write', why)
     }
-    for (const { database, epoch } of epochs) {
-      this.#databases.find(database)?.writer.abort(epoch)
-      this.#evicted.setEpoch(database, epoch)
-    }
+    for (const { database, epoch } of epochs) this.#databases.find(database)?.writer.abort(epoch)
     for (const { writer } of this.#databases.all()) {
       assert(!writer.isSpeculative, 'every speculative database gets a new epoch')
     }
@@ -442,7 +441,6 @@ export class SqlService {
     for (const { writer } of this.#databases.all()) {
       if (writer.withdraw((it) => it.kind === 'begin' && it.transaction === transaction, why)) break
     }
-    this.#evicted.withdraw((it) => it.kind === 'begin' && it.transaction === transaction, why)
     this.#transactions.rollback(requestId, transaction)
   }
 
@@ -453,26 +451,18 @@ export class SqlService {
       ? errorToFailure(cancelled())
       : failure('ABORTED', 'the request was cancelled')
     for (const { writer } of this.#databases.all()) if (writer.cancel(requestId, why)) return
-    // The writer splits coalesced writes, and refuses the cancelled one, when the database is loaded.
-    const isAlone = (it: SqlCommand): boolean => it.kind !== 'execute' || it.count === 1
-    this.#evicted.withdraw(
-      (it) => 'requestId' in it && it.requestId === requestId && isAlone(it),
-      why,
-    )
   }
 
   #withdrawStream(stream: number): void {
     const why = failure('UNAVAILABLE', 'the stream of the request was closed')
     for (const { writer } of this.#databases.all())
       writer.failQueue(why, (task) => task.stream === stream)
-    this.#evicted.withdraw((it) => 'stream' in it && it.stream === stream, why)
   }
 
   #reset(why = failure('UNAVAILABLE', 'a snapshot replaces all databases')): void {
     this.#imports.refuseAll(why)
     this.#databases.reset(why)
-    this.#factory.discardUnfinished()
-    this.#evicted.reset(why)
+    this.#memory.onCheckpoint()
   }
 
   #endReads(store: PageStore, why: Failure): void {
@@ -487,7 +477,6 @@ export class SqlService {
   #verifyAfterTrap(): void {
     if (this.#engine.traps === this.#verifiedTraps) return
     this.#verifiedTraps = this.#engine.traps
-    const databases = this.#databases
-    for (const [id] of databases.entries()) databases.verify(id)
+    this.#databases.verify()
   }
 }

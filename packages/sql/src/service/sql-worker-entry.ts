@@ -1,6 +1,8 @@
 // The SQL worker of a node. Started by start-sql-worker.ts.
 
-import { workerData } from 'node:worker_threads'
+import { once } from 'node:events'
+import { parentPort, workerData } from 'node:worker_threads'
+import { openBlocks } from '@quorumlite/pages'
 import { createMemory, type WebAssemblyMemory } from '@quorumlite/sqlite'
 import {
   systemClock,
@@ -22,8 +24,10 @@ startBufferCollector(systemClock)
 
 // An uncaught error ends this worker. The host thread then stops the node.
 const functions = await importFunctions(data.options.functions)
+const [blocks] = (await once(parentPort!, 'message')) as [string]
 await startSqlService({
   functions,
+  pageSource: (await openBlocks(blocks)).pages,
   port: createThreadPort<SqlReport, SqlCommand>(data.port, systemClock, {
     out: SQL_REPORT_PACKING,
     in: SQL_COMMAND_PACKING,
@@ -32,7 +36,8 @@ await startSqlService({
   clock: systemClock,
   random: systemRandom,
   createMemory: sharedMemory,
-  startReader: (setup) => startReaderThread({ ...setup, functions: data.options.functions }),
+  startReader: (setup) =>
+    startReaderThread({ ...setup, blocks, functions: data.options.functions }),
   steps: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
 })

@@ -2,6 +2,7 @@ import {
   createEngine,
   type Engine,
   type FunctionDefinition,
+  type PageSource,
   type WebAssemblyMemory,
 } from '@quorumlite/sqlite'
 import type { Clock, Random, Port } from '@quorumlite/runtime'
@@ -23,6 +24,8 @@ export interface StartSqlOptions {
   readonly options: SqlOptions
   /** The exports of `options.functions`. */
   readonly functions?: readonly FunctionDefinition[]
+  /** Reads the pages of the roots that the replica sends. */
+  readonly pageSource?: PageSource
   readonly clock: Clock
   readonly random: Random
   /** Creates shared memory, from which other threads can read pages. */
@@ -79,11 +82,6 @@ export class SqlSupervisor {
     this.#service = this.#serve(engine)
   }
 
-  /** Loads a database if it is evicted. */
-  loadDatabase(database: number): void {
-    this.#service.loadDatabase(database)
-  }
-
   close(): void {
     this.#service.close()
   }
@@ -93,6 +91,7 @@ export class SqlSupervisor {
     const { pipeline, limits, readerThreads: threadsMax } = options
     const { memoryBytesMax, readerThreadsReserve: reserve } = limits
     engine.defineFunctions(this.#options.functions ?? [])
+    engine.setPageSource(this.#options.pageSource)
     engine.setMemoryLimit(memoryBytesMax)
     return new SqlService({
       port: this.#port,
@@ -103,7 +102,9 @@ export class SqlSupervisor {
       readerThreads:
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
       storeListener: this.#hostPort
-        ? connectHostThread(this.#hostPort, engine, (database) => this.loadDatabase(database))
+        ? connectHostThread(this.#hostPort, engine, (database) =>
+            this.#service.loadDatabase(database),
+          )
         : storeListener,
       steps,
       corruption,

@@ -11,7 +11,10 @@ export interface SqlWorkerData {
   readonly localPort: MessagePort
 }
 
-/** Starts the SQL worker of a node; both ports of `data` are transferred to it. */
+/**
+ * Starts the SQL worker of a node; both ports of `data` are transferred to it. It waits for one
+ * message: the directory of the blocks, which the caller keeps open until the worker has ended.
+ */
 export function startSqlWorker(data: SqlWorkerData, resourceLimits: object): Worker {
   // Workers run built files, also when a test runs this file from its source.
   const entry = workerEntry(new URL('../../bundle/sql-worker/sql-worker-entry.js', import.meta.url))

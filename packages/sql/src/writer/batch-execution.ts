@@ -41,13 +41,14 @@ export interface WriteOutcome {
 export function failedOutcome(failure: Failure): WriteOutcome {
   const lackedMemory = failure.code === 'MEMORY_LOW'
   const wasCancelled = failure.code === 'CANCELLED'
-  const mayFitLater = failure.code === 'TOO_MANY_REQUESTS'
+  // Another node may have the page that is damaged here.
+  const mayRunLater = failure.code === 'TOO_MANY_REQUESTS' || failure.code === 'STORAGE_DAMAGED'
   return {
     result: encodeFailed(failure),
     failed: true,
     lackedMemory,
     wasStopped: !wasCancelled && wasStopped(failure),
-    refusal: wasCancelled ? errorToFailure(cancelled()) : mayFitLater ? failure : undefined,
+    refusal: wasCancelled ? errorToFailure(cancelled()) : mayRunLater ? failure : undefined,
   }
 }
 

@@ -34,7 +34,7 @@ export function writeFile(
   try {
     const file = readSqliteFile(bytes)
     checkSize(services, database, file)
-    putPages(store, file)
+    services.memory.retry(() => putPages(store, file))
     return undefined
   } catch (error) {
     return toStatementFailure(toRefusal(error), {})
@@ -42,7 +42,7 @@ export function writeFile(
 }
 
 function checkSize(services: WriterServices, database: number, { pageCount }: DatabaseFile): void {
-  const { engine, limits, sizeLimits, memory } = services
+  const { engine, limits, sizeLimits } = services
   const { transactionPagesMax } = limits
   const pagesMax = sizeLimits.of(database)
   const size = `the file has ${sizeOf(pageCount)} (${pageCount} pages)`
@@ -58,7 +58,6 @@ function checkSize(services: WriterServices, database: number, { pageCount }: Da
     throw limitExceeded('TRANSACTION_TOO_LARGE', 'transactionBytesMax', message, { hint })
   }
   // The old pages are freed only after the new ones were written.
-  memory.reserve(pageCount)
   const { growthPages } = heapCapacity(engine)
   if (pageCount > growthPages) throw memoryLow(size, growthPages)
 }

@@ -33,13 +33,6 @@ import { WriterConnection } from './writer-connection.ts'
 import { WriterQueue, type WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
-/** State of a writer that is kept while its database is evicted. */
-export interface WriterCounters {
-  readonly epoch: number
-  /** The number of the last speculative commit. */
-  readonly speculations: number
-}
-
 /** Changes one database: runs queued writes, and applies the commits of other nodes. */
 export class DatabaseWriter implements TransactionHost {
   readonly services: WriterServices
@@ -49,7 +42,7 @@ export class DatabaseWriter implements TransactionHost {
   readonly #queue: WriterQueue
   readonly #writer: WriterConnection
   readonly #speculation: SpeculativeCommits
-  #epoch: number
+  #epoch = 0
   #transaction: WriteTransaction | undefined
   /** The queue pauses: the writer is being reset, or the next time slice is scheduled. */
   #held = false
@@ -65,25 +58,19 @@ export class DatabaseWriter implements TransactionHost {
     services: WriterServices,
     database: { readonly id: number; readonly name: string },
     store: PageStore,
-    { epoch, speculations }: WriterCounters = { epoch: 0, speculations: 0 },
   ) {
     this.services = services
     this.database = database.id
     this.store = store
     this.#writer = new WriterConnection(store)
     this.#queue = new WriterQueue(services.scheduler, () => this.run())
-    this.#epoch = epoch
-    this.#speculation = new SpeculativeCommits(store, speculations)
+    this.#speculation = new SpeculativeCommits(store)
     this.growth = new GrowthLimits(services, store, database.id, database.name)
   }
 
   /** There are commits that are not published. */
   get isSpeculative(): boolean {
     return !this.#speculation.isEmpty
-  }
-
-  get counters(): WriterCounters {
-    return { epoch: this.#epoch, speculations: this.#speculation.lastNumber }
   }
 
   /** Requests run or wait. */
@@ -425,7 +412,9 @@ export class DatabaseWriter implements TransactionHost {
   }
 
   #conclude(task: WriterTask, outcome: WriteOutcome): void {
-    if (outcome.lackedMemory && !task.runsAgain && this.growth.reclaim()) {
+    if (outcome.lackedMemory && !task.runsAgain && this.services.memory.reclaim()) {
+      // Frees its cache.
+      this.#writer.close()
       task.runsAgain = true
       this.#queue.putBack(task)
     } else {

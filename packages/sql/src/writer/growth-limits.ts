@@ -12,9 +12,8 @@ import { heapCapacity, type HeapCapacity } from '../execution/heap-usage.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /**
- * Limits how far one database may grow, and how much one transaction may write: by the size limit
- * of the database, the size of a commit, and the memory of the node. While memory is low no
- * database grows, but rows can be changed and deleted.
+ * Limits how far one database may grow, by its size limit, and how much one transaction may write,
+ * by the size of a commit and the memory of the node.
  */
 export class GrowthLimits implements CapacityErrors {
   readonly #services: WriterServices
@@ -24,7 +23,7 @@ export class GrowthLimits implements CapacityErrors {
   /** The limits that the store has at the moment. */
   #pagesMax = 0
   #transactionPagesMax = 0
-  /** Pages by which databases may grow, and whether memory is low, as of the last refresh. */
+  /** Pages that fit into the memory, and whether memory is low, as of the last refresh. */
   #growthPages = Infinity
   #isLow = false
 
@@ -38,8 +37,8 @@ export class GrowthLimits implements CapacityErrors {
   /** Sets the limits before a write. Returns false if the write has to wait for a checkpoint. */
   apply(): boolean {
     const { limits, sizeLimits, memory } = this.#services
-    const { transactionPages } = this.refresh()
     if (memory.isAwaitingCheckpoint) return false
+    const { transactionPages } = this.refresh()
     this.#setPagesMax(sizeLimits.of(this.#database))
     const transactionPagesMax = Math.min(limits.transactionPagesMax, transactionPages)
     if (transactionPagesMax !== this.#transactionPagesMax) {
@@ -51,21 +50,10 @@ export class GrowthLimits implements CapacityErrors {
 
   /** Measures the memory again, which earlier statements of a transaction have used. */
   refresh(): HeapCapacity {
-    this.#services.memory.reserve()
     const capacity = heapCapacity(this.#services.engine)
     this.#growthPages = capacity.growthPages
     this.#isLow = capacity.isLow
     return capacity
-  }
-
-  /** Frees memory after a write that lacked it. Returns true if the write is worth another attempt. */
-  reclaim(): boolean {
-    const { engine, memory } = this.#services
-    const { growthPages } = heapCapacity(engine)
-    memory.reserve(Infinity)
-    if (heapCapacity(engine).growthPages > growthPages) return true
-    memory.awaitRunningCheckpoint()
-    return memory.isAwaitingCheckpoint
   }
 
   /**
@@ -81,7 +69,7 @@ export class GrowthLimits implements CapacityErrors {
       const isMemory = this.#transactionPagesMax < transactionPagesMax
       return isMemory ? this.#memoryLow() : transactionTooLarge(transactionPagesMax)
     }
-    return this.#pagesMax < limit ? this.#memoryLow() : databaseFull(this.#name, pages, limit)
+    return databaseFull(this.#name, pages, limit)
   }
 
   /** SQLite reports low memory and deeply nested SQL by the same code. */
@@ -117,9 +105,9 @@ export class GrowthLimits implements CapacityErrors {
 
   /** A database that is already above its limit keeps its size. */
   #setPagesMax(limit: number): void {
-    if (this.#pagesMax === limit && this.#growthPages >= limit) return
+    if (this.#pagesMax === limit) return
     const pages = this.#store.info().speculativePageCount
-    const pagesMax = Math.max(1, pages, Math.min(limit, pages + this.#growthPages))
+    const pagesMax = Math.max(1, pages, limit)
     if (pagesMax === this.#pagesMax) return
     this.#pagesMax = pagesMax
     this.#store.setMaxPages(pagesMax)

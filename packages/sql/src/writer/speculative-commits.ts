@@ -16,16 +16,10 @@ export class SpeculativeCommits {
   readonly #store: PageStore
   #inFlight: SpeculativeCommit[] = []
   #bytes = 0
-  #lastNumber: number
+  #lastNumber = 0
 
-  /** `lastNumber`: the last one that was used before the database was evicted. */
-  constructor(store: PageStore, lastNumber: number) {
+  constructor(store: PageStore) {
     this.#store = store
-    this.#lastNumber = lastNumber
-  }
-
-  get lastNumber(): number {
-    return this.#lastNumber
   }
 
   get isEmpty(): boolean {

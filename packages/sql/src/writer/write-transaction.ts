@@ -86,7 +86,14 @@ export class WriteTransaction implements OpenTransaction {
       running.protect()
       const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
       const isIncomplete = RESULT_REFUSALS.has(failure.code) && !this.#readsOnly(statement.sql)
-      if (isIncomplete || wasStopped(failure) || this.#writer.closed || this.#writer.autocommit)
+      const isDamaged = failure.code === 'STORAGE_DAMAGED'
+      if (
+        isIncomplete ||
+        isDamaged ||
+        wasStopped(failure) ||
+        this.#writer.closed ||
+        this.#writer.autocommit
+      )
         this.#endRolledBack(failure)
       // After the end, so that the node knows its reason when the next request arrives.
       services.report({ kind: 'refused', requestId, failure })
@@ -117,8 +124,12 @@ export class WriteTransaction implements OpenTransaction {
     } catch (error) {
       // For example a deferred constraint is violated.
       this.#writer.rollback()
-      const failure = toStatementFailure(error, { capacity: growth })
-      outcome = { result: encodeFailed(failure), failed: true }
+      const why = toStatementFailure(error, { capacity: growth })
+      const isLost = why.code === 'STORAGE_DAMAGED'
+      outcome = {
+        result: encodeFailed(isLost ? failure('TRANSACTION_LOST', why.message) : why),
+        failed: true,
+      }
     }
     this.#unregister()
     this.#host.reportExecuted(requestId, outcome)
@@ -140,7 +151,8 @@ export class WriteTransaction implements OpenTransaction {
   #endRolledBack(cause: Failure): void {
     const message = `a statement that failed has rolled the transaction back: ${cause.message}`
     // With the first code, the driver may run the transaction again.
-    const code = cause.code === 'TOO_MANY_REQUESTS' ? 'TRANSACTION_LOST' : 'TRANSACTION_ROLLED_BACK'
+    const mayRunAgain = cause.code === 'TOO_MANY_REQUESTS' || cause.code === 'STORAGE_DAMAGED'
+    const code = mayRunAgain ? 'TRANSACTION_LOST' : 'TRANSACTION_ROLLED_BACK'
     this.#host.services.transactions.end(this, failure(code, message))
   }
 

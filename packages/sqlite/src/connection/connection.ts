@@ -291,8 +291,8 @@ export class WasmConnection implements Connection, StatementConnection {
     try {
       if (!this.autocommit) this.controlTransaction('ROLLBACK')
     } catch (error) {
-      // Closing a connection rolls its transaction back.
-      if (!this.closed) throw error
+      // Closing a connection rolls its transaction back, and so does a read that fails meanwhile.
+      if (!this.closed && !this.autocommit) throw error
     }
   }
 

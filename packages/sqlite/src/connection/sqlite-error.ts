@@ -1,6 +1,7 @@
 // Creates SqliteErrors from the error state of a connection.
 import {
   type Pointer,
+  QL_UNREADABLE,
   SQLITE_AUTH,
   SQLITE_ERROR_SNAPSHOT,
   SQLITE_FULL,
@@ -22,6 +23,9 @@ export function sqliteError(
 ): SqliteError {
   const { exports, heap, interrupts } = runtime
   if (code === SQLITE_INTERRUPT || interrupts.wasInterrupted) return interrupts.error()
+  if (code === QL_UNREADABLE) {
+    return new SqliteError(`cannot read a page from disk: ${runtime.readFailure}`, { code })
+  }
   // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from
   // an earlier refusal.
   const mayBeDenied = preparing !== undefined || (code & 0xff) === SQLITE_AUTH

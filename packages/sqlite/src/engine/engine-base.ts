@@ -7,7 +7,7 @@ import type { FunctionDefinition } from '../functions/function-definition.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
 import type { TimedStatement } from '../module/interrupts.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
-import type { Runtime } from '../module/runtime.ts'
+import type { PageSource, Runtime } from '../module/runtime.ts'
 
 export interface MemoryUsage {
   /** Size of the WebAssembly memory, which never shrinks. */
@@ -23,6 +23,11 @@ export interface MemoryUsage {
   /** Reserved for future page versions. */
   readonly freePageBytes: number
   readonly connections: number
+  /** Committed pages that the newest root of their store lacks. */
+  readonly dirtyPages: number
+  /** Pages that this engine has read from disk for its own stores, and pages that it has evicted. */
+  readonly misses: number
+  readonly evictions: number
 }
 
 /** Every method throws ClosedError once the engine was disposed, or its module failed. */
@@ -43,6 +48,8 @@ export interface EngineBase extends Disposable {
    * after the time limit is stopped, which closes the connection.
    */
   defineFunctions(definitions: readonly FunctionDefinition[]): void
+  /** Without one, a statement that needs a page which is not in memory fails with SQLITE_IOERR_DATA. */
+  setPageSource(source: PageSource | undefined): void
   memoryUsage(): MemoryUsage
   /** Allocations fail if the memory would grow beyond this limit. */
   setMemoryLimit(bytes: number): void
@@ -67,7 +74,7 @@ export interface EngineBase extends Disposable {
 export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
   readonly sqliteVersion: string
   readonly #runtime: Runtime
-  readonly #stores = new Set<WasmPageStore>()
+  protected readonly stores: Set<WasmPageStore> = new Set()
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
@@ -93,6 +100,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.engineFunctions = new DefinedFunctions(this.#runtime, definitions)
   }
 
+  setPageSource(source: PageSource | undefined): void {
+    this.#runtime.pageSource = source
+  }
+
   memoryUsage(): MemoryUsage {
     this.#runtime.assertOpen()
     const { exports, heap } = this.#runtime
@@ -107,6 +118,9 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
       connections: field(6),
       limitBytes: field(7),
       freeInLargeBlocksBytes: field(8),
+      dirtyPages: field(9),
+      misses: field(10),
+      evictions: field(11),
     }
   }
 
@@ -138,17 +152,17 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
   }
 
   [Symbol.dispose](): void {
-    for (const store of this.#stores) store[Symbol.dispose]()
+    for (const store of this.stores) store[Symbol.dispose]()
     this.#runtime.close()
   }
 
   adopt(pointer: Pointer, name: string): WasmPageStore {
     const store = new WasmPageStore(this.#runtime, pointer, name, this)
-    this.#stores.add(store)
+    this.stores.add(store)
     return store
   }
 
   onClose(store: WasmPageStore): void {
-    this.#stores.delete(store)
+    this.stores.delete(store)
   }
 }

@@ -1,6 +1,6 @@
 // An instance of SQLite in WebAssembly, with all databases of one thread.
 import assert from 'node:assert'
-import { PAGE_BYTES, SQLITE_OK } from '../module/abi.ts'
+import { PAGE_BYTES, ROOT_BYTES, SQLITE_OK } from '../module/abi.ts'
 import { type EngineBase, WasmEngineBase } from './engine-base.ts'
 import { PageStoreError } from '../errors.ts'
 import { isShared, loadModule } from '../module/instantiate.ts'
@@ -57,6 +57,18 @@ export interface Engine extends EngineBase {
   detachReader(reader: number): void
   /** Frees page versions that readers in other threads have released. `publish` does the same. */
   collectReaders(): void
+  /** Memory for the pages of all stores. Pages that no root contains may exceed it. Default: no limit. */
+  setPageMemory(bytes: number): void
+  /**
+   * Call it after each piece of work. Evicts pages above the limit, and loads those that reader
+   * engines have missed. Returns the number of dirty pages. `onDamaged` gets the last page that
+   * could not be read, in any thread.
+   */
+  maintainPages(onDamaged: (store: PageStore, pgno: number) => void): number
+  /** Evicts so many bytes, whatever the limit is. Returns false if no page could be evicted. */
+  evictPages(bytes: number): boolean
+  /** The roots that stores and their pins read from. Their pages have to stay on disk. */
+  rootsInUse(): Uint8Array[]
 }
 
 /**
@@ -145,5 +157,40 @@ class WasmEngine extends WasmEngineBase implements Engine {
   collectReaders(): void {
     this.#runtime.assertOpen()
     this.#runtime.exports.ql_readers_collect()
+  }
+
+  setPageMemory(bytes: number): void {
+    this.#runtime.assertOpen()
+    this.#runtime.exports.ql_set_page_memory(bytes)
+  }
+
+  maintainPages(onDamaged: (store: PageStore, pgno: number) => void): number {
+    this.#runtime.assertOpen()
+    const { exports, heap } = this.#runtime
+    const dirtyPages = exports.ql_maintain_pages()
+    if (dirtyPages >= 0) return dirtyPages
+    const pointer = exports.ql_damage_take(heap.out) >>> 0
+    heap.refresh()
+    const pgno = heap.u32(heap.out)
+    for (const store of this.stores) if (store.usePointer() === pointer) onDamaged(store, pgno)
+    return this.memoryUsage().dirtyPages
+  }
+
+  evictPages(bytes: number): boolean {
+    this.#runtime.assertOpen()
+    return this.#runtime.exports.ql_evict_pages(bytes) !== 0
+  }
+
+  rootsInUse(): Uint8Array[] {
+    const { exports, heap } = this.#runtime
+    const roots: Uint8Array[] = []
+    for (const store of this.stores) {
+      for (let position = 0; ; position++) {
+        const root = exports.ql_root_in_use(store.usePointer(), position) >>> 0
+        if (root === 0) break
+        roots.push(heap.readBytes(root, ROOT_BYTES))
+      }
+    }
+    return roots
   }
 }

@@ -9,7 +9,9 @@ import {
   READERS_MAX,
   READER_HOLE,
   READER_MARK_BYTES,
+  READER_MISS,
   READER_RECORD_BYTES,
+  ROOT_BYTES,
 } from '../module/abi.ts'
 import {
   type WebAssemblyMemory,
@@ -81,14 +83,20 @@ export class RemotePages {
         within: number,
         to: Pointer,
         bytes: number,
+        root: Pointer,
       ): number => {
         const page = exports.ql_reader_find(sharing, reader, store, id, pin, pgno)
-        // The highest addresses are error codes, as no page fits there.
-        const isPage = page > 0 || page < -PAGE_BYTES
-        if (isPage) views.copy((page >>> 0) + within, to >>> 0, bytes)
+        // The highest addresses are error codes, as nothing is allocated there.
+        const isAddress = page > 0 || page < -ROOT_BYTES
+        const isMiss = isAddress && (page & 1) === 1
+        if (isMiss) views.copy((page >>> 0) - 1, root >>> 0, ROOT_BYTES)
+        else if (isAddress) views.copy((page >>> 0) + within, to >>> 0, bytes)
         exports.ql_reader_leave(sharing, reader)
-        return isPage ? 0 : page === 0 ? READER_HOLE : page
+        if (isAddress) return isMiss ? READER_MISS : 0
+        return page === 0 ? READER_HOLE : page
       },
+      remote_want: (store: Pointer, pgno: number): void =>
+        exports.ql_reader_want(sharing, reader, store, pgno),
     }
   }
 }

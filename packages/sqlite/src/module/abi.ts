@@ -3,13 +3,16 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 10
+export const ABI_VERSION = 12
 export const PAGE_BYTES = 4096
+export const ROOT_BYTES = 32
+export const HASH_BYTES = 8
 
 export const SQLITE_OK = 0
 export const SQLITE_ERROR = 1
 export const SQLITE_BUSY = 5
 export const SQLITE_NOMEM = 7
+export const SQLITE_IOERR = 10
 export const SQLITE_INTERRUPT = 9
 export const SQLITE_PROTOCOL = 15
 export const SQLITE_TOOBIG = 18
@@ -41,9 +44,12 @@ export const QL_PARAM_MALFORMED = 100_013
 export const QL_ROW_TOO_BIG = 100_014
 export const QL_NOT_A_DATABASE = 100_015
 export const QL_NO_IMPORT = 100_016
+/** SQLITE_IOERR_DATA */
+export const QL_UNREADABLE = 8202
 
-/** Result of reading a remote page that does not exist. */
+/** Results of reading a page that does not exist, or a remote one that is not in memory. */
 export const READER_HOLE = 1
+export const READER_MISS = 2
 
 /** Each reader engine has a record in the writer's memory. Its second half is the mark of the pinned version. */
 export const READERS_MAX = 32
@@ -83,19 +89,22 @@ export interface Exports {
   ql_abi(): number
   ql_store_create(name: Pointer, out: Pointer): number
   ql_store_drop(store: Pointer): void
+  ql_store_adopt(target: Pointer, source: Pointer): number
   ql_store_fork(source: Pointer, name: Pointer, out: Pointer): number
   ql_store_set_limits(store: Pointer, maxPages: number, maxTransactionPages: number): void
   ql_store_info(store: Pointer, out: Pointer): void
   ql_blank_page1(out: Pointer): void
   ql_restore_put(store: Pointer, pgno: number, page: Pointer, hash: Pointer): number
-  ql_restore_share(
-    store: Pointer,
-    pgno: number,
-    page: Pointer,
-    hash: Pointer,
-    relative: Pointer,
-  ): number
   ql_restore_finish(store: Pointer, pageCount: number): number
+
+  ql_root_open(store: Pointer, root: Pointer, pageCount: number, checksum: Pointer): number
+  ql_root_add(store: Pointer, version: number, root: Pointer): number
+  ql_root_in_use(store: Pointer, position: number): Pointer
+  ql_load_pages(store: Pointer, from: number, count: number): number
+  ql_set_page_memory(bytes: number): void
+  ql_maintain_pages(): number
+  ql_damage_take(out: Pointer): Pointer
+  ql_evict_pages(bytes: number): number
 
   ql_publish(store: Pointer, count: number): number
   ql_abort(store: Pointer): number
@@ -111,7 +120,6 @@ export interface Exports {
     maxRecords: number,
     out: Pointer,
   ): number
-  ql_forget_gone(store: Pointer, version: number): void
   ql_pin_verify(pin: Pointer, from: number, maxPages: number, out: Pointer): number
   ql_page_hash(pgno: number, page: Pointer, out: Pointer): void
 
@@ -237,4 +245,5 @@ export interface PageReaderExports {
     pgno: number,
   ): number
   ql_reader_leave(sharing: Pointer, reader: number): void
+  ql_reader_want(sharing: Pointer, reader: number, store: Pointer, pgno: number): void
 }

@@ -17,6 +17,8 @@ export interface InstantiateOptions {
   readonly watchdog: () => void
   readonly mayGrow?: ((bytes: number) => boolean) | undefined
   readonly callFunction: HostFunctionCall
+  /** See wasm/src/base/wasm-imports.h. It must not throw. */
+  readonly readPage: (root: Pointer, pgno: number, hash: Pointer, page: Pointer) => number
   /** Set in a reader engine, which reads the pages of another instance. */
   readonly remote?: RemotePages | undefined
   /**
@@ -90,6 +92,7 @@ export function instantiate(options: InstantiateOptions): Instance {
       may_grow: (pages: number): number =>
         Number(options.mayGrow?.(pages * WASM_PAGE_BYTES) ?? true),
       call_function: options.callFunction,
+      read_page: options.readPage,
       random: (address: number, bytes: number): void => {
         // Copied, because some sources of randomness reject views of shared memory.
         const fresh = new Uint8Array(bytes)
@@ -120,6 +123,7 @@ const NO_REMOTE_PAGES: Readonly<Record<string, () => never>> = {
   remote_pin: unreachable,
   remote_unpin: unreachable,
   remote_read: unreachable,
+  remote_want: unreachable,
 }
 
 function unreachable(): never {

@@ -1,6 +1,14 @@
 // A module instance with its memory and interrupts. All stores, connections and statements of an
 // engine use it.
-import { type Exports, type Pointer, SQLITE_MISUSE } from './abi.ts'
+import {
+  type Exports,
+  type Pointer,
+  HASH_BYTES,
+  PAGE_BYTES,
+  READER_HOLE,
+  ROOT_BYTES,
+  SQLITE_MISUSE,
+} from './abi.ts'
 import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate } from './instantiate.ts'
@@ -9,12 +17,21 @@ import type { RemotePages } from '../engine/page-reader.ts'
 
 export type RuntimeOptions = Omit<
   InstantiateOptions,
-  'poll' | 'watchdog' | 'callFunction' | 'onUnwound'
+  'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound'
 > &
   InterruptSources
 
 /** `values` is the address of `count` pointers to SQLite's values. It must not throw. */
 export type HostFunction = (context: Pointer, count: number, values: Pointer) => void
+
+/** Reads pages that are not in memory. */
+export interface PageSource {
+  /**
+   * Copies the hash of a page of this root, and its content if `page` is given. The engine compares
+   * them. Returns false for a hole, and throws if it cannot read. It must not keep the arrays.
+   */
+  read(root: Uint8Array, pgno: number, hash: Uint8Array, page: Uint8Array | undefined): boolean
+}
 
 /** The functions that all connections of an engine have. */
 export interface EngineFunctions {
@@ -39,6 +56,9 @@ export class Runtime {
   /** SQL functions in JavaScript, by the id that `ql_create_function` was given. */
   readonly functions: Map<number, HostFunction> = new Map()
   lastFunctionId = 0
+  pageSource: PageSource | undefined = undefined
+  /** Why the last page from the source was not usable, for the message of the error. */
+  readFailure = ''
   engineFunctions: EngineFunctions | undefined = undefined
   /** Recovers from a call of the module that was ended from outside. Returns the error to throw. */
   readonly unwind: (cause: unknown) => Error
@@ -57,6 +77,8 @@ export class Runtime {
       ...options,
       poll: () => this.interrupts.poll(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
+      readPage: (root, pgno, hash, page) =>
+        this.#readPage(root >>> 0, pgno, hash >>> 0, page >>> 0),
       watchdog: () => this.interrupts.watchdog(),
       onUnwound: (cause, connection) => this.#recover(cause, connection),
     })
@@ -86,6 +108,25 @@ export class Runtime {
 
   close(): void {
     this.#closed ??= 'disposed'
+  }
+
+  #readPage(root: Pointer, pgno: number, hash: Pointer, page: Pointer): number {
+    if (!this.pageSource) return -1
+    this.heap.refresh()
+    const { u8 } = this.heap
+    try {
+      const exists = this.pageSource.read(
+        u8.subarray(root, root + ROOT_BYTES),
+        pgno,
+        u8.subarray(hash, hash + HASH_BYTES),
+        page === 0 ? undefined : u8.subarray(page, page + PAGE_BYTES),
+      )
+      this.readFailure = 'it does not match its hash'
+      return exists ? 0 : READER_HOLE
+    } catch (error) {
+      this.readFailure = error instanceof Error ? error.message : String(error)
+      return -1
+    }
   }
 
   /** Discards what an exception has left in an undefined state. Returns the error for the caller. */

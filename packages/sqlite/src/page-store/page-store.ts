@@ -1,5 +1,5 @@
-// The interfaces of a page store: one database in memory, with every version of a page that a
-// reader can still see.
+// The interfaces of a page store: one database, with every version of a page that a reader can
+// still see. Pages that are not in memory are read from a *root*: a version on disk, named by 32 bytes.
 import type { Connection, ConnectOptions } from '../connection/connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import type { Pointer } from '../module/abi.ts'
@@ -63,27 +63,38 @@ export interface PageStore extends Disposable {
   /** Discards the staged fragments, if any. */
   dropStaged(): void
   beginImport(): ImportWriter
-  restore(options?: RestoreOptions): RestoreWriter
+  restore(): RestoreWriter
+  /** Makes a root the first version of an empty store. Reads no page. Throws PageStoreError. */
+  openRoot(root: Uint8Array, pageCount: number, checksum: string): void
   /**
-   * Creates a store with the content of the committed version. Pages are shared until one of the
-   * stores changes them, so this takes less than a millisecond. The first change in each 4 MiB of
-   * either store takes about 50 µs and 50 KB more. Throws PageStoreError EXISTS, STATE (this store
-   * is empty), NO_MEMORY.
+   * The root contains this version, whose pages may be evicted from now on. No effect if the store
+   * has a newer root. Throws PageStoreError NO_MEMORY.
    */
+  addRoot(version: number, root: Uint8Array): void
+  /**
+   * Loads at most `pagesMax` pages from `fromPgno` on, while that evicts nothing. Returns the page to
+   * continue from; undefined at the end.
+   */
+  loadPages(fromPgno: number, pagesMax: number): number | undefined
+  /**
+   * Publishes the committed content of another store of the engine as the next version. Open read
+   * transactions keep theirs. It takes the root of `source` and shares its dirty pages, so the time
+   * does not depend on the size. Throws PageStoreError STATE, NO_MEMORY.
+   */
+  adopt(source: PageStore): void
+  /** Creates a store that adopts this one. Throws PageStoreError EXISTS, STATE (this store is empty), NO_MEMORY. */
   fork(name: string): PageStore
 
   /** Pins the committed version. */
   pin(): PinnedVersion
-  /** Stops listing pages that were deleted at or before this version in `changedPages`. */
-  forgetDeletedPages(throughVersion: number): void
   /**
    * Releases snapshots of readers in other threads, up to this version but not the committed one.
    * Their reads fail with SQLITE_ERROR_SNAPSHOT; the next read begins with a new snapshot.
    */
   evictRemoteReaders(throughVersion: number): void
   /**
-   * Returns the numbers of pages that do not match their stored hashes. Throws PageStoreError
-   * DIVERGED if all pages match, but the hashes do not match the checksum of the database.
+   * Returns the numbers of pages in memory that do not match their stored hashes. Without a root,
+   * throws PageStoreError DIVERGED if the hashes do not match the checksum of the database.
    */
   verify(): number[]
 }
@@ -105,9 +116,10 @@ export interface StoreInfo {
   readonly pinnedVersions: number
   /** The oldest version that readers in other threads use. */
   readonly oldestRemoteVersion: number | undefined
-  /** Snapshots of readers in other threads: those in use, and all that were ever taken (modulo 2^32). */
+  /** Snapshots of readers in other threads. */
   readonly remotePins: number
-  readonly remotePinsTaken: number
+  /** Committed pages that the newest root lacks; 0 without a root. */
+  readonly dirtyPages: number
   /** Pages that exist only for pinned versions. */
   readonly heldPages: number
   /** Whether a write transaction or an import is open. */
@@ -158,7 +170,7 @@ export interface ImportWriter {
   cancel(): void
 }
 
-/** Fills an empty store with the pages of a checkpoint or a snapshot. To cancel, dispose the store. */
+/** Fills an empty store with pages, which stay in memory until it gets a root. To cancel, dispose the store. */
 export interface RestoreWriter {
   /** Verifies the page if its `hash` (8 bytes, from `changedPages`) is given. Throws PageStoreError PAGE_DAMAGED. */
   put(pgno: number, page: Uint8Array, hash?: Uint8Array): void
@@ -167,11 +179,6 @@ export interface RestoreWriter {
    * store and throws PageStoreError DIVERGED.
    */
   finish(pageCount: number, expectedChecksum?: string): void
-}
-
-export interface RestoreOptions {
-  /** Stores of the same engine. Pages that one of them contains are shared instead of copied. Default: none. */
-  readonly sharePagesWith?: readonly PageStore[]
 }
 
 /** The store as seen by the classes that implement parts of it. */

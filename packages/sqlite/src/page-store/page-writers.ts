@@ -2,12 +2,10 @@
 // fills an empty store.
 import assert from 'node:assert'
 import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
-import { type Pointer, PAGE_BYTES, QL_HOLE, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'
+import { type Pointer, HASH_BYTES, PAGE_BYTES, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { copyIn, pageStoreError } from './page-store-error.ts'
 import type { ImportWriter, RestoreWriter, StoreHandle } from './page-store.ts'
-
-const HASH_BYTES = 8
 
 export class WasmImport implements ImportWriter {
   readonly #store: StoreHandle
@@ -55,16 +53,9 @@ export class WasmImport implements ImportWriter {
 
 export class WasmRestore implements RestoreWriter {
   readonly #store: StoreHandle
-  readonly #sources: readonly StoreHandle[]
 
-  /** `sources`: stores that pages may be shared with. */
-  constructor(store: StoreHandle, sources: readonly StoreHandle[]) {
-    assert(
-      sources.every(({ runtime }) => runtime === store.runtime),
-      'stores that share pages belong to the same engine',
-    )
+  constructor(store: StoreHandle) {
     this.#store = store
-    this.#sources = sources
   }
 
   put(pgno: number, page: Uint8Array, hash?: Uint8Array): void {
@@ -72,23 +63,11 @@ export class WasmRestore implements RestoreWriter {
     const { exports } = this.#store.runtime
     const at = writePage(this.#store.runtime, page, hash)
     const hashAt = hash === undefined ? 0 : at + PAGE_BYTES
-    const code =
-      this.#share(store, pgno, at, hashAt) ?? exports.ql_restore_put(store, pgno, at, hashAt)
+    const code = exports.ql_restore_put(store, pgno, at, hashAt)
     if (code === QL_PAGE_DAMAGED) {
       throw new PageStoreError('PAGE_DAMAGED', `page ${pgno} does not match its stored hash`)
     }
     if (code !== SQLITE_OK) throw pageStoreError(code, `restore page ${pgno}`)
-  }
-
-  /** Undefined if no source contains this page. */
-  #share(store: Pointer, pgno: number, at: Pointer, hashAt: Pointer): number | undefined {
-    const { exports } = this.#store.runtime
-    for (const source of this.#sources) {
-      if (source.closed) continue
-      const code = exports.ql_restore_share(store, pgno, at, hashAt, source.usePointer())
-      if (code !== QL_HOLE) return code
-    }
-    return undefined
   }
 
   finish(pageCount: number, expectedChecksum?: string): void {

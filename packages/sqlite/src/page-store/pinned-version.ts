@@ -5,6 +5,7 @@ import {
   QL_DOOMED,
   QL_HOLE,
   QL_PAGE_DAMAGED,
+  ROOT_BYTES,
   SQLITE_OK,
 } from '../module/abi.ts'
 import { type ClosedReason, ClosedError } from '../errors.ts'
@@ -29,7 +30,7 @@ export interface ChangedPages {
 export interface VerifiedPages {
   /** Pages that do not match their stored hashes. */
   readonly corrupt: readonly number[]
-  /** The XOR of the computed hashes. The XOR over all pages is the database's checksum. */
+  /** The XOR of the computed hashes. Without a root, the XOR over all pages is the database's checksum. */
   readonly hash: bigint
   readonly next: number | undefined
 }
@@ -40,14 +41,17 @@ export interface PinnedVersion extends Disposable {
   readonly pageCount: number
   /** 16 hexadecimal digits. */
   readonly checksum: string
+  /** The newest root that is not newer than the pin, and its version. Without one: zeros and 0. */
+  readonly root: Uint8Array
+  readonly rootVersion: number
   /**
-   * Pages that changed after `sinceVersion` (0: all pages), from `fromPgno` on, at most `maxPages`.
-   * A call takes limited time, even in a large database.
+   * Pages that changed after `sinceVersion`, which is `rootVersion` or later, from `fromPgno` on, at
+   * most `maxPages`. 0 lists all pages in memory. A call takes limited time, even in a large database.
    */
   changedPages(sinceVersion: number, fromPgno: number, maxPages: number): ChangedPages
-  /** A view of the page, valid until the next call of the engine. Undefined if the page does not exist. */
+  /** A view of the page, valid until the next call of the engine. Undefined if the page does not exist. Throws PageStoreError UNREADABLE. */
   page(pgno: number): Uint8Array | undefined
-  /** Verifies the hashes of at most `maxPages` pages. */
+  /** Verifies the hashes of those of the next `maxPages` pages that are in memory. */
   verify(fromPgno: number, maxPages: number): VerifiedPages
   release(): void
 }
@@ -61,6 +65,8 @@ export class WasmPinnedVersion implements PinnedVersion {
   readonly version: number
   readonly pageCount: number
   readonly checksum: string
+  readonly root: Uint8Array
+  readonly rootVersion: number
 
   readonly #runtime: Runtime
   readonly #onRelease: (pin: WasmPinnedVersion) => void
@@ -75,6 +81,8 @@ export class WasmPinnedVersion implements PinnedVersion {
     this.version = heap.f64(out)
     this.checksum = heap.hex64(out + 8)
     this.pageCount = heap.u32(out + 16)
+    this.rootVersion = heap.f64(out + 24)
+    this.root = heap.readBytes(out + 32, ROOT_BYTES)
     this.#runtime = runtime
     this.#pointer = pointer
     this.#onRelease = onRelease

@@ -7,10 +7,14 @@ import {
   type Pointer,
   APPLY_UNVERIFIED,
   ENTRY_FLAG_IMPORT,
+  HASH_BYTES,
   OPEN_SPECULATIVE,
   OPEN_WRITABLE,
   PAGE_BYTES,
   QL_NOT_A_DATABASE,
+  ROOT_BYTES,
+  QL_UNREADABLE,
+  SQLITE_IOERR,
   SQLITE_OK,
 } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
@@ -21,7 +25,6 @@ import type {
   EncodedCommit,
   ImportWriter,
   PageStore,
-  RestoreOptions,
   RestoreWriter,
   StoreHandle,
   StoreInfo,
@@ -106,7 +109,7 @@ export class WasmPageStore implements StoreHandle {
       oldestPinnedVersion: oldest < 0 ? undefined : oldest,
       oldestRemoteVersion: oldestRemote < 0 ? undefined : oldestRemote,
       remotePins: heap.u32(at + 88),
-      remotePinsTaken: heap.u32(at + 92),
+      dirtyPages: heap.u32(at + 92),
       heldPages: heap.u32(at + 64),
       writing: heap.u32(at + 68) !== 0,
       maxPages: heap.u32(at + 72),
@@ -134,6 +137,8 @@ export class WasmPageStore implements StoreHandle {
     if (code === QL_NOT_A_DATABASE) {
       throw new PageStoreError('STATE', `cannot connect to ${this.name}: it has no page 1 yet`)
     }
+    // SQLite reads page 1 here, and has no extended codes yet.
+    if (code === SQLITE_IOERR) throw pageStoreError(QL_UNREADABLE, `connect to ${this.name}`)
     if (code !== SQLITE_OK) throw pageStoreError(code, `connect to ${this.name}`)
     heap.refresh()
     const pointer = heap.u32(heap.out)
@@ -212,9 +217,43 @@ export class WasmPageStore implements StoreHandle {
     return this.#import
   }
 
-  restore({ sharePagesWith = [] }: RestoreOptions = {}): RestoreWriter {
+  restore(): RestoreWriter {
     this.usePointer()
-    return new WasmRestore(this, sharePagesWith as readonly StoreHandle[])
+    return new WasmRestore(this)
+  }
+
+  openRoot(root: Uint8Array, pageCount: number, checksum: string): void {
+    assert(root.length === ROOT_BYTES, 'a root has 32 bytes')
+    const store = this.usePointer()
+    const { exports, heap } = this.runtime
+    const at = copyIn(heap, root, `open ${this.name}`, HASH_BYTES)
+    heap.view.setBigUint64(at + ROOT_BYTES, BigInt(`0x${checksum}`), true)
+    const code = exports.ql_root_open(store, at, pageCount, at + ROOT_BYTES)
+    if (code !== SQLITE_OK) throw pageStoreError(code, `open ${this.name}`)
+  }
+
+  addRoot(version: number, root: Uint8Array): void {
+    assert(root.length === ROOT_BYTES, 'a root has 32 bytes')
+    const store = this.usePointer()
+    const { exports, heap } = this.runtime
+    const operation = `add a root to ${this.name}`
+    const code = exports.ql_root_add(store, version, copyIn(heap, root, operation))
+    if (code !== SQLITE_OK) throw pageStoreError(code, operation)
+  }
+
+  loadPages(fromPgno: number, pagesMax: number): number | undefined {
+    return this.runtime.exports.ql_load_pages(this.usePointer(), fromPgno, pagesMax) || undefined
+  }
+
+  adopt(source: PageStore): void {
+    assert(
+      source instanceof WasmPageStore && source.runtime === this.runtime,
+      'one engine has both',
+    )
+    const code = this.runtime.exports.ql_store_adopt(this.usePointer(), source.usePointer())
+    if (code !== SQLITE_OK) throw pageStoreError(code, `adopt ${source.name} in ${this.name}`)
+    // The text encoding may differ. Readers keep their snapshots, and find the new schema by its cookie.
+    this.#closeConnections('speculative')
   }
 
   fork(name: string): PageStore {
@@ -239,10 +278,6 @@ export class WasmPageStore implements StoreHandle {
     return pin
   }
 
-  forgetDeletedPages(throughVersion: number): void {
-    this.runtime.exports.ql_forget_gone(this.usePointer(), throughVersion)
-  }
-
   evictRemoteReaders(throughVersion: number): void {
     this.runtime.exports.ql_evict_readers(this.usePointer(), throughVersion)
   }
@@ -257,7 +292,7 @@ export class WasmPageStore implements StoreHandle {
       hash ^= verified.hash
       next = verified.next
     }
-    if (corrupt.length === 0 && hash !== BigInt(`0x${pin.checksum}`)) {
+    if (corrupt.length === 0 && pin.rootVersion === 0 && hash !== BigInt(`0x${pin.checksum}`)) {
       throw new PageStoreError('DIVERGED', `the pages of ${this.name} do not match its checksum`)
     }
     return corrupt

@@ -26,6 +26,8 @@ interface RowBatch {
 }
 
 export interface RowStore {
+  /** Uses no other thread, so it is not queued. */
+  getSync(key: Uint8Array, options: object): Uint8Array | undefined
   get(key: Uint8Array): Promise<Uint8Array | undefined>
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   keys(range: RangeOptions): { all(): Promise<Uint8Array[]> }
@@ -40,6 +42,7 @@ export interface RowStore {
 export function queuedRowStore(database: StorageLevel, disk: DiskQueue): RowStore {
   const level: RowStore = database
   return {
+    getSync: (key, options) => level.getSync(key, options),
     get: (key) => disk.run('read', () => level.get(key)),
     getMany: (keys) => disk.run('read', () => level.getMany(keys)),
     keys: (range) => {

@@ -146,6 +146,10 @@ class Staging implements SnapshotStaging {
     return this.#writer.mapOf(database)
   }
 
+  readBlockSync(block: number): Uint8Array | undefined {
+    return this.#writer.readSync(block)
+  }
+
   keepOnly(databases: ReadonlySet<number>): void {
     this.#assertIdle()
     this.#writer.keepOnly(databases)

@@ -32,8 +32,10 @@ const PAGE_RECORD_BYTES = 8 + PAGE_BYTES
 const COMMIT_PAGES = Math.floor((TRANSACTION_BYTES_MAX - COMMIT_HEADER_BYTES) / PAGE_RECORD_BYTES)
 
 export const STABLE_LIMITS = {
-  /** Memory for all databases. A follower with less than its leader can run out of it, and fail. */
+  /** Pages, transactions and connections. A follower with less than its leader can run out of it. */
   memoryBytesMax: [4 * GIB, 32 * MIB, 4 * GIB] as Setting,
+  /** Its part for pages; others are read from disk. If neither is set, at most 1/4 of the RAM. */
+  pageMemoryBytes: [times(3 / 4, 'memoryBytesMax'), 16 * PAGE_BYTES, 3 * GIB] as Setting,
   /** With less free disk space, a leader accepts no writes. 0: the disk is not monitored. */
   diskReserveBytes: [256 * MIB, 0] as Setting,
   /** Run time of a statement of a write. The writes of all databases wait for it. */
@@ -50,8 +52,6 @@ export const STABLE_LIMITS = {
   readerTimeLimitMs: [60_000, 1, DAY] as Setting,
   /** Duration of a query, which keeps old pages in memory. A read-only transaction can ask for more. */
   snapshotAgeMaxMs: [times(1, 'readerTimeLimitMs', 60_000), 1, DAY] as Setting,
-  /** An idle database leaves the memory after this time, and as long again for each MiB. */
-  evictIdleMs: [60_000, 1, Infinity] as Setting,
   /** Log after which a checkpoint starts. Less means faster restarts and more disk writes. */
   checkpointLogBytes: [16 * MIB, KIB] as Setting,
   /** Compressed snapshots that a node sends. Below the range, receivers would time out. */
@@ -68,7 +68,7 @@ export const EXPERIMENTAL_LIMITS = {
   /** An export ends if its client reads nothing for this time. Its duration has no limit. */
   exportAgeMaxMs: [HOUR, 1, DAY] as Setting,
   /** Old pages that reads keep. Above it, the oldest reads fail. */
-  snapshotBytesMax: [512 * MIB, MIB, 4 * GIB] as Setting,
+  snapshotBytesMax: [times(1 / 4, 'pageMemoryBytes', MIB), MIB, 4 * GIB] as Setting,
   /** Memory of all reader threads together, for sorting and caches. */
   readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
   /** Temporary tables and indexes of one script, batch, transaction or migration. */
@@ -152,8 +152,8 @@ export const FIXED_LIMITS = {
   requestTimeoutMs: 10_000,
   /** Log that a leader appends ahead of the commit index. Fragments take at most half of it. */
   uncommittedBytesMax: (64 * MIB) as Value,
-  /** Applied pages that the SQL worker has not published yet. Above it, applying pauses. */
-  appliedAheadBytesMax: (64 * MIB) as Value,
+  /** Applied pages that the SQL worker has not published yet. Above it or 64 MiB, applying pauses. */
+  appliedAheadBytesMax: times(1 / 8, 'pageMemoryBytes') as Value,
   /** Entries kept for a peer that receives a snapshot, if the disk has space. Each takes memory. */
   keptEntriesMax: times(16, 'trailingEntries', 4_194_304) as Value,
   /** Pages that a checkpoint reads and writes at a time. */
@@ -182,10 +182,6 @@ export const FIXED_LIMITS = {
   idleReadersMax: 8,
   /** Databases with open connections. The least recently used ones are disconnected above it. */
   connectedDatabasesMax: 64,
-  /** Commands that wait for one evicted database. More reads are refused. */
-  heldCommandsMax: 4_096,
-  /** Commits that wait for evicted databases. Above it `markApplied` waits, and so does the log. */
-  heldBytesMax: (64 * MIB) as Value,
 }
 
 /** The names that errors have for constants. */

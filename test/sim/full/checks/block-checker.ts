@@ -1,5 +1,6 @@
 // Checks the blocks on a disk. It decodes the bytes of docs/formats.md by itself, so that it shares no bug with the product.
 
+import type { Engine } from '@quorumlite/sqlite'
 import type { GroupStorage, StorageLevel } from '@quorumlite/storage'
 import type { SimulatedDisk } from '@quorumlite/testing'
 import type { Coverage } from '../../coverage.ts'
@@ -51,6 +52,7 @@ export class BlockChecker {
   readonly #intact = new WeakMap<Uint8Array, Uint8Array>()
   /** Of the process that runs. */
   #pins = new Set<LiveRoots>()
+  #engine: Engine | undefined
   #checkedRows: readonly unknown[] = []
 
   constructor(disk: SimulatedDisk, coverage: Coverage, report: (violation: string) => void) {
@@ -69,6 +71,7 @@ export class BlockChecker {
     disk.open = () => {
       const parts = open()
       this.#pins = new Set()
+      this.#engine = undefined
       this.#observeRows(parts.level)
       this.#observeBlocks(parts.blocks)
       return parts
@@ -86,14 +89,16 @@ export class BlockChecker {
       }, part)
   }
 
-  observePins(group: GroupStorage): void {
+  /** Adds the roots that a node has in its memory only. */
+  observeProcess(group: GroupStorage, engine: Engine): void {
+    this.#engine = engine
     const pins = this.#pins
     const pin = group.pinCheckpoint.bind(group)
     group.pinCheckpoint = () => {
       const pinned = pin()
       if (!pinned) return undefined
       const roots = group.databasesWithPages().map((database) => pinned.mapOf(database).root!)
-      const live = { name: 'checkpoint of a transfer', roots }
+      const live = { name: 'pinned checkpoint', roots }
       pins.add(live)
       return {
         ...pinned,
@@ -135,7 +140,8 @@ export class BlockChecker {
         if (deletedKeys.length === 0) return
         hasPassDeleted = true
         for (const key of deletedKeys) deleted.add(blockOf(key))
-        this.#checkRoots('a deletion')
+        if (this.#checkRoots('a deletion'))
+          this.#coverage.count('collection met an old root of a read')
       },
     })
     // Unfinished roots are not on disk, and the work that misses a block may only be repeated.
@@ -145,11 +151,18 @@ export class BlockChecker {
       if (block) this.#report(`block ${block} is read after its deletion`)
       return getMany(keys)
     }) as StorageLevel['getMany']
+    const getSync = level.getSync.bind(level) as (key: Uint8Array, options: object) => Uint8Array
+    level.getSync = ((key: Uint8Array, options: object) => {
+      if (deleted.has(blockOf(key)))
+        this.#report(`block ${blockOf(key)} is missed after its deletion`)
+      return getSync(key, options)
+    }) as StorageLevel['getSync']
   }
 
-  #checkRoots(after: string): void {
+  /** Returns whether the SQL worker has a root that nothing else keeps. */
+  #checkRoots(after: string): boolean {
     const seen = new Set<number>()
-    for (const { name, roots } of [...this.#readRows(), ...this.#pins]) {
+    const check = ({ name, roots }: LiveRoots): void => {
       const visit = ({ block, depth }: MapEntry): void => {
         if (block === 0 || seen.has(block)) return
         seen.add(block)
@@ -159,6 +172,11 @@ export class BlockChecker {
       }
       for (const root of roots) visit(root)
     }
+    for (const live of [...this.#readRows(), ...this.#pins]) check(live)
+    const others = seen.size
+    const inUse = this.#engine?.closed === false ? this.#engine.rootsInUse() : []
+    check({ name: 'SQL worker', roots: decodeEntries(Buffer.concat(inUse), 0) })
+    return seen.size > others
   }
 
   #readRows(): RootRow[] {

@@ -51,14 +51,14 @@ export async function checkFinalState(history: History, final: FinalState): Prom
   return violations
 }
 
-/** Compares the database and its last copy with plain SQLite. */
+/** Compares the database, its last copy and its last long read with plain SQLite. */
 async function checkContents(
-  { copies }: History,
+  { copies, longReads }: History,
   final: FinalState,
   byNumber: ReadonlyMap<number, Write>,
 ): Promise<string[]> {
   const violations: string[] = []
-  for (const { journal, content } of [...copies.slice(-1), final]) {
+  for (const { journal, content } of [...copies.slice(-1), ...longReads.slice(-1), final]) {
     const model = await runModel(journal.map((number) => byNumber.get(number)?.statements ?? []))
     if (model === content) continue
     violations.push(`plain SQLite has another content:\n${firstDifference(model, content)}`)

@@ -9,6 +9,7 @@ import {
   type RawNode,
   type Ready,
 } from '@quorumlite/raft'
+import type { Engine } from '@quorumlite/sqlite'
 import type { GroupStorage, NodeStorage } from '@quorumlite/storage'
 import type { SimulatedDisk } from '@quorumlite/testing'
 import type { ClusterObserver } from '../../../support/inline-cluster.ts'
@@ -16,6 +17,7 @@ import { messageName } from '../../core/format.ts'
 import type { Coverage } from '../../coverage.ts'
 import { type BlockChecker, checkBlocks } from '../checks/block-checker.ts'
 import { DurabilityChecker, FIRST_GROUP } from '../checks/durability-checker.ts'
+import { PageMemoryChecker } from '../checks/page-memory-checker.ts'
 import { checkRecordedResult, outcomesOf } from '../checks/recorded-results.ts'
 import { observeSnapshots } from './snapshot-observer.ts'
 
@@ -24,6 +26,7 @@ type Replica = InlineNode['server']['replica']
 /** A running node, and its state when it was last observed. */
 interface ObservedNode {
   readonly replica: Replica
+  readonly memory: PageMemoryChecker
   appliedTerm: number
   /** First index of the incomplete fragmented commit; Infinity if there is none. */
   fragmentsFrom: number
@@ -46,6 +49,7 @@ export class NodeObserver implements ClusterObserver {
   readonly #coverage: Coverage
   readonly #nodes: ObservedNode[] = []
   readonly #logs: GroupStorage[] = []
+  readonly #engines: Engine[] = []
   readonly #blocks: BlockChecker[] = []
   readonly #durability = new DurabilityChecker()
   readonly #violations: string[] = []
@@ -75,10 +79,11 @@ export class NodeObserver implements ClusterObserver {
     this.#logs[machine]!.requestCollection()
   }
 
-  onStorage(machine: number, storage: NodeStorage): void {
+  onStorage(machine: number, storage: NodeStorage, engine: Engine): void {
     this.#durability.onStorage(storage)
     this.#logs[machine] = storage.group(FIRST_GROUP)
-    this.#blocks[machine]!.observePins(storage.group(FIRST_GROUP))
+    this.#engines[machine] = engine
+    this.#blocks[machine]!.observeProcess(storage.group(FIRST_GROUP), engine)
   }
 
   onTransport(machine: number, transport: Parameters<ClusterObserver['onTransport']>[1]): void {
@@ -97,6 +102,9 @@ export class NodeObserver implements ClusterObserver {
     const { checkpointIndex, firstIndex } = replica.status()
     this.#nodes[machine] = {
       replica,
+      memory: new PageMemoryChecker(replica, this.#engines[machine]!, this.#coverage, (what) =>
+        this.#violations.push(`machine ${machine}: ${what}`),
+      ),
       appliedTerm: replica.state.appliedTerm,
       fragmentsFrom: replica.state.fragments.firstIndex,
       checkpointIndex,
@@ -135,6 +143,7 @@ export class NodeObserver implements ClusterObserver {
     for (const machine of running) {
       const node = this.#nodes[machine]
       if (!node) continue
+      node.memory.poll()
       const { checkpointIndex, firstIndex, storage, confState } = node.replica.status()
       if (checkpointIndex > node.checkpointIndex) this.#coverage.count('checkpoint')
       if (firstIndex > node.firstIndex) this.#coverage.count('log trimmed')
@@ -276,6 +285,7 @@ export const OBSERVER_COUNTERS: readonly string[] = [
   'checkpoint',
   'checkpoint running',
   'collection deleted blocks',
+  'collection met an old root of a read',
   'follower becomes candidate',
   'follower becomes preCandidate',
   'fragmented commit begun',

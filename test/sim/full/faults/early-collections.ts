@@ -1,4 +1,4 @@
-// Runs passes of the garbage collection while roots are being replaced, staged or sent. A node begins one only at a tick, which rarely
+// Runs passes of the garbage collection while roots are being replaced, listed, staged or sent. A node begins one only at a tick, which rarely
 // falls into these moments.
 
 import type { Clock } from '@quorumlite/runtime'
@@ -70,14 +70,33 @@ export class EarlyCollections {
       if (staging.merges) replaceAndCollect(0.5, 0)
       return staging
     }
-    const [beginInstall, pinCheckpoint] = [
+    const [beginInstall, pinCheckpoint, retainRoots] = [
       group.beginInstall.bind(group),
       group.pinCheckpoint.bind(group),
+      group.retainRoots.bind(group),
     ]
+    let hasOldRoots = false
+    group.retainRoots = (roots) => {
+      hasOldRoots = roots.length > group.databasesWithPages().length
+      return retainRoots(roots)
+    }
     group.beginInstall = (options) => beginInstall(options).then(observe)
     group.pinCheckpoint = () => {
-      replaceAndCollect(0.5, this.#random.between(20, 500))
-      return pinCheckpoint()
+      const pinned = pinCheckpoint()
+      if (!pinned) return undefined
+      // Each checkpoint is pinned until the SQL worker has listed its roots. Only transfers keep it longer.
+      let isPinned = true
+      collectSoon(hasOldRoots ? 0.3 : 0, 0.05)
+      this.#clock.setTimer(20, () => {
+        if (isPinned) replaceAndCollect(0.5, this.#random.between(0, 480))
+      })
+      return {
+        ...pinned,
+        [Symbol.dispose]: () => {
+          isPinned = false
+          pinned[Symbol.dispose]()
+        },
+      }
     }
     collectSoon(0.3, 100)
   }

@@ -46,6 +46,7 @@ export class History {
   readonly journals: JournalPart[] = []
   readonly refusals: Refusal[] = []
   readonly copies: CopyRead[] = []
+  readonly longReads: CopyRead[] = []
   /** Found during the run. */
   readonly violations: string[] = []
 }

@@ -20,6 +20,7 @@ import { copyLedger } from './database-copy.ts'
 import { EXPECTED_CODES } from './expected-errors.ts'
 import { History, type Sql, type Write } from './history.ts'
 import { checkReadDuration, checkWriteDuration, READ_MS } from '../checks/operation-timeouts.ts'
+import { readSlowly } from './long-read.ts'
 import { queryPossiblyStale } from './stale-query.ts'
 import { thinkTimeFactor } from '../plan.ts'
 import { ACCOUNTS, LEDGER } from './schema.ts'
@@ -39,6 +40,8 @@ const SLOT_MS = 1_000
 const BURST_STEP_MS = 0.2
 /** How many rows at the end of the journal a stale read returns. */
 const TAIL_ROWS = 6
+/** The longest pause within a long read, and between two. */
+const LONG_READ_MS = 6_000
 
 export interface WorkloadOptions {
   readonly clients: readonly Client[]
@@ -72,6 +75,7 @@ export class Workload {
 
   start(): void {
     for (let i = 0; i < this.#options.concurrency; i++) this.#loops.push(this.#loop(i))
+    this.#loops.push(this.#loopLongReads())
   }
 
   /** Sends `size` increments in quick succession. */
@@ -117,6 +121,18 @@ export class Workload {
     while (!this.#stopping) {
       await this.#pause(random.next() * 2 * thinkMs * thinkTimeFactor(this.acknowledged))
       await this.#runOne(sender)
+    }
+  }
+
+  async #loopLongReads(): Promise<void> {
+    const { random } = this.#options
+    const { database } = this.#sender(0)
+    const pause = (): Promise<void> => this.#pause(random.next() * LONG_READ_MS)
+    while (!this.#stopping) {
+      await pause()
+      await this.#attempt('long read', () =>
+        readSlowly(database, this.#where(), pause, this.history),
+      )
     }
   }
 

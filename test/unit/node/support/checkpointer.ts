@@ -30,6 +30,7 @@ export const NO_CHECKSUM = '0'.repeat(16)
 /** A checkpoint writer that does nothing, except for these methods. */
 export function createWriter(methods: Partial<CheckpointWriter>): CheckpointWriter {
   return {
+    setRoot: () => undefined,
     write: () => Promise.resolve(),
     mapOf: () => ({ root: undefined }) as never,
     keepOnly: () => undefined,
@@ -46,15 +47,26 @@ export function createCheckpointer(
   sql: object,
   {
     state = createState(),
+    roots = {},
     onFailure = (cause: unknown): void => expect.fail(String(cause)),
-  }: { state?: StateMachine; onFailure?: (cause: unknown) => void } = {},
+  }: { state?: StateMachine; roots?: object; onFailure?: (cause: unknown) => void } = {},
 ): Checkpointer {
   const raft = { status: () => ({ peers: [] }) } as never
   const limits = DEFAULT_NODE_LIMITS
   const retention = new LogRetention(storage as never, raft, clock, limits, {} as never)
-  const parts = { nodeId: 1, storage: storage as never, sql: sql as never }
+  const parts = {
+    nodeId: 1,
+    storage: storage as never,
+    sql: { on: () => undefined, ...sql } as never,
+  }
   return new Checkpointer({
     ...parts,
+    roots: {
+      tick: () => undefined,
+      unpin: () => Promise.resolve(),
+      openDatabases: () => Promise.resolve(),
+      ...roots,
+    } as never,
     state,
     retention,
     clock,

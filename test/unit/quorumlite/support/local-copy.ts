@@ -107,7 +107,7 @@ export async function openThreaded(timeLimitMs?: number): Promise<LocalCopy> {
 
 /** Local reads of an inline node, which runs in the calling thread. */
 export async function openInline(): Promise<LocalCopy> {
-  const databases = new InlineDatabases(() => undefined)
+  const databases = new InlineDatabases()
   const pages = new Pages(await createEngine(), databases)
   return { pages, databases, close: () => pages.engine[Symbol.dispose]() }
 }

@@ -24,6 +24,7 @@ import { expect } from 'vitest'
 import type { Port } from '../../../../packages/runtime/src/port.ts'
 import { readCommitHeader } from '../../../../packages/node/src/replica/state-machine/commit-header.ts'
 import type { StoreListener } from '../../../../packages/sql/src/databases/page-addresses.ts'
+import { heapCapacity } from '../../../../packages/sql/src/execution/heap-usage.ts'
 import type { SqlCommand, SqlReport } from '../../../../packages/sql/src/protocol/messages.ts'
 import type {
   Executed,
@@ -42,7 +43,7 @@ export interface TestWorkerOptions {
   readonly clock?: VirtualClock
   /** Uses the real clock, for time limits of statements. */
   readonly realTime?: boolean
-  /** Bytes of memory beyond the initial size of the engine. */
+  /** Bytes of memory beyond the initial size of the engine. The limit of the page memory ignores it. */
   readonly memoryLimitBytes?: number
   readonly readerThreads?: ReaderThreadsOptions
   readonly storeListener?: StoreListener
@@ -93,8 +94,8 @@ export class TestWorker implements Disposable {
   #nextRequestId = 1
   /** Numbers of coalesced writes, by their first requestId. The others have the requestIds after it. */
   readonly #coalescedCounts = new Map<number, number>()
-  /** By default, reports the checkpoint as finished without writing one. */
-  onCheckpointRequested: () => void = () => this.post({ kind: 'checkpointFinished' })
+  /** Writes wait for a checkpoint. By default, it ends without having written anything. */
+  onCheckpointRequested: () => void = () => this.post({ kind: 'unpinDatabases', pin: 0, roots: [] })
 
   constructor(engine: Engine, options: TestWorkerOptions) {
     this.clock = options.clock ?? createVirtualClock()
@@ -104,7 +105,9 @@ export class TestWorker implements Disposable {
     this.#port = mine
     mine.onBatch((batch) => {
       this.reports.push(...batch)
-      for (const { kind } of batch) if (kind === 'checkpointRequested') this.onCheckpointRequested()
+      for (const report of batch) {
+        if (report.kind === 'dirtyPages' && report.level === 'full') this.onCheckpointRequested()
+      }
     })
     const { pipeline = true, readerThreads, storeListener } = options
     const { clock } = this
@@ -139,11 +142,16 @@ export class TestWorker implements Disposable {
     const pin = 9_999
     this.request({ kind: 'scrubMemory', pagesMax: 100_000 })
     const requestId = this.request({ kind: 'pinDatabases', pin })
-    this.post({ kind: 'unpinDatabases', pin, durable: false })
+    this.post({ kind: 'unpinDatabases', pin, roots: [] })
     await this.clock.advance(waitMs)
     this.expectHealthy()
     const { databases } = this.answer(requestId, 'pinned')
     return databases.find(({ database }) => database === MAIN)?.checksum
+  }
+
+  /** Whether more than the reserve is free. */
+  get hasMemory(): boolean {
+    return heapCapacity(this.engine).growthPages > 0
   }
 
   expectHealthy(): void {
@@ -188,13 +196,7 @@ export class TestWorker implements Disposable {
 
   createDatabase(database: number = MAIN): void {
     const page1 = this.engine.blankPage1()
-    this.post({
-      kind: 'createDatabase',
-      database,
-      name: `name ${database}`,
-      family: database,
-      page1,
-    })
+    this.post({ kind: 'createDatabase', database, name: `name ${database}`, page1 })
   }
 
   lead(term: number = 1, epochs: { database: number; epoch: number }[] = []): void {
@@ -350,10 +352,12 @@ export async function openWorker(options: TestWorkerOptions = {}): Promise<TestW
     now: () => clock.wallMs(),
     ...(!options.realTime && { monotonicMs: () => clock.nowMs() }),
   })
+  const { memoryBytes } = engine.memoryUsage()
+  const worker = new TestWorker(engine, { ...options, clock })
   if (options.memoryLimitBytes !== undefined) {
-    engine.setMemoryLimit(engine.memoryUsage().memoryBytes + options.memoryLimitBytes)
+    engine.setMemoryLimit(memoryBytes + options.memoryLimitBytes)
   }
-  return new TestWorker(engine, { ...options, clock })
+  return worker
 }
 
 /** Opens a SQL worker as leader, with one empty database. */

@@ -27,6 +27,7 @@ test('allocated blocks are aligned, keep their content, and are freed', async ()
     poll: () => 0,
     watchdog: () => undefined,
     callFunction: () => undefined,
+    readPage: () => -1,
     onUnwound: (cause) => cause as Error,
   })
   const heap = exports as Allocator

@@ -92,14 +92,18 @@ test('a stack overflow costs the connections, not the engine', async () => {
   expect(value(openReader(store), 'SELECT 1')).toBe(1)
 })
 
-test('a large commit and DROP TABLE are not stopped: they cannot be split', async () => {
+test('a large commit is not stopped, but DROP TABLE is, between two reads', async () => {
   using database = await openDatabase({ monotonicMs: countingClock() })
   const { engine, writer } = database
   writer.exec(`PRAGMA cache_size = -100000; BEGIN; CREATE TABLE t AS
     WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000) SELECT zeroblob(5000) FROM n`)
   engine.setTimeLimit(5)
   writer.commit()
-  writer.exec('PRAGMA cache_size = 100; DROP TABLE t')
+  const drop = (): void => writer.exec('PRAGMA cache_size = 100; DROP TABLE t')
+  expect(thrownBy(drop)).toMatchObject({ name: 'SQLITE_INTERRUPT', interruptedBy: 'time-limit' })
+  engine.setTimeLimit(undefined)
+  expect(value(writer, 'SELECT count(*) FROM t')).toBe(10_000)
+  drop()
   expect(value(writer, 'SELECT count(*) FROM sqlite_schema')).toBe(0)
 })
 

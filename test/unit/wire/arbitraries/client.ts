@@ -241,7 +241,6 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
       secretFingerprints: list(text),
       voterTarget: fc.nat(),
       ...roleRecords,
-      evictedDatabases: list(natural),
       peers: list(
         fc.record({
           nodeId: natural,
@@ -268,7 +267,6 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
         logBytesSinceCheckpoint: natural,
         diskFreeBytes: fc.option(natural, { nil: undefined }),
         diskReserveBytes: natural,
-        databaseLoads: natural,
       }),
       memory: fc.record({
         wasmBytes: natural,
@@ -278,6 +276,10 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
         pinnedBytes: natural,
         otherBytes: natural,
         growthBytes: natural,
+        pageLimitBytes: natural,
+        dirtyBytes: natural,
+        misses: natural,
+        evictions: natural,
         residentBytes: fc.option(natural, { nil: undefined }),
         heapBytes: fc.option(natural, { nil: undefined }),
       }),

@@ -1,20 +1,17 @@
 import type { Entry, RawNode } from '@quorumlite/raft'
-import type { SqlClient } from '@quorumlite/sql'
-import type { EntryPayload } from '@quorumlite/wire'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
-import { decodePayload, type StateMachine } from '../state-machine/state-machine.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+import type { WriterEpochs } from '../writes/writer-epochs.ts'
 import type { ApplyQueue } from './apply-queue.ts'
-import type { MemoryAdmission } from './memory-admission.ts'
 import type { PageApplier } from './page-applier.ts'
 
 export interface ApplierOptions {
   readonly raft: RawNode
   readonly state: StateMachine
-  readonly sql: SqlClient
   readonly pages: PageApplier
   readonly queue: ApplyQueue
-  readonly admission: MemoryAdmission
+  readonly epochs: Pick<WriterEpochs, 'term'>
   readonly leader: LeaderActivation
   readonly checkpointer: Checkpointer
   /** Called after entries were applied and before any of them is published. */
@@ -29,19 +26,16 @@ export class Applier {
   readonly #options: ApplierOptions
   /** Received and not applied. */
   #entries: readonly Entry[] = NONE
-  /** Set while the first entry waits for memory. A new object for each wait, so that `clear` can cancel it. */
-  #wait: object | undefined
   #onAllApplied: (() => void) | undefined
   #atCommitBoundary: (() => void)[] = []
 
   constructor(options: ApplierOptions) {
     this.#options = options
-    options.sql.on('checkpointRequested', () => void this.#freeMemory())
   }
 
   apply(entries: readonly Entry[]): void {
     this.#entries = this.#entries.length > 0 ? this.#entries.concat(entries) : entries
-    if (!this.#wait) this.#run()
+    this.#run()
   }
 
   /** Calls `run` when all received entries are applied and the SQL worker is not too far behind. Replaces an earlier call. */
@@ -62,7 +56,6 @@ export class Applier {
   /** Drops entries that are not applied: a snapshot replaces them. */
   clear(): void {
     this.#entries = NONE
-    this.#wait = undefined
     this.#onAllApplied = undefined
   }
 
@@ -72,9 +65,8 @@ export class Applier {
     let membersChanged = false
     let count = 0
     for (const entry of this.#entries) {
-      const payload = decodePayload(entry)
-      if (!this.#admits(payload)) break
-      const result = state.apply(entry, (change) => raft.applyConfChange(change), payload)
+      if (this.#mustPause) break
+      const result = state.apply(entry, (change) => raft.applyConfChange(change))
       pages.apply(entry, result)
       if (result.kind === 'configured') membersChanged = true
       // After each entry: batches could always end inside a fragmented commit.
@@ -82,6 +74,7 @@ export class Applier {
       checkpointer.onApplied(entry.data.length)
       count++
     }
+    if (count < this.#entries.length) queue.whenRoom(() => this.#resume())
     if (count === 0) return
     this.#entries = count < this.#entries.length ? this.#entries.slice(count) : NONE
     this.#options.onStateChanged(membersChanged)
@@ -89,13 +82,13 @@ export class Applier {
     leader.activate()
   }
 
-  #admits(payload: EntryPayload | undefined): boolean {
-    const wait = {}
-    const isAdmitted = this.#options.admission.admits(payload, () => {
-      if (this.#wait === wait) this.#resume()
-    })
-    this.#wait = isAdmitted ? undefined : wait
-    return isAdmitted
+  /**
+   * A follower cannot refuse commits, so it lets them wait in the log until a checkpoint has freed
+   * memory. That needs a commit boundary. A leader has the pages of its commits in memory already.
+   */
+  get #mustPause(): boolean {
+    const { queue, state, epochs } = this.#options
+    return !queue.hasRoom && state.isAtCommitBoundary && epochs.term === 0
   }
 
   #resume(): void {
@@ -119,12 +112,5 @@ export class Applier {
     const waiting = this.#atCommitBoundary
     this.#atCommitBoundary = []
     for (const run of waiting) run()
-  }
-
-  /** The SQL worker needs a checkpoint to evict databases. It gets an answer even if no checkpoint can be made. */
-  async #freeMemory(): Promise<void> {
-    const { checkpointer, sql } = this.#options
-    await checkpointer.checkpoint()
-    sql.send({ kind: 'checkpointFinished' })
   }
 }

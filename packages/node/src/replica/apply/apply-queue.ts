@@ -6,6 +6,7 @@ import {
   type DropDatabaseCommand,
   type SqlClient,
 } from '@quorumlite/sql'
+import { PAGE_BYTES } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { ApplyResult } from '../state-machine/state-machine.ts'
 import { FragmentStaging } from './fragment-staging.ts'
@@ -22,10 +23,15 @@ interface PostedChanges {
   readonly bytes: number
 }
 
+/** Also with much page memory: the commands take memory of the threads. */
+const AHEAD_BYTES_MAX = 64 * 1024 * 1024
+/** In the header of an encoded commit: see wasm/include/quorumlite.h. */
+const RECORD_COUNT_AT = 8
+
 /**
  * Brings page changes of applied entries to the SQL worker, in log order. If more than
- * `appliedAheadBytesMax` of them are not published yet, the Raft node hands out no further entries:
- * they wait in the log, where they need no memory.
+ * `appliedAheadBytesMax` of the pages that they change are not published yet, the Raft node hands out
+ * no further entries: they wait in the log, where they need no memory.
  */
 export class ApplyQueue {
   readonly #sql: SqlClient
@@ -36,7 +42,9 @@ export class ApplyQueue {
   #posted: PostedChanges[] = []
   #postedBytes = 0
   #onDrained: (() => void) | undefined
+  #onRoom: (() => void) | undefined
   #isOpen = true
+  #isMemoryFull = false
 
   constructor(
     sql: SqlClient,
@@ -44,9 +52,18 @@ export class ApplyQueue {
     { appliedAheadBytesMax }: Pick<NodeLimits, 'appliedAheadBytesMax'>,
   ) {
     this.#sql = sql
-    this.#bytesMax = appliedAheadBytesMax
+    this.#bytesMax = Math.min(appliedAheadBytesMax, AHEAD_BYTES_MAX)
     this.#staging = new FragmentStaging(sql, storage)
     sql.on('applied', ({ index }) => this.#onPublished(index))
+    sql.on('dirtyPages', ({ level }) => {
+      this.#isMemoryFull = level === 'full'
+      this.#resumeIfDrained()
+    })
+  }
+
+  /** False while the SQL worker is too far behind, or waits for a checkpoint. */
+  get hasRoom(): boolean {
+    return !this.#isMemoryFull && this.#postedBytes + this.#unmarkedBytes <= this.#bytesMax
   }
 
   /** The databases of the SQL worker are corrupt. Changes are dropped until `open`. */
@@ -55,7 +72,8 @@ export class ApplyQueue {
     this.#staging.reset()
     this.#posted = []
     this.#postedBytes = 0
-    this.#resume()
+    this.#unmarkedBytes = 0
+    this.#resumeIfDrained()
   }
 
   /** The databases are restored as of this log index. */
@@ -115,13 +133,20 @@ export class ApplyQueue {
     this.#onDrained = run
   }
 
+  /** The same for `hasRoom`, which must be false. */
+  whenRoom(run: () => void): void {
+    this.#onRoom = run
+  }
+
   #commit({
     database: { id: database },
     pages,
     fragmented,
   }: Extract<DatabaseChange, { kind: 'committed' }>): void {
     if (!pages) return
-    this.#unmarkedBytes += pages.length
+    // A delta of a few bytes makes a whole page dirty.
+    const records = new DataView(pages.buffer, pages.byteOffset).getUint32(RECORD_COUNT_AT, true)
+    this.#unmarkedBytes += records * PAGE_BYTES
     if (fragmented) return this.#staging.complete(fragmented, pages.slice())
     // Small commits are copied into the message anyway. The others must not be views of the log's
     // memory.
@@ -141,10 +166,14 @@ export class ApplyQueue {
       count++
     }
     this.#posted.splice(0, count)
-    if (this.#postedBytes <= this.#bytesMax) this.#resume()
+    this.#resumeIfDrained()
   }
 
-  #resume(): void {
+  #resumeIfDrained(): void {
+    const onRoom = this.hasRoom ? this.#onRoom : undefined
+    if (onRoom) this.#onRoom = undefined
+    onRoom?.()
+    if (this.#postedBytes > this.#bytesMax) return
     const run = this.#onDrained
     this.#onDrained = undefined
     run?.()
@@ -154,13 +183,13 @@ export class ApplyQueue {
 function toCommand(
   change: Extract<DatabaseChange, { kind: 'created' | 'copied' | 'dropped' }>,
 ): CreateDatabaseCommand | CopyDatabaseCommand | DropDatabaseCommand {
-  const { id: database, name, family, checksum } = change.database
+  const { id: database, name, checksum } = change.database
   switch (change.kind) {
     case 'created':
-      return { kind: 'createDatabase', database, name, family, page1: change.page1.slice() }
+      return { kind: 'createDatabase', database, name, page1: change.page1.slice() }
     case 'copied': {
       const source = change.source.id
-      return { kind: 'copyDatabase', database, name, family, source, checksum }
+      return { kind: 'copyDatabase', database, name, source, checksum }
     }
     case 'dropped':
       return { kind: 'dropDatabase', database }

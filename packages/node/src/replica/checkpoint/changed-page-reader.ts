@@ -54,7 +54,7 @@ async function* readAnswers(
   let position = 0
   let reading = databases.length > 0 ? read(position, 1) : undefined
   for (let isFirst = true; reading;) {
-    const { database, base, pageCount } = databases[position]!
+    const { database, base } = databases[position]!
     const { pages, next }: PinnedPages = await reading
     assertWanted()
     if (next === 0) position++
@@ -62,12 +62,7 @@ async function* readAnswers(
     // while.
     reading = position < databases.length ? read(position, Math.max(1, next)) : undefined
     reading?.catch(() => undefined)
-    yield [
-      ...(isFirst && base ? [base] : []),
-      ...pages.map((page) => toPageWrite(database, page)),
-      // A fork does not know which pages its source had deleted.
-      ...(next === 0 ? [{ database, pgno: pageCount + 1, throughPgno: Infinity }] : []),
-    ]
+    yield [...(isFirst && base ? [base] : []), ...pages.map((page) => toPageWrite(database, page))]
     isFirst = next === 0
   }
 }

@@ -2,17 +2,18 @@ import assert from 'node:assert'
 import { checksumOf, DamagedBlockError, type PageChange } from '@quorumlite/pages'
 import type { Checkpoint, CheckpointWriter, GroupStorage, PagePosition } from '@quorumlite/storage'
 import type { Clock } from '@quorumlite/runtime'
-import type { PinnedDatabase, SqlClient } from '@quorumlite/sql'
-import { QuorumliteError } from '@quorumlite/wire'
+import type { CorruptPage, DirtyLevel, PinnedDatabase, SqlClient } from '@quorumlite/sql'
+import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { Histogram, MetricRegistry } from '../../monitoring/metrics.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import { BackgroundThrottle } from './background-throttle.ts'
 import { readChangedPages, toPageWrite, type ChangedPageSource } from './changed-page-reader.ts'
-import { asWhole, planCheckpoint, type ChangedDatabase } from './checkpoint-plan.ts'
+import { planCheckpoint, type ChangedDatabase } from './checkpoint-plan.ts'
 import { CheckpointSchedule } from './checkpoint-schedule.ts'
 import type { LogRetention } from './log-retention.ts'
+import type { SharedRoots } from './shared-roots.ts'
 
 export interface CheckpointerOptions {
   readonly nodeId: number
@@ -20,6 +21,7 @@ export interface CheckpointerOptions {
   readonly sql: SqlClient
   readonly state: StateMachine
   readonly retention: LogRetention
+  readonly roots: SharedRoots
   readonly clock: Clock
   readonly limits: NodeLimits
   readonly metrics: MetricRegistry
@@ -34,6 +36,8 @@ const PAUSE_MS_MAX = 1_000
 /** After this share of the log that starts the next checkpoint, the present one is late and takes no more pauses. */
 const LATE_LOG_RATIO = 1 / 4
 
+const RETRY_MS = 2_000
+
 /** Components during whose work no checkpoint may be written. */
 export type Suspender = 'install' | 'repair'
 
@@ -43,9 +47,8 @@ interface Urgency {
 }
 
 interface Rewrite {
-  /** Page 0 stands for the page map. */
   readonly pages: readonly PagePosition[]
-  readonly onWritten: () => void
+  readonly onEnd: (isWritten: boolean) => void
 }
 
 /** The content of a checkpoint: tables and pages at one log position. */
@@ -79,8 +82,10 @@ export class Checkpointer {
   readonly #schedule: CheckpointSchedule
   readonly #source: ChangedPageSource
   readonly #duration: Histogram
-  /** Version of each database at the last completed checkpoint of this process. */
-  #checkpointed = new Map<number, number>()
+  #dirty: DirtyLevel = 'low'
+  #onDamaged: (page: CorruptPage) => void = () => undefined
+  /** After a damaged page map, checkpoints start only on request until then. */
+  #retryAtMs = -Infinity
   #running: Promise<void> | undefined
   readonly #suspendedBy = new Set<Suspender>()
   #nextPin = 1
@@ -100,6 +105,15 @@ export class Checkpointer {
       .with()
     const assertWanted = (): void => this.#assertNotSuspended()
     this.#source = { sql, clock, pagesPerBatch: limits.checkpointPagesPerBatch, assertWanted }
+    sql.on('dirtyPages', ({ level }) => {
+      this.#dirty = level
+      this.#startIfDue()
+    })
+  }
+
+  /** `listener` gets page 0 of each database whose page map keeps a checkpoint from being written. */
+  onDamaged(listener: (page: CorruptPage) => void): void {
+    this.#onDamaged = listener
   }
 
   get metrics(): CheckpointMetrics {
@@ -114,14 +128,14 @@ export class Checkpointer {
   /** Called after each applied entry. Starts a checkpoint when enough log has accumulated. */
   onApplied(logBytes: number): void {
     this.#schedule.onApplied(logBytes)
-    if (this.#schedule.isDueByLog) void this.#start()
+    this.#startIfDue()
   }
 
   /** Starts a checkpoint that is due by time, or for which enough log accumulated while the last one was written. */
   tick(): void {
     void this.#collectGarbage()
-    if (this.#rewrites.length > 0) void this.checkpoint()
-    if (this.#schedule.isDueByTime || this.#schedule.isDueByLog) void this.#start()
+    this.#options.roots.tick()
+    this.#startIfDue(this.#schedule.isDueByTime)
   }
 
   /** Starts a checkpoint of what is applied now, or joins the running one. Resolves when it has ended. */
@@ -134,7 +148,9 @@ export class Checkpointer {
   /** Resolves when no checkpoint is running. */
   async idle({ isUrgent = true }: Urgency = {}): Promise<void> {
     if (isUrgent) this.#throttle.skipPauses()
-    await this.#running
+    // A node that stops with a damaged page map could not start again.
+    do await this.#running
+    while (this.#running && this.#rewrites.length > 0)
   }
 
   /** Resolves when the running checkpoint has ended. No other one starts before `resume`. */
@@ -149,64 +165,61 @@ export class Checkpointer {
   }
 
   /**
-   * The SQL worker was just filled with the pages on disk: they need not be written again. Has to
-   * be called before further entries are applied.
+   * Gives the SQL worker the databases of the last checkpoint, whose tables `state` has. Resolves
+   * when it has opened or refused them.
    */
-  async adopt(): Promise<void> {
-    const { sql } = this.#options
+  openDatabases(state: StateMachine): Promise<void> {
     this.#schedule.reset()
-    const pin = this.#nextPin++
-    const { databases } = await sql.request({ kind: 'pinDatabases', pin }, 'pinned')
-    this.#checkpointed = versionsOf(databases)
-    sql.send({ kind: 'unpinDatabases', pin, durable: true })
+    return this.#options.roots.openDatabases(state)
   }
 
   /**
-   * Writes corrupt pages on disk again, from memory, with the next checkpoint. Resolves when they
-   * are durable. Never resolves if the pages in memory are corrupt, too.
+   * Writes corrupt pages on disk again, from memory, with the next checkpoint. Resolves when that is
+   * durable: with false if one of them was not in memory. Page 0, the page map, needs all pages of its
+   * database.
    */
-  rewrite(pages: readonly PagePosition[]): Promise<void> {
+  rewrite(pages: readonly PagePosition[]): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#rewrites = [...this.#rewrites, { pages, onWritten: resolve }]
-      void this.checkpoint()
+      this.#rewrites = [...this.#rewrites, { pages, onEnd: resolve }]
+      this.#retryAtMs = -Infinity
+      this.#startIfDue()
     })
   }
 
+  #startIfDue(isDue = false): void {
+    const isUrgent = this.#dirty !== 'low' || this.#rewrites.length > 0
+    if (!isUrgent && !isDue && !this.#schedule.isDueByLog) return
+    if (this.#options.clock.nowMs() >= this.#retryAtMs) void this.checkpoint({ isUrgent })
+  }
+
   #start(): Promise<void> {
+    const { state, clock, onFailure } = this.#options
     if (this.#suspendedBy.size > 0) return Promise.resolve()
-    this.#running ??= this.#runAndRepair()
-      .catch((cause: unknown) => {
-        if (!isAborted(cause)) this.#options.onFailure(cause)
-      })
-      .finally(() => {
+    if (this.#running) return this.#running
+    // A node that has just joined has no state yet. A checkpoint inside a fragmented commit would
+    // lose its first fragments.
+    if (state.appliedIndex === 0 || !state.isAtCommitBoundary) return Promise.resolve()
+    this.#running = this.#run().then(
+      () => {
         this.#running = undefined
-      })
+        // Writes may wait for the next one.
+        if (this.#dirty !== 'low') this.#startIfDue()
+      },
+      (cause: unknown) => {
+        this.#running = undefined
+        if (!(cause instanceof DamagedBlockError))
+          return isAborted(cause) ? undefined : onFailure(cause)
+        this.#retryAtMs = clock.nowMs() + RETRY_MS
+        for (const { onEnd } of this.#rewrites) onEnd(false)
+        this.#rewrites = []
+        this.#onDamaged({ database: cause.database, pgno: 0 })
+      },
+    )
     return this.#running
   }
 
-  /**
-   * Begins again at once after a damaged page map: a node that is stopping has no further tick, and
-   * could not start from that map.
-   */
-  async #runAndRepair(): Promise<void> {
-    const damaged = new Set<number>()
-    while (this.#suspendedBy.size === 0) {
-      try {
-        return await this.#run()
-      } catch (cause) {
-        if (!(cause instanceof DamagedBlockError) || damaged.has(cause.database)) throw cause
-        damaged.add(cause.database)
-        this.#onDamagedMap(cause)
-      }
-    }
-  }
-
   async #run(): Promise<void> {
-    const { state, clock, retention, onEvent } = this.#options
-    // A node that has just joined has no state yet.
-    if (state.appliedIndex === 0) return
-    // A checkpoint inside a fragmented commit would lose its first fragments.
-    if (!state.isAtCommitBoundary) return
+    const { clock, retention, onEvent } = this.#options
     const startMs = clock.nowMs()
     this.#throttle.start()
     this.#schedule.start()
@@ -246,53 +259,43 @@ export class Checkpointer {
   }
 
   async #write({ checkpoint, databases, pin, pinned }: Capture): Promise<void> {
-    const { sql, storage } = this.#options
-    let durable = false
+    const { roots, storage } = this.#options
+    let written: readonly number[] = []
     try {
       const { databases: versions } = await pinned
-      const byId = new Map(versions.map((version) => [version.database, version]))
+      const ids = new Set(versions.map(({ database }) => database))
       // Databases that are not pinned are deleted from disk.
       assert(
-        databases.every((database) => byId.has(database)),
+        databases.every((database) => ids.has(database)),
         'a checkpoint has every database of its state',
       )
-      const rewrites = this.#rewrites.filter(({ pages }) => !this.#loadEvicted(pages, byId))
+      using writer = storage.beginCheckpoint(checkpoint.index)
+      for (const { database, root } of versions) writer.setRoot(database, root)
+      const rewrites = this.#rewrites
       const corrupt = rewrites
         .flatMap(({ pages }) => pages)
-        .filter(({ database }) => byId.has(database))
-      using writer = storage.beginCheckpoint(checkpoint.index)
-      await this.#writeChanged(writer, pin, versions, corrupt)
-      await this.#rewriteCorrupt(writer, pin, corrupt)
-      writer.keepOnly(new Set(byId.keys()))
+        .filter(({ database }) => ids.has(database))
+      const whole = await this.#rewriteMaps(writer, pin, versions, corrupt)
+      const changed = planCheckpoint(versions).filter(({ database }) => !whole.has(database))
+      await this.#writePages(writer, pin, changed)
+      const rest = corrupt.filter(({ database }) => !whole.has(database))
+      const absent = await this.#rewriteCorrupt(writer, pin, rest)
+      assert(
+        versions.every(
+          ({ database, checksum }) => checksumOf(writer.mapOf(database).root) === checksum,
+        ),
+        'the pages of a checkpoint match the checksums',
+      )
+      writer.keepOnly(ids)
       await writer.finish(checkpoint)
-      durable = true
-      this.#checkpointed = versionsOf(versions)
-      this.#rewrites = this.#rewrites.filter((rewrite) => !rewrites.includes(rewrite))
+      written = [...changed, ...corrupt].map(({ database }) => database)
+      this.#rewrites = this.#rewrites.slice(rewrites.length)
       if (rewrites.length > 0) storage.requestCollection()
-      for (const { onWritten } of rewrites) onWritten()
+      for (const { pages, onEnd } of rewrites) onEnd(!pages.some((page) => absent.has(page)))
     } finally {
-      sql.send({ kind: 'unpinDatabases', pin, durable })
+      // The level of dirty pages arrives before the answer.
+      await roots.unpin(pin, written)
     }
-  }
-
-  async #writeChanged(
-    writer: CheckpointWriter,
-    pin: number,
-    versions: readonly PinnedDatabase[],
-    corrupt: readonly PagePosition[],
-  ): Promise<void> {
-    const damaged = new Set(corrupt.flatMap(({ database, pgno }) => (pgno === 0 ? [database] : [])))
-    const { forks, changed } = planCheckpoint(versions, this.#checkpointed, damaged)
-    await writer.write(forks)
-    await this.#writePages(writer, pin, changed)
-    const differs = ({ database, checksum }: PinnedDatabase): boolean =>
-      checksumOf(writer.mapOf(database).root) !== checksum
-    // A fork keeps a page that its source had deleted and left as a hole, which is rare.
-    const newForks = changed.filter(
-      ({ database, origin }) => origin && !this.#checkpointed.has(database),
-    )
-    await this.#writePages(writer, pin, newForks.filter(differs).map(asWhole))
-    assert(!changed.some(differs), 'the pages of a checkpoint match the checksums')
   }
 
   async #writePages(
@@ -316,62 +319,60 @@ export class Checkpointer {
     }
   }
 
+  /** Writes the databases anew whose page maps are corrupt. Returns those that had all pages in memory. */
+  async #rewriteMaps(
+    writer: CheckpointWriter,
+    pin: number,
+    versions: readonly PinnedDatabase[],
+    corrupt: readonly PagePosition[],
+  ): Promise<Set<number>> {
+    const whole = new Set<number>()
+    for (const pinned of versions) {
+      const { database, pageCount, checksum, root } = pinned
+      if (!corrupt.some((page) => page.database === database && page.pgno === 0)) continue
+      if (pageCount * PAGE_BYTES > this.#options.limits.pageMemoryBytes) continue
+      const base = { database, pgno: 1, throughPgno: Infinity }
+      await this.#writePages(writer, pin, [{ ...pinned, sinceVersion: 0, base }])
+      if (checksumOf(writer.mapOf(database).root) === checksum) whole.add(database)
+      else writer.setRoot(database, root)
+    }
+    return whole
+  }
+
+  /** Returns the pages that are not in memory. */
   async #rewriteCorrupt(
     writer: CheckpointWriter,
     pin: number,
     corrupt: readonly PagePosition[],
-  ): Promise<void> {
-    for (const { database, pgno } of corrupt) {
-      if (pgno === 0) continue
+  ): Promise<Set<PagePosition>> {
+    const absent = new Set<PagePosition>()
+    for (const position of corrupt) {
+      const { database, pgno } = position
       const { pages } = await this.#options.sql.request(
         { kind: 'readPinnedPages', pin, database, sinceVersion: 0, fromPgno: pgno, pagesMax: 1 },
         'pinnedPages',
       )
-      // The answer is the first page from `pgno` on. If it is another one, this page does not
-      // exist.
-      const page = toPageWrite(database, pages.find((found) => found.pgno === pgno) ?? { pgno })
-      this.#count([page])
-      await writer.write([page])
+      // The answer is the first page in memory from `pgno` on.
+      const changes = pages
+        .filter((page) => page.pgno === pgno)
+        .map((page) => toPageWrite(database, page))
+      if (changes.length === 0) absent.add(position)
+      this.#count(changes)
+      await writer.write(changes)
     }
-  }
-
-  /** The next checkpoint writes the whole database. It has changed, so it is in memory. */
-  #onDamagedMap({ database, message }: DamagedBlockError): void {
-    const { state, clock, onEvent } = this.#options
-    const name = state.databases.get(database)?.name ?? `#${database}`
-    onEvent({ kind: 'damaged', where: 'disk', message, pages: [{ database: name, pgno: 0 }] })
-    const startMs = clock.nowMs()
-    const onWritten = (): void => {
-      const tookMs = Math.round(clock.nowMs() - startMs)
-      const repaired = `the page map of database '${name}' was repaired from memory in ${tookMs} ms`
-      onEvent({ kind: 'repaired', message: repaired, from: 'memory', tookMs })
-    }
-    this.#rewrites = [...this.#rewrites, { pages: [{ database, pgno: 0 }], onWritten }]
+    return absent
   }
 
   /** Takes at most half of the time, since it shares the disk with the log. */
   async #collectGarbage(): Promise<void> {
-    const { clock, storage } = this.#options
+    const { clock, storage, roots } = this.#options
     const startMs = clock.nowMs()
-    if (startMs < this.#nextCollectionMs) return
+    // A pass that began now would keep the pages of dropped databases.
+    if (startMs < this.#nextCollectionMs || roots.isListing) return
     this.#nextCollectionMs = Infinity
     await storage.collectGarbage()
     const endMs = clock.nowMs()
     this.#nextCollectionMs = endMs + Math.min(endMs - startMs, PAUSE_MS_MAX)
-  }
-
-  /**
-   * Has evicted databases loaded, whose pages are not in memory. If a page turns out to be intact,
-   * the next checkpoint writes it; otherwise the SQL worker reports the corruption. Returns whether
-   * there are any.
-   */
-  #loadEvicted(
-    pages: readonly PagePosition[],
-    databases: ReadonlyMap<number, PinnedDatabase>,
-  ): boolean {
-    const evicted = pages.filter(({ database }) => databases.get(database)?.evicted)
-    for (const { database } of evicted) this.#options.sql.send({ kind: 'loadDatabase', database })
-    return evicted.length > 0
   }
 
   #count(changes: readonly PageChange[]): void {
@@ -386,10 +387,6 @@ export class Checkpointer {
     if (this.#suspendedBy.size === 0) return
     throw new QuorumliteError('ABORTED', 'the databases of this checkpoint are being replaced')
   }
-}
-
-function versionsOf(databases: readonly PinnedDatabase[]): Map<number, number> {
-  return new Map(databases.map(({ database, version }) => [database, version]))
 }
 
 /** The pinned versions are gone, because of a snapshot or of corruption. The next checkpoint includes their pages. */

@@ -3,7 +3,7 @@ import type { Clock } from '@quorumlite/runtime'
 import type { SqlClient } from '@quorumlite/sql'
 import type { ApplyQueue, DatabaseChange } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
-import { readState, restoreDatabases } from '../checkpoint/database-restore.ts'
+import { readState } from '../checkpoint/shared-roots.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
 
 export interface DatabaseRebuildOptions {
@@ -71,12 +71,10 @@ export class DatabaseRebuild {
 
   /** The last replay step and the end of this function are in one tick, so that no entry is applied in between. */
   async #load(assertRunning: () => void): Promise<void> {
-    const { storage, sql, state, queue, checkpointer, clock } = this.#options
+    const { storage, state, queue, checkpointer, clock } = this.#options
     const replayed = readState(storage, state.clusterId)
     queue.close()
-    await restoreDatabases(storage, sql, replayed)
-    assertRunning()
-    await checkpointer.adopt()
+    await checkpointer.openDatabases(replayed)
     assertRunning()
     while (replayed.appliedIndex < state.appliedIndex) {
       this.#replay(replayed)

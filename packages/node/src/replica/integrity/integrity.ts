@@ -18,6 +18,8 @@ export function createIntegrity(
 ): Integrity {
   const { storage, sql, state, queue, checkpointer, databases } = others
   const repair = new Repair({
+    storage,
+    network: others.network,
     state,
     sql,
     databases,
@@ -45,5 +47,6 @@ export function createIntegrity(
     limits,
     onFailure,
   })
+  checkpointer.onDamaged((page) => void scrubber.rewrite([page]))
   return { repair, scrubber }
 }

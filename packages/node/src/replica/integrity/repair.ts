@@ -1,30 +1,37 @@
 import type { RawNode } from '@quorumlite/raft'
 import type { Clock, Timer } from '@quorumlite/runtime'
 import type { Corruption, PublishedIndex, SqlClient } from '@quorumlite/sql'
-import { QuorumliteError, failureToError, type IntegrityStatus } from '@quorumlite/wire'
+import type { GroupStorage, PagePosition } from '@quorumlite/storage'
+import {
+  QuorumliteError,
+  errorToFailure,
+  failureToError,
+  type IntegrityStatus,
+} from '@quorumlite/wire'
 import type { NamedPage, NodeEventListener, RepairedEvent } from '../../api/events.ts'
 import type { ApplyQueue } from '../apply/apply-queue.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { LeaderActivation } from '../leadership/leader-activation.ts'
 import type { StepDown } from '../leadership/step-down.ts'
+import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadIndexBatcher } from '../reads/read-index-batcher.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { WriteService } from '../writes/write-service.ts'
 import type { DatabaseRebuild } from './database-rebuild.ts'
+import { locateDamage, type LocatedDamage } from './disk-damage.ts'
 
 /** Fetches the pages of a peer's checkpoint, in place of those on disk. */
 export interface PeerPages {
-  /** `whole`: no page on disk can be reused. `isWanted` is checked before the transfer starts and while it waits. */
-  fetch(
-    nodeId: number,
-    options: { readonly whole: boolean; readonly isWanted: () => boolean },
-  ): Promise<void>
+  /** `isWanted` is checked before the transfer starts and while it waits. */
+  fetch(nodeId: number, damage: LocatedDamage, isWanted: () => boolean): Promise<void>
 }
 
 export interface RepairOptions {
   readonly raft: RawNode
   readonly state: StateMachine
   readonly sql: SqlClient
+  readonly storage: GroupStorage
+  readonly network: Pick<PeerNetwork, 'isConnected'>
   readonly published: PublishedIndex
   readonly writes: WriteService
   readonly readIndexes: ReadIndexBatcher
@@ -41,6 +48,10 @@ export interface RepairOptions {
 
 /** Between two attempts with all sources. */
 const RETRY_MS = 2_000
+/** Each attempt interrupts a node that serves without its damaged pages, so the pauses double up to this. */
+const RETRY_MS_MAX = 10 * 60_000
+/** Further damaged pages are found again when these are repaired. */
+const DAMAGED_PAGES_MAX = 4_096
 
 const REMEDY =
   'Start the other nodes, which have intact pages. If none has: remove this node, move its directory away, and let it join ' +
@@ -52,11 +63,15 @@ type Source = Pick<RepairedEvent, 'from' | 'nodeId'>
  * Repairs the databases when the SQL worker finds corruption: from this node's disk, whose pages
  * have hashes of their own, or from a peer. Meanwhile this node answers no requests. Its log is
  * intact, so it still follows the leader, votes and acknowledges entries.
+ *
+ * Damaged blocks on disk are repaired in the same way, from a peer. While no peer has them, the node
+ * serves, and only statements that need them fail.
  */
 export class Repair {
   readonly #options: RepairOptions
   #lastError = ''
   #isRunning = false
+  #isStarted = false
   #isStopped = false
   /** Ends what the repair waits for. */
   #wake: (() => void) | undefined
@@ -65,6 +80,15 @@ export class Repair {
   #isNewSnapshotCorrupt = false
   /** The pages that a peer sent to complete those on disk were corrupt: the next transfer has all pages. */
   #needsAllPages = false
+  /** Pages that could not be read from disk, by `keyOf`. */
+  readonly #damaged = new Map<string, PagePosition>()
+  /** Pages that were corrupt in memory. They may be damaged on disk, too. */
+  #suspects: readonly PagePosition[] = []
+  /** While the node serves without damaged pages. */
+  #waiting: { timer: Timer; checkedIndex: number | undefined } | undefined
+  #failedAttempts = 0
+  #retryAtMs = 0
+  #isFailureReported = false
   readonly #counts = { mismatches: 0, repairs: 0 }
   #lastRepair: IntegrityStatus['lastRepair']
 
@@ -80,27 +104,34 @@ export class Repair {
 
   /** Called when the node serves requests, and so can be repaired by its peers. */
   start(): void {
-    this.#options.sql.on('corruption', (corruption) => this.#onCorruption(corruption))
+    const { sql } = this.#options
+    sql.on('corruption', (corruption) => this.#onCorruption(corruption))
+    sql.on('damagedBlock', (page) => this.onDamaged([page]))
+    this.#isStarted = true
   }
 
   stop(): void {
     this.#isStopped = true
+    this.#waiting?.timer.cancel()
     this.#interrupt(new QuorumliteError('CLOSED', 'the node is stopping'))
   }
 
-  /** Counts corrupt pages and reports them to the application. */
-  reportCorruption(
-    where: 'memory' | 'disk',
-    message: string,
-    pages: readonly { readonly database: number; readonly pgno: number }[],
-  ): void {
-    const { state, onEvent } = this.#options
-    this.#counts.mismatches += Math.max(1, pages.length)
-    const named = pages.map(({ database, pgno }): NamedPage => ({
-      database: state.databases.get(database)?.name ?? `#${database}`,
-      pgno,
-    }))
-    onEvent({ kind: 'damaged', where, message, pages: named })
+  isKnown(page: PagePosition): boolean {
+    return this.#damaged.has(keyOf(page))
+  }
+
+  /** These pages cannot be read from disk; page 0 stands for a map block. `isReported`: by `reportDiskDamage`. */
+  onDamaged(pages: readonly PagePosition[], isReported = false): void {
+    const added = pages.filter((page) => !this.isKnown(page))
+    const hasRoom = this.#damaged.size < DAMAGED_PAGES_MAX
+    if (added.length === 0 || !hasRoom || !this.#isStarted || this.#isStopped) return
+    for (const page of added) this.#damaged.set(keyOf(page), page)
+    if (!isReported) this.reportDiskDamage(added)
+    this.#repairOrWait()
+  }
+
+  reportDiskDamage(pages: readonly PagePosition[]): void {
+    this.#reportCorruption('disk', this.#describe(pages), pages)
   }
 
   reportRepair(event: Omit<RepairedEvent, 'kind' | 'message'>): void {
@@ -121,27 +152,98 @@ export class Repair {
     this.#finish({ from: 'peer', nodeId: raft.leader })
   }
 
-  /** The SQL worker has discarded its databases. */
-  #onCorruption({ failure, pages }: Corruption): void {
-    const { databases, rebuild, queue, clock } = this.#options
-    const { message } = failureToError(failure)
-    this.reportCorruption('memory', message, pages)
-    if (databases.corruption) {
-      rebuild.stop(new QuorumliteError('DIVERGED', message))
-    } else {
-      this.#startedMs = clock.nowMs()
-      const error = new QuorumliteError('DIVERGED', `this node repairs itself: ${message}`)
-      databases.onCorruption(error)
-      queue.close()
-      this.#stopServing(error)
+  /** Counts corrupt pages and reports them to the application. */
+  #reportCorruption(
+    where: 'memory' | 'disk',
+    message: string,
+    pages: readonly { readonly database: number; readonly pgno: number }[],
+  ): void {
+    const { state, onEvent } = this.#options
+    this.#counts.mismatches += Math.max(1, pages.length)
+    const named = pages.map(({ database, pgno }): NamedPage => ({
+      database: state.databases.get(database)?.name ?? `#${database}`,
+      pgno,
+    }))
+    onEvent({ kind: 'damaged', where, message, pages: named })
+  }
+
+  #describe(pages: readonly PagePosition[]): string {
+    const { database, pgno } = pages[0]!
+    const name = this.#options.state.databases.get(database)?.name ?? `#${database}`
+    const more = pages.length > 1 ? `, and ${pages.length - 1} more` : ''
+    const what = pgno === 0 ? 'the page map' : `page ${pgno}`
+    return `${what} of database '${name}' is damaged on disk${more}`
+  }
+
+  /** Starts the repair of the damaged pages if a peer may have them. */
+  #repairOrWait(checkedIndex?: number): void {
+    const { databases, network, sql, clock, state } = this.#options
+    this.#waiting?.timer.cancel()
+    this.#waiting = undefined
+    if (this.#damaged.size === 0 || this.#isStopped) return
+    const why = this.#describe([...this.#damaged.values()])
+    const isServing = databases.state === 'serving' && !databases.corruption && !this.#isRunning
+    const hasPeer = this.#peers().some(
+      (nodeId) => network.isConnected(nodeId) && !state.members.get(nodeId)?.spare,
+    )
+    if (isServing && hasPeer && clock.nowMs() >= this.#retryAtMs) {
+      const failure = errorToFailure(new QuorumliteError('DIVERGED', why))
+      sql.send({ kind: 'discardDatabases', failure })
+      this.#stopServing(why)
+      return this.#start()
     }
+    if (isServing && !hasPeer) this.#reportFailure(`${why}, and no peer is connected`)
+    const timer = clock.setTimer(RETRY_MS, () => {
+      this.#checkDamaged().catch((cause: unknown) => {
+        if (!this.#isStopped) this.#options.onFailure(cause)
+      })
+    })
+    this.#waiting = { timer, checkedIndex }
+  }
+
+  /** Writes, a drop or a snapshot may have replaced the damaged blocks. */
+  async #checkDamaged(): Promise<void> {
+    const { storage } = this.#options
+    const index = storage.checkpoint?.index
+    if (index !== this.#waiting?.checkedIndex) {
+      const pages = [...this.#damaged.values()]
+      if (!(await locateDamage(storage, pages)).isConfirmed) this.#forget(pages)
+    }
+    this.#repairOrWait(index)
+  }
+
+  #forget(pages: readonly PagePosition[]): void {
+    for (const page of pages) this.#damaged.delete(keyOf(page))
+    this.#failedAttempts = 0
+    this.#retryAtMs = 0
+    this.#isFailureReported = false
+  }
+
+  #reportFailure(why: string): void {
+    if (this.#isFailureReported) return
+    this.#isFailureReported = true
+    this.#options.onEvent({ kind: 'repairFailed', message: `${why}. ${REMEDY}` })
+  }
+
+  /** The SQL worker has discarded its databases. */
+  #onCorruption({ failure, pages, isUnreadable }: Corruption): void {
+    const { databases, rebuild } = this.#options
+    const { message } = failureToError(failure)
+    if (!isUnreadable) this.#reportCorruption('memory', message, pages)
+    if (pages.length > 0) this.#suspects = pages
+    if (databases.corruption) rebuild.stop(new QuorumliteError('DIVERGED', message))
+    else this.#stopServing(message)
     if (databases.state === 'installing') this.#isNewSnapshotCorrupt = true
     else this.#start()
   }
 
   /** Fails all requests, so that clients repeat them at other nodes, and gives up the leadership. */
-  #stopServing(error: QuorumliteError): void {
-    const { writes, sql, readIndexes, published, stepDown } = this.#options
+  #stopServing(why: string): void {
+    const { databases, queue, writes, sql, readIndexes, published, stepDown, clock } = this.#options
+    this.#startedMs = clock.nowMs()
+    const error = new QuorumliteError('DIVERGED', `this node repairs itself: ${why}`)
+    databases.onCorruption(error)
+    queue.close()
     writes.endTerm()
     sql.refuseAll(error)
     readIndexes.failAll(error)
@@ -159,21 +261,18 @@ export class Repair {
         () => this.#interrupt(interruptedBySnapshot()),
       )
       .catch((cause: unknown) => onFailure(cause))
-      .finally(() => (this.#isRunning = false))
+      .finally(() => {
+        this.#isRunning = false
+        this.#repairOrWait()
+      })
   }
 
   async #run(): Promise<void> {
     this.#isNewSnapshotCorrupt = false
-    let isReported = false
     while (!this.#isInterrupted) {
-      const source = await this.#tryAllSources()
-      if (source) return this.#finish(source)
+      if (await this.#tryAllSources()) return
       if (this.#isInterrupted) return
-      if (!isReported) {
-        const message = `${this.#lastError}. ${REMEDY}`
-        this.#options.onEvent({ kind: 'repairFailed', message })
-      }
-      isReported = true
+      this.#reportFailure(this.#lastError)
       await this.#pause()
     }
   }
@@ -187,23 +286,39 @@ export class Repair {
     this.#wake?.()
   }
 
-  /** Returns the source of the intact pages; undefined if no source had them. */
-  async #tryAllSources(): Promise<Source | undefined> {
-    const { rebuild } = this.#options
-    if (await this.#succeeds(() => rebuild.run())) return { from: 'disk' }
+  /** Returns whether the node serves again. */
+  async #tryAllSources(): Promise<boolean> {
+    const { rebuild, storage, clock, raft } = this.#options
+    const locate = (pages: readonly PagePosition[]) => locateDamage(storage, pages)
+    const suspects = this.#suspects
+    if ((await locate(suspects)).isConfirmed)
+      for (const page of suspects) this.#damaged.set(keyOf(page), page)
+    const damaged = [...this.#damaged.values()]
+    const damage = await locate(damaged)
+    const rebuilds = async (): Promise<boolean> =>
+      !this.#isInterrupted && (await this.#succeeds(() => rebuild.run()))
+    if (damaged.length === 0 && (await rebuilds())) return this.#finish({ from: 'disk' })
     const peers = this.#peers()
     if (peers.length === 0) this.#lastError ||= 'there is no peer'
     for (const nodeId of peers) {
-      if (this.#isInterrupted) return undefined
+      if (this.#isInterrupted) return false
       const isRepaired = await this.#succeeds(async () => {
-        await this.#fetch(nodeId, this.#needsAllPages)
+        const needsAllPages = this.#needsAllPages || damage.needsAllPages
+        await this.#fetch(nodeId, { ...damage, needsAllPages })
+        this.#forget(damaged)
         // If the rebuild fails, no page on disk can be trusted.
         this.#needsAllPages = true
         await rebuild.run()
       })
-      if (isRepaired) return { from: 'peer', nodeId }
+      if (isRepaired) return this.#finish({ from: 'peer', nodeId })
     }
-    return undefined
+    const why = this.#lastError
+    if (damaged.length === 0 || !(await rebuilds())) return false
+    this.#reportFailure(`${this.#describe(damaged)}, and statements that need it fail: ${why}`)
+    // Nodes that are being repaired refuse each other, so their pauses differ.
+    const pauseMs = RETRY_MS * 2 ** this.#failedAttempts++ * (1 + (raft.id % 8))
+    this.#retryAtMs = clock.nowMs() + Math.min(pauseMs, RETRY_MS_MAX)
+    return this.#finish(undefined)
   }
 
   /** The other members. The leader is first, because it has applied the most. */
@@ -217,9 +332,9 @@ export class Repair {
   }
 
   /** The transfer may wait for a snapshot that is being received. It is cancelled when that one is installed. */
-  async #fetch(nodeId: number, whole: boolean): Promise<void> {
+  async #fetch(nodeId: number, damage: LocatedDamage): Promise<void> {
     let isWanted = true
-    const fetched = this.#options.peerPages.fetch(nodeId, { whole, isWanted: () => isWanted })
+    const fetched = this.#options.peerPages.fetch(nodeId, damage, () => isWanted)
     fetched.catch(() => undefined)
     try {
       await Promise.race([fetched, new Promise<void>((resolve) => (this.#wake = resolve))])
@@ -243,13 +358,19 @@ export class Repair {
     }
   }
 
-  #finish(source: Source): void {
+  /** Without a source, damaged pages remain. */
+  #finish(source: Source | undefined): true {
     const { databases, leader, clock } = this.#options
     databases.onRestored()
     this.#lastError = ''
     this.#needsAllPages = false
-    this.reportRepair({ ...source, tookMs: Math.round(clock.nowMs() - this.#startedMs) })
+    this.#suspects = []
+    if (source) {
+      this.#isFailureReported = false
+      this.reportRepair({ ...source, tookMs: Math.round(clock.nowMs() - this.#startedMs) })
+    }
     leader.activate()
+    return true
   }
 
   async #pause(): Promise<void> {
@@ -261,6 +382,10 @@ export class Repair {
     timer?.cancel()
     this.#wake = undefined
   }
+}
+
+function keyOf({ database, pgno }: PagePosition): string {
+  return `${database} ${pgno}`
 }
 
 function interruptedBySnapshot(): QuorumliteError {

@@ -69,6 +69,20 @@ export class Scrubber {
     this.#timer?.cancel()
   }
 
+  /** Repairs pages on disk. Those that are in memory need no peer: their hashes are checked before they are written. */
+  async rewrite(pages: readonly PagePosition[]): Promise<void> {
+    const { clock, repair, checkpointer } = this.#options
+    const corrupt = pages.filter((page) => !repair.isKnown(page))
+    if (corrupt.length === 0 || this.#isRewriting) return
+    this.#isRewriting = true
+    const startMs = clock.nowMs()
+    repair.reportDiskDamage(corrupt)
+    const isWritten = await checkpointer.rewrite(corrupt)
+    this.#isRewriting = false
+    if (!isWritten) return repair.onDamaged(corrupt, true)
+    repair.reportRepair({ from: 'memory', tookMs: Math.round(clock.nowMs() - startMs) })
+  }
+
   async #checkSlice(): Promise<void> {
     const { databases, onFailure } = this.#options
     try {
@@ -107,7 +121,7 @@ export class Scrubber {
         corrupt.push({ database, pgno })
       }
     }
-    if (corrupt.length > 0) void this.#rewrite(corrupt)
+    void this.rewrite(corrupt)
   }
 
   /** Nothing is stored for a cycle so short that restarts do not matter. */
@@ -118,20 +132,5 @@ export class Scrubber {
     const isDue = next ? ++this.#unstoredSlices >= UNSTORED_SLICES_MAX : position.read()
     if (isDue || !next) this.#unstoredSlices = 0
     if (isDue) await position.store(next)
-  }
-
-  /** Requests are answered from memory, where the page is intact: its hash is checked before it is written. */
-  async #rewrite(corrupt: readonly PagePosition[]): Promise<void> {
-    const { clock, repair, checkpointer } = this.#options
-    this.#isRewriting = true
-    const startMs = clock.nowMs()
-    const [{ database, pgno } = { database: 0, pgno: 0 }] = corrupt
-    const more = corrupt.length > 1 ? `, and ${corrupt.length - 1} more` : ''
-    const what = pgno === 0 ? 'the page map' : `page ${pgno}`
-    const message = `${what} of database #${database} on disk does not match its hash${more}`
-    repair.reportCorruption('disk', message, corrupt)
-    await checkpointer.rewrite(corrupt)
-    this.#isRewriting = false
-    repair.reportRepair({ from: 'memory', tookMs: Math.round(clock.nowMs() - startMs) })
   }
 }

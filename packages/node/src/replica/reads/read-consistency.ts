@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@quorumlite/runtime'
+import type { Clock } from '@quorumlite/runtime'
 import type { PublishedIndex } from '@quorumlite/sql'
 import { QuorumliteError, type Consistency, type LogPosition } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
@@ -37,8 +37,6 @@ export interface ReadConsistencyOptions {
   readonly outOfService: () => QuorumliteError | undefined
   /** Set while this node is a spare. */
   readonly refusal: () => QuorumliteError | undefined
-  /** Calls `run` when no snapshot is being installed. */
-  readonly whenLoaded: (run: () => void) => void
 }
 
 /** Bounds how long waiting reads are kept, whatever timeout the client sends: a client that is gone cannot be detected. */
@@ -69,20 +67,20 @@ export class ReadConsistency {
     const { readIndexes } = this.#options
     this.#assertReplicates()
     this.#assertAdvances()
-    const runLoaded = (): void => schedule(() => this.#whenLoaded(run, onError))
+    const runInTurn = (): void => schedule(() => this.#runOrFail(run, onError))
     const fail = (error: unknown): void => schedule(() => onError(error))
     if (consistency === 'linearizable') {
       const deadlineMs = this.#deadlineMs(timeoutMs)
       const onConfirmed = (index: number): void =>
-        this.#whenPublished(index, deadlineMs, runLoaded, fail)
+        this.#whenPublished(index, deadlineMs, runInTurn, fail)
       return readIndexes.enqueue(onConfirmed, fail)
     }
     if (consistency === 'session' && minimum && minimum.index > 0) {
-      return this.waitForPosition(minimum, timeoutMs, runLoaded, fail)
+      return this.waitForPosition(minimum, timeoutMs, runInTurn, fail)
     }
     this.#assertJoined()
     if (consistency === 'stale') this.#assertNotStale(stalenessMaxMs)
-    runLoaded()
+    runInTurn()
   }
 
   /**
@@ -128,23 +126,6 @@ export class ReadConsistency {
       fail(stalls.refusal(`it is at index ${published.index}, and the read needs ${index}`))
     }
     published.whenPublished(index, run, { deadlineMs: checkAtMs, expire })
-  }
-
-  #whenLoaded(run: () => void, fail: (error: unknown) => void): void {
-    const { whenLoaded, stalls, clock, timing } = this.#options
-    let isOver = false
-    let timer: Timer | undefined
-    whenLoaded(() => {
-      if (isOver) return
-      isOver = true
-      timer?.cancel()
-      this.#runOrFail(run, fail)
-    })
-    if (isOver) return
-    timer = clock.setTimer(timing.electionTimeoutMs, () => {
-      isOver = true
-      fail(stalls.refusal('it is loading a snapshot'))
-    })
   }
 
   #runOrFail(run: () => void, fail: (error: unknown) => void): void {

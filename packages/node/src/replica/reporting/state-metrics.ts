@@ -99,7 +99,7 @@ function registerLoad(sources: MetricSources): void {
 }
 
 function registerStorage(sources: MetricSources): void {
-  const { metrics, state, storage, checkpointer, diskSpace, loader } = sources
+  const { metrics, state, storage, checkpointer, diskSpace } = sources
   metrics.gauge(
     'log_entries',
     'Entries in the log on disk.',
@@ -127,7 +127,6 @@ function registerStorage(sources: MetricSources): void {
     'The size of all databases.',
     () => state.databases.pageCount * PAGE_BYTES,
   )
-  metrics.observedCounter('database_loads_total', 'Loads of evicted databases.', () => loader.loads)
 }
 
 function registerMemory({ metrics, memory }: MetricSources): void {
@@ -148,8 +147,28 @@ function registerMemory({ metrics, memory }: MetricSources): void {
   )
   metrics.gauge(
     'memory_available_bytes',
-    'How much the databases may still grow.',
+    'Memory that is free, or that pages take which are also on disk.',
     () => memory.status.growthBytes,
+  )
+  metrics.gauge(
+    'page_memory_limit_bytes',
+    'The most memory for pages.',
+    () => memory.status.pageLimitBytes,
+  )
+  metrics.gauge(
+    'dirty_page_bytes',
+    'Pages that no checkpoint contains.',
+    () => memory.status.dirtyBytes,
+  )
+  metrics.observedCounter(
+    'page_misses_total',
+    'Pages that the SQL worker read from disk.',
+    () => memory.status.misses,
+  )
+  metrics.observedCounter(
+    'page_evictions_total',
+    'Pages that left the memory.',
+    () => memory.status.evictions,
   )
   metrics.gauge(
     'memory_resident_bytes',

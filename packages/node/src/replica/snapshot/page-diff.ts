@@ -112,11 +112,17 @@ class DatabaseDiff {
 
   #isCurrent(tree: Subtree, lastPgno: number): boolean {
     const { firstPgno, depth, pages } = tree
-    if (this.#corrupt && (depth > 0 || this.#corrupt.has(firstPgno))) return false
+    if (depth === 0 ? this.#corrupt?.has(firstPgno) : this.#hasCorrupt(firstPgno, lastPgno))
+      return false
     // A deletion leaves no changed index.
     if (pages !== lastPgno - firstPgno + 1) return false
     const covered = coveredIndex(this.#coverage, this.#database.id, firstPgno, lastPgno)
     return this.#changedIndexOf(tree) <= covered
+  }
+
+  #hasCorrupt(firstPgno: number, lastPgno: number): boolean {
+    for (const pgno of this.#corrupt ?? []) if (pgno >= firstPgno && pgno <= lastPgno) return true
+    return false
   }
 
   /** A fork keeps the indexes of its source, but a peer that has not applied its creation has none of its pages. */

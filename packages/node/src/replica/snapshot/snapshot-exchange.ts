@@ -1,8 +1,10 @@
+import { DamagedBlockError } from '@quorumlite/pages'
 import type { HardState, Message, Snapshot } from '@quorumlite/raft'
 import type { PinnedCheckpoint } from '@quorumlite/storage'
 import type { Channel } from '@quorumlite/transport'
 import { malformed, QuorumliteError, type SnapshotProgress } from '@quorumlite/wire'
 import type { Applier } from '../apply/applier.ts'
+import type { Repair } from '../integrity/repair.ts'
 import { SnapshotInstaller, type SnapshotInstallerOptions } from './snapshot-installer.ts'
 import type { SnapshotReceiver } from './snapshot-receiver.ts'
 import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.ts'
@@ -10,6 +12,7 @@ import { SnapshotStream, unexpected } from './snapshot-stream.ts'
 
 export interface SnapshotExchangeOptions
   extends Omit<SnapshotSenderOptions, 'databases'>, SnapshotInstallerOptions {
+  readonly repair: Repair
   readonly receiver: SnapshotReceiver
   readonly applier: Applier
 }
@@ -48,11 +51,6 @@ export class SnapshotExchange {
     return this.#installer.install(snapshot, hardState)
   }
 
-  /** Calls `run` when no pages of a snapshot are being loaded. */
-  whenLoaded(run: () => void): void {
-    this.#installer.whenLoaded(run)
-  }
-
   /** For backups: writes a checkpoint, and pins it if it has at least this index. @throws QuorumliteError UNAVAILABLE, DIVERGED */
   async pinCheckpoint(indexMin: number): Promise<PinnedCheckpoint> {
     const { storage, databases } = this.#options
@@ -64,6 +62,11 @@ export class SnapshotExchange {
       if (pinned) return pinned
     }
     throw new QuorumliteError('UNAVAILABLE', 'this node cannot write a checkpoint at the moment')
+  }
+
+  /** Reading a pinned checkpoint has failed. */
+  onReadFailed(cause: unknown): void {
+    if (cause instanceof DamagedBlockError) this.#options.repair.onDamaged([cause])
   }
 
   /** The connection to a peer has closed. */

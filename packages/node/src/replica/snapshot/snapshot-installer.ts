@@ -1,37 +1,28 @@
 import assert from 'node:assert'
 import type { HardState, Snapshot } from '@quorumlite/raft'
-import type { GroupStorage } from '@quorumlite/storage'
-import type { SqlClient } from '@quorumlite/sql'
-import { QuorumliteError } from '@quorumlite/wire'
 import type { NodeEventListener } from '../../api/events.ts'
 import type { ApplyQueue } from '../apply/apply-queue.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
-import { restoreDatabases } from '../checkpoint/database-restore.ts'
-import type { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
 import type { Repair } from '../integrity/repair.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { SnapshotReceiver, StagedSnapshot } from './snapshot-receiver.ts'
 
 export interface SnapshotInstallerOptions {
-  readonly storage: GroupStorage
-  readonly sql: SqlClient
   readonly state: StateMachine
   readonly receiver: Pick<SnapshotReceiver, 'take'>
   readonly databases: DatabaseAvailability
   readonly checkpointer: Checkpointer
-  readonly loader: EvictedDatabaseLoader
   readonly queue: ApplyQueue
   readonly repair: Pick<Repair, 'onSnapshotInstalled'>
   readonly onEvent: NodeEventListener
-  /** The state machine has the state of the snapshot; its pages are not loaded yet. */
+  /** The state machine has the state of the snapshot; its databases are not opened yet. */
   readonly onStateRestored: () => void
 }
 
 /** Replaces the state on disk and in memory by a received snapshot. */
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions
-  #loading: Promise<void> | undefined
 
   constructor(options: SnapshotInstallerOptions) {
     this.#options = options
@@ -53,34 +44,16 @@ export class SnapshotInstaller {
     })
   }
 
-  /** Reads wait while the pages of the snapshot are being loaded. If that fails, the node ends. */
-  whenLoaded(run: () => void): void {
-    if (this.#loading) this.#loading.then(run, () => undefined)
-    else run()
-  }
-
   async #replace(
     { metadata, state: encoded, staging }: StagedSnapshot,
     hardState: HardState,
   ): Promise<void> {
-    const { storage, sql, state, loader, queue, onStateRestored } = this.#options
-    await loader.suspend()
+    const { state, checkpointer, queue, onStateRestored } = this.#options
     await staging.finish({ ...metadata, state: encoded }, hardState)
     state.restore(encoded)
     onStateRestored()
-    this.#loading = restoreDatabases(storage, sql, state)
-    await this.#loading
-    this.#loading = undefined
-    loader.resume()
-    await this.#adoptPages()
+    await checkpointer.openDatabases(state)
     queue.reset()
     queue.markApplied(metadata.index)
-  }
-
-  /** If the SQL worker finds the new pages corrupt, it has reported that, and refuses this request. */
-  async #adoptPages(): Promise<void> {
-    await this.#options.checkpointer.adopt().catch((cause: unknown) => {
-      if (!(cause instanceof QuorumliteError && cause.code === 'DIVERGED')) throw cause
-    })
   }
 }

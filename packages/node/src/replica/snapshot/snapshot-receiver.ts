@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { DamagedBlockError } from '@quorumlite/pages'
+import { checksumOf, DamagedBlockError } from '@quorumlite/pages'
 import { MessageType, createMessage, type RawNode, type SnapshotMetadata } from '@quorumlite/raft'
 import type { GroupStorage, SnapshotStaging } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -16,6 +16,7 @@ import {
   type SnapshotProgress,
   type SnapshotRequest,
 } from '@quorumlite/wire'
+import type { LocatedDamage } from '../integrity/disk-damage.ts'
 import type { PeerPages } from '../integrity/repair.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
@@ -23,7 +24,6 @@ import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { Compression } from './compression.ts'
 import { decodeChunk } from './page-chunk-codec.ts'
 import { STATE_CHUNK_BYTES, SnapshotStream, unexpected } from './snapshot-stream.ts'
-import { findCorruptPages, verifyStaging } from './staging-verifier.ts'
 import { TransferProgress } from './transfer-progress.ts'
 
 export interface SnapshotReceiverOptions {
@@ -54,7 +54,7 @@ interface Begin extends SnapshotBegin {
 const ACCEPT_TIMEOUT_MS = 30_000
 /** The sender first writes a checkpoint. */
 const BEGIN_TIMEOUT_MS = 10 * 60_000
-/** Commits that the peer knows of reach this node with the next entries or heartbeats. */
+/** Without progress. Commits that the peer knows of reach this node with the next entries or heartbeats. */
 const APPLY_TIMEOUT_MS = 30_000
 const POLL_MS = 20
 /** The tables of a snapshot are collected in memory. The limits of sessions and databases keep them far below this. */
@@ -119,19 +119,16 @@ export class SnapshotReceiver implements PeerPages {
    * stay. Resolves when the pages are durable and the log continues from them. No checkpoint may
    * run meanwhile.
    */
-  async fetch(
-    nodeId: number,
-    { whole, isWanted }: { readonly whole: boolean; readonly isWanted: () => boolean },
-  ): Promise<void> {
+  async fetch(nodeId: number, damage: LocatedDamage, isWanted: () => boolean): Promise<void> {
     const { network, clock } = this.#options
     let channel: Channel | undefined
     try {
       channel = await network.openStream(nodeId, SNAPSHOT_PROTOCOL)
       const stream = new SnapshotStream(channel, clock)
-      this.#needsAllPages ||= whole
+      this.#needsAllPages ||= damage.needsAllPages
       await this.#afterOthers(() => {
         if (!isWanted()) throw new QuorumliteError('ABORTED', 'the repair was interrupted')
-        return this.#fetch(stream, nodeId, isWanted)
+        return this.#fetch(stream, nodeId, damage, isWanted)
       })
     } catch (cause) {
       throw isExplained(cause) ? cause : transferFailed(nodeId, cause)
@@ -169,16 +166,20 @@ export class SnapshotReceiver implements PeerPages {
     }
   }
 
-  async #fetch(stream: SnapshotStream, from: number, isWanted: () => boolean): Promise<void> {
+  async #fetch(
+    stream: SnapshotStream,
+    from: number,
+    { corrupt, lost }: LocatedDamage,
+    isWanted: () => boolean,
+  ): Promise<void> {
     // Any snapshot that a leader offers replaces this transfer.
     this.#current = { term: 0, stream }
     const { storage, clock } = this.#options
-    const corrupt = this.#needsAllPages ? [] : await findCorruptPages(storage)
-    this.#needsAllPages ||= corrupt.some(({ pageNumbers }) => pageNumbers.includes(0))
     const staging = await this.#openStaging()
     const progress = new TransferProgress(from, clock)
     this.#progress = progress
     try {
+      if (staging.merges) await staging.putPages(lost)
       const begin = await this.#receivePages(stream, staging, corrupt, progress)
       await this.#verify(staging, begin, stream)
       await this.#waitUntilApplied(
@@ -213,7 +214,7 @@ export class SnapshotReceiver implements PeerPages {
   }
 
   /**
-   * Compares all databases with the checksums of the snapshot. On a mismatch the staged pages are
+   * Compares the roots with the checksums of the snapshot. On a mismatch the staged pages are
    * deleted, and the next transfer brings all pages. `answered`: the sender has got the result.
    */
   async #verify(
@@ -222,7 +223,7 @@ export class SnapshotReceiver implements PeerPages {
     answered?: SnapshotStream,
   ): Promise<void> {
     staging.keepOnly(new Set(databases.map(({ id }) => id)))
-    const mismatch = await verifyStaging(staging, databases)
+    const mismatch = findMismatch(staging, databases)
     if (answered) respond(answered, mismatch === undefined, mismatch ?? '')
     if (mismatch === undefined) return
     this.#needsAllPages = true
@@ -233,8 +234,9 @@ export class SnapshotReceiver implements PeerPages {
   /** The log can only continue from the pages when it has the entry of their checkpoint. */
   async #waitUntilApplied(index: number, isWanted: () => boolean): Promise<void> {
     const { clock, state } = this.#options
-    const deadlineMs = clock.nowMs() + APPLY_TIMEOUT_MS
-    while (state.appliedIndex < index) {
+    for (let reached = -1, deadlineMs = 0; state.appliedIndex < index;) {
+      if (state.appliedIndex > reached) deadlineMs = clock.nowMs() + APPLY_TIMEOUT_MS
+      reached = state.appliedIndex
       if (!isWanted()) throw replacedBySnapshot()
       if (clock.nowMs() >= deadlineMs) throw behind(index, state.appliedIndex)
       await new Promise<void>((resolve) => clock.setTimer(POLL_MS, resolve))
@@ -359,6 +361,19 @@ async function receiveBegin(stream: SnapshotStream): Promise<Begin> {
     throw malformed('the position or the members of a snapshot differ from those of its tables')
   }
   return { ...first.value, state, databases }
+}
+
+/** Reads no page: a damaged one is found when it is read or scrubbed, as at any other time. */
+function findMismatch(
+  staging: SnapshotStaging,
+  databases: readonly DatabaseState[],
+): string | undefined {
+  for (const { id, name, checksum } of databases) {
+    const found = checksumOf(staging.mapOf(id).root)
+    if (found === checksum) continue
+    return `the pages of database '${name}' have checksum ${found}, the snapshot says ${checksum}`
+  }
+  return undefined
 }
 
 function respond(stream: SnapshotStream, accepted: boolean, reason: string): void {

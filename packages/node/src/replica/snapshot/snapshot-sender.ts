@@ -1,3 +1,4 @@
+import { DamagedBlockError } from '@quorumlite/pages'
 import type { Message, RawNode } from '@quorumlite/raft'
 import type { GroupStorage, PinnedCheckpoint } from '@quorumlite/storage'
 import { SNAPSHOT_PROTOCOL, type Channel } from '@quorumlite/transport'
@@ -13,6 +14,7 @@ import type { NodeEventListener } from '../../api/events.ts'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { LogRetention } from '../checkpoint/log-retention.ts'
+import type { Repair } from '../integrity/repair.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
 import type { ReadyLoop } from '../raft/ready-loop.ts'
 import type { Compression } from './compression.ts'
@@ -29,6 +31,7 @@ export interface SnapshotSenderOptions {
   readonly storage: GroupStorage
   readonly databases: Pick<DatabaseAvailability, 'corruption'>
   readonly retention: LogRetention
+  readonly repair: Pick<Repair, 'onDamaged'>
   readonly network: Pick<PeerNetwork, 'openStream'>
   readonly clock: Clock
   readonly compression: Compression
@@ -36,7 +39,7 @@ export interface SnapshotSenderOptions {
   readonly onEvent: NodeEventListener
 }
 
-/** The peer verifies and loads the pages before it answers. */
+/** The peer installs the snapshot before it answers. */
 const ANSWER_TIMEOUT_MS = 10 * 60_000
 /** A failing transfer is repeated several times a second, but reported once in this time. */
 const REPORT_INTERVAL_MS = 60_000
@@ -157,9 +160,15 @@ export class SnapshotSender {
   ): Promise<void> {
     using pinned = await this.#pinCheckpoint(stream, want.newestIndex)
     const { index } = pinned.checkpoint
-    await this.#options.retention.during(progress.nodeId, index, () =>
-      this.#sendCheckpoint(stream, pinned, want, progress),
-    )
+    const { retention, repair } = this.#options
+    try {
+      await retention.during(progress.nodeId, index, () =>
+        this.#sendCheckpoint(stream, pinned, want, progress),
+      )
+    } catch (cause) {
+      if (cause instanceof DamagedBlockError) repair.onDamaged([cause])
+      throw cause
+    }
   }
 
   async #sendCheckpoint(

@@ -7,7 +7,7 @@ import type { ReplicaCore } from './replica-core.ts'
 /** Connects the detector to the components whose progress it watches. */
 export function createStallDetector(
   { nodeId, timing, onEvent }: ReplicaContext,
-  { raft, state, sql, published, checkpointer, loader, blank }: ReplicaCore,
+  { raft, state, sql, published, checkpointer, blank }: ReplicaCore,
   disk: DiskQueue,
   databases: DatabaseAvailability,
 ): StallDetector {
@@ -20,8 +20,7 @@ export function createStallDetector(
       commitIndex: raft.commit,
       appliedIndex: state.appliedIndex,
       publishedIndex: published.index,
-      pageTransfers: loader.batches + (checkpointer.metrics.checkpointRunning ? disk.writes : 0),
-      isLoadingDatabase: loader.isLoading,
+      pageTransfers: checkpointer.metrics.checkpointRunning ? disk.writes : 0,
       isReplacingDatabases: databases.state !== 'serving' || databases.corruption !== undefined,
     }),
     timing,

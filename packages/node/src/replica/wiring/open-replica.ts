@@ -4,7 +4,6 @@ import type { NodeEventListener } from '../../api/events.ts'
 import { MemoryMonitor } from '../../monitoring/memory-monitor.ts'
 import { Applier } from '../apply/applier.ts'
 import { ApplyQueue } from '../apply/apply-queue.ts'
-import { MemoryAdmission } from '../apply/memory-admission.ts'
 import { PageApplier } from '../apply/page-applier.ts'
 import { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import { createIntegrity } from '../integrity/integrity.ts'
@@ -188,7 +187,7 @@ function buildCluster(
 function buildPages(
   context: ReplicaContext,
   { storage, network, compression, scrubPosition, onApplied, onMembersChanged }: ReplicaOptions,
-  { raft, state, sql, loop, published, loader, retention, checkpointer }: ReplicaCore,
+  { raft, state, sql, loop, published, retention, checkpointer }: ReplicaCore,
   { databases, proposals, epochs, writes, readIndexes }: Parts['requests'],
   { leadership, membership, reporter }: Parts['cluster'],
 ) {
@@ -201,10 +200,9 @@ function buildPages(
   const applier = new Applier({
     raft,
     state,
-    sql,
     queue,
+    epochs,
     pages: new PageApplier({ state, sql, queue, proposals, epochs }),
-    admission: new MemoryAdmission(state, epochs, sql, storage, limits),
     leader: leadership.activation,
     checkpointer,
     onStateChanged,
@@ -231,6 +229,7 @@ function buildPages(
     queue,
     writes,
     readIndexes,
+    network,
     peerPages: receiver,
     position: scrubPosition,
     leader: leadership.activation,
@@ -240,13 +239,11 @@ function buildPages(
     group,
     raft,
     state,
-    sql,
     storage,
     loop,
     network,
     checkpointer,
     retention,
-    loader,
     databases,
     queue,
     applier,
@@ -375,7 +372,6 @@ function createReplica(parts: Parts): Replica {
     isAlone: () => state.confState.voters.length + state.confState.learners.length === 1,
     outOfService: () => databases.corruption,
     refusal: () => membership.spare.refusal,
-    whenLoaded: (run) => snapshots.whenLoaded(run),
   })
   const sources: MetricSources = {
     raft,
@@ -384,7 +380,6 @@ function createReplica(parts: Parts): Replica {
     published,
     storage: options.storage,
     network: options.network,
-    loader: core.loader,
     checkpointer,
     proposals,
     writes,

@@ -1,11 +1,15 @@
 import { RawNode, type RaftStorage } from '@quorumlite/raft'
 import { PublishedIndex, type SqlClient, type Started } from '@quorumlite/sql'
-import { MESSAGE_BYTES_MAX, PEER_QUEUE_BYTES_MAX, failureToError } from '@quorumlite/wire'
+import {
+  MESSAGE_BYTES_MAX,
+  PEER_QUEUE_BYTES_MAX,
+  QuorumliteError,
+  failureToError,
+} from '@quorumlite/wire'
 import { DiskSpaceMonitor } from '../../monitoring/disk-space-monitor.ts'
 import { Checkpointer } from '../checkpoint/checkpointer.ts'
-import { readState, restoreDatabases } from '../checkpoint/database-restore.ts'
-import { EvictedDatabaseLoader } from '../checkpoint/evicted-database-loader.ts'
 import { LogRetention } from '../checkpoint/log-retention.ts'
+import { readState, SharedRoots } from '../checkpoint/shared-roots.ts'
 import { ReadyLoop } from '../raft/ready-loop.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
@@ -18,7 +22,6 @@ export interface ReplicaCore {
   readonly raft: RawNode
   readonly loop: ReadyLoop
   readonly published: PublishedIndex
-  readonly loader: EvictedDatabaseLoader
   readonly blank: Started
   readonly diskSpace: DiskSpaceMonitor
   readonly retention: LogRetention
@@ -27,7 +30,7 @@ export interface ReplicaCore {
   readonly serving: { hasBegun: boolean }
 }
 
-/** Loads the last checkpoint, with its pages into the SQL worker, and a Raft node that continues from there. */
+/** Opens the last checkpoint, its databases in the SQL worker, and a Raft node that continues from there. */
 export async function restoreCore(
   context: ReplicaContext,
   options: ReplicaOptions,
@@ -38,20 +41,19 @@ export async function restoreCore(
   const startMs = clock.nowMs()
   // Peers can only help a node that serves requests: `Repair` handles corruption from then on.
   const serving = { hasBegun: false }
-  sql.on('corruption', ({ failure }) => {
-    if (!serving.hasBegun) onFailure(failureToError(failure))
+  sql.on('corruption', ({ failure, isUnreadable }) => {
+    if (serving.hasBegun) return
+    const error = failureToError(failure)
+    onFailure(isUnreadable ? new QuorumliteError('STORAGE_DAMAGED', error.message) : error)
   })
   sql.on('sqlFailed', ({ failure }) => onFailure(failureToError(failure)))
   sql.on('workerExited', ({ cause }) => onFailure(cause))
   const started = new Promise<Started>((resolve) => sql.on('started', resolve))
   const published = new PublishedIndex(0)
   sql.on('applied', ({ index }) => published.advance(index))
-  const loader = new EvictedDatabaseLoader(storage, sql, onFailure)
   const blank = await started
   const state = readState(storage, options.clusterId)
-  await restoreDatabases(storage, sql, state, options.onProgress)
   options.onApplied(state)
-  sql.send({ kind: 'markApplied', index: state.appliedIndex })
   const raft = createRaftNode(context, storage, state)
   const loop = new ReadyLoop(raft, storage, clock, metrics, onFailure)
   const { readFreeBytes } = options
@@ -64,6 +66,7 @@ export async function restoreCore(
     sql,
     state,
     retention,
+    roots: new SharedRoots(storage, sql, clock),
     clock,
     limits,
     metrics,
@@ -71,13 +74,13 @@ export async function restoreCore(
     onEvent: options.onEvent,
     onFailure,
   })
-  await checkpointer.adopt()
+  await checkpointer.openDatabases(state)
+  sql.send({ kind: 'markApplied', index: state.appliedIndex })
   return {
     state,
     raft,
     loop,
     published,
-    loader,
     blank,
     diskSpace,
     retention,

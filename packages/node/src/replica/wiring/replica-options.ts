@@ -5,7 +5,6 @@ import type { NodeStatus } from '@quorumlite/wire'
 import type { NodeHealth } from '../../api/node.ts'
 import type { ReadFreeBytes } from '../../monitoring/disk-space-monitor.ts'
 import type { ProcessMemory } from '../../monitoring/memory-monitor.ts'
-import type { OnRestoreProgress } from '../checkpoint/database-restore.ts'
 import type { ScrubPosition } from '../integrity/scrubber.ts'
 import type { ClusterView } from '../membership/spare-mode.ts'
 import type { PeerNetwork } from '../raft/peer-network.ts'
@@ -37,7 +36,6 @@ export interface ReplicaOptions extends Omit<ReplicaContext, 'onFailure'> {
   readonly readProcessMemory: (() => ProcessMemory) | undefined
   /** The error with which a write to disk failed, also if nothing waits for that write. */
   readonly storageFailure: () => Error | undefined
-  readonly onProgress: OnRestoreProgress | undefined
   /** Entries were applied, or a snapshot was installed. Called before any of it is published. */
   readonly onApplied: (state: StateMachine) => void
   readonly onMembersChanged: (view: ClusterView) => void

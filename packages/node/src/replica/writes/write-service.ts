@@ -345,13 +345,11 @@ export class WriteService {
     }
     const bytes = memoryNeeded(operation, state.databases)
     if (bytes === 0) return propose()
-    sql.ask({ kind: 'reserveMemory', database: 0 }, () => {
-      sql.ask({ kind: 'measureMemory' }, (report) => {
-        if (!pending.has(write) || report.kind !== 'memory') return
-        if (bytes <= report.growthBytes) return propose()
-        const pagesLeft = Math.floor(report.growthBytes / PAGE_BYTES)
-        commits.reject(write, memoryLow(`one more database needs ${bytes} bytes`, pagesLeft))
-      })
+    sql.ask({ kind: 'measureMemory' }, (report) => {
+      if (!pending.has(write) || report.kind !== 'memory') return
+      if (bytes <= report.growthBytes) return propose()
+      const pagesLeft = Math.floor(report.growthBytes / PAGE_BYTES)
+      commits.reject(write, memoryLow(`one more database needs ${bytes} bytes`, pagesLeft))
     })
   }
 

@@ -39,13 +39,11 @@ export function redact(body: ClientResponseBody, principal: Principal): ClientRe
 }
 
 function redactStatus(status: NodeStatus, principal: Principal): NodeStatus {
-  const { evictedDatabases, failure, integrity } = status
+  const { failure, integrity } = status
   const databases = readable(status.databases, principal)
-  const ids = new Set(databases.map(({ id }) => id))
   return {
     ...status,
     databases,
-    evictedDatabases: evictedDatabases.filter((id) => ids.has(id)),
     limits: [],
     failure: failure && OUT_OF_SERVICE,
     integrity: { ...integrity, outOfService: integrity.outOfService && OUT_OF_SERVICE },

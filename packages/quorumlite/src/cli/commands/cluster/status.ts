@@ -53,10 +53,11 @@ const MEMORY: readonly Column[] = [
   ['memory MiB', ({ memory }) => toMib(memory.wasmBytes)],
   ['of', ({ memory }) => toMib(memory.wasmLimitBytes)],
   ['pages', ({ memory }) => toMib(memory.pageBytes)],
+  ['dirty', ({ memory }) => toMib(memory.dirtyBytes)],
   ['pinned', ({ memory }) => toMib(memory.pinnedBytes)],
   ['free', ({ memory }) => toMib(memory.freePageBytes)],
   ['other', ({ memory }) => toMib(memory.otherBytes)],
-  ['may grow', ({ memory }) => toMib(memory.growthBytes)],
+  ['available', ({ memory }) => toMib(memory.growthBytes)],
   ['process MiB', ({ memory }) => optionalMib(memory.residentBytes)],
 ]
 
@@ -134,7 +135,7 @@ function describeRoles({ tolerates, policy, roleChanges }: ClusterStatus): strin
 
 function describeDatabases({ nodes }: ClusterStatus): string[] {
   const rows = nodes.flatMap(({ member, status }) =>
-    (status?.databases ?? []).map(({ id, name, sequence, pageCount, pagesMax, checksum }) => [
+    (status?.databases ?? []).map(({ name, sequence, pageCount, pagesMax, checksum }) => [
       name,
       member.nodeId,
       sequence,
@@ -142,11 +143,10 @@ function describeDatabases({ nodes }: ClusterStatus): string[] {
       pagesToMib(pageCount),
       pagesToMib(pagesMax || (status?.databasePagesMax ?? 0)),
       checksum,
-      status?.evictedDatabases.includes(id) ? 'disk' : 'memory',
     ]),
   )
   rows.sort((a, b) => String(a[0]).localeCompare(String(b[0])))
-  const columns = ['database', 'node', 'commits', 'pages', 'MiB', 'of', 'checksum', 'pages in']
+  const columns = ['database', 'node', 'commits', 'pages', 'MiB', 'of', 'checksum']
   const shown = table(columns, rows.slice(0, DATABASE_ROWS_MAX))
   const more = rows.length - DATABASE_ROWS_MAX
   if (more <= 0) return [shown]

@@ -149,13 +149,8 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option(
       '--memory-mib <N>',
-      'memory for all databases (default: 4096); an eighth is kept in reserve, and SQLite takes 17 MiB and its caches. Must be the same on all nodes',
+      'memory for all databases (default: 4096). Three quarters cache pages; databases may be larger. Must be the same on all nodes',
       integer(32, 4096),
-    )
-    .option(
-      '--evict-idle-seconds <N>',
-      'unused databases are evicted from memory after this time (default: 60; 0: never)',
-      integer(0),
     )
     .option(
       '--disk-reserve-mib <N>',
@@ -195,12 +190,11 @@ function createLogger({ logLevel, json }: StartFlags, io: CommandIo): Logger {
 }
 
 function toLimits(options: StartFlags): LimitOptions {
-  const { memoryMib, checkpointMib, slowMs, evictIdleSeconds, diskReserveMib, scrubKib } = options
+  const { memoryMib, checkpointMib, slowMs, diskReserveMib, scrubKib } = options
   const limits: LimitOptions = {
     ...(memoryMib !== undefined && { memoryBytesMax: memoryMib * MIB }),
     ...(checkpointMib !== undefined && { checkpointLogBytes: checkpointMib * MIB }),
     ...(slowMs !== undefined && { slowStatementMs: slowMs || Infinity }),
-    ...(evictIdleSeconds !== undefined && { evictIdleMs: evictIdleSeconds * 1_000 || Infinity }),
     ...(diskReserveMib !== undefined && { diskReserveBytes: diskReserveMib * MIB }),
     ...(scrubKib !== undefined && { experimental: { scrubBytesPerSecond: scrubKib * 1_024 } }),
   }

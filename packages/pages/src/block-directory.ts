@@ -1,0 +1,44 @@
+// The LevelDB of the blocks. All threads of a node use one instance of it, each by a handle of its own.
+
+import { ClassicLevel } from 'classic-level'
+
+import { BlockPages } from './block-pages.ts'
+import { readBlockSync } from './block-store.ts'
+
+/**
+ * The least that LevelDB accepts: 64 tables. It maps open tables into memory, so that its default of
+ * 1,000 would add a second copy of the databases to the resident size of the process.
+ */
+const OPEN_FILES_MAX = 74
+
+/**
+ * The first handle opens the files, and **has to be closed last**, also if threads are terminated:
+ * classic-level 3.0 frees LevelDB's block cache with it, which the other handles still use.
+ */
+export async function openBlockLevel(
+  location: string,
+): Promise<ClassicLevel<Uint8Array, Uint8Array>> {
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(location, {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+    maxOpenFiles: OPEN_FILES_MAX,
+    multithreading: true,
+  })
+  await level.open()
+  return level
+}
+
+export interface OpenBlocks {
+  readonly pages: BlockPages
+  /** Not needed in a worker: its end closes the handle. */
+  close(): Promise<void>
+}
+
+/** Opens a handle for the engine of this thread. */
+export async function openBlocks(location: string): Promise<OpenBlocks> {
+  const level = await openBlockLevel(location)
+  return {
+    pages: new BlockPages((block) => readBlockSync(level, block)),
+    close: () => level.close(),
+  }
+}

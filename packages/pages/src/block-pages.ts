@@ -1,0 +1,61 @@
+// Finds single pages for SQLite, which cannot wait: the calling thread blocks during each read.
+
+import { crc32 } from 'node:zlib'
+
+import { LRUCache } from 'lru-cache'
+
+import { ENTRY_BYTES, OFFSET, toBuffer } from './subtree.ts'
+
+/** Returns undefined if the block is missing. */
+export type ReadBlock = (block: number) => Uint8Array | undefined
+
+/** 4 MiB, which map 512 MiB of pages. */
+const MAP_BLOCKS_MAX = 1_024
+
+/** The `PageSource` of an engine. */
+export class BlockPages {
+  readonly #readBlock: ReadBlock
+  /** A block never changes, so nothing here is ever outdated. */
+  readonly #mapBlocks = new LRUCache<number, Buffer>({ max: MAP_BLOCKS_MAX })
+
+  constructor(readBlock: ReadBlock) {
+    this.#readBlock = readBlock
+  }
+
+  /**
+   * Copies the hash of a page, and its content if `page` is given. The caller compares them. `root`
+   * is from `PageMap.encodedRoot`. Returns false for a hole. Throws if a block is missing or corrupt.
+   */
+  read(root: Uint8Array, pgno: number, hash: Uint8Array, page: Uint8Array | undefined): boolean {
+    const fanOut = root[OFFSET.fanOut]!
+    let entries = toBuffer(root)
+    let within = pgno - 1
+    for (let span = fanOut ** root[OFFSET.depth]!; ; span /= fanOut) {
+      const at = Math.floor(within / span) * ENTRY_BYTES
+      const block = at < entries.length ? entries.readUIntLE(at + OFFSET.block, 6) : 0
+      if (block === 0) return false
+      if (span === 1) {
+        entries.copy(hash, 0, at + OFFSET.hash, at + OFFSET.hash + hash.length)
+        page?.set(this.#read(block))
+        return true
+      }
+      entries = this.#mapBlock(block, entries.readUInt32LE(at + OFFSET.crc))
+      within %= span
+    }
+  }
+
+  #mapBlock(block: number, crc: number): Buffer {
+    const cached = this.#mapBlocks.get(block)
+    if (cached) return cached
+    const bytes = toBuffer(this.#read(block))
+    if (crc32(bytes) !== crc) throw new Error(`block ${block} does not match its checksum`)
+    this.#mapBlocks.set(block, bytes)
+    return bytes
+  }
+
+  #read(block: number): Uint8Array {
+    const bytes = this.#readBlock(block)
+    if (!bytes) throw new Error(`block ${block} is missing`)
+    return bytes
+  }
+}
