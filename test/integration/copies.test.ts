@@ -102,7 +102,7 @@ test('a dropped database leaves no page in memory or on disk, and its id is not 
   await cluster.close()
 })
 
-test('after a restart, a copy still shares its pages with its source', async () => {
+test('a copy shares its pages with its source, and takes no memory after a restart until it is used', async () => {
   const cluster = await InlineCluster.start({ seed: SEED, nodes: 1 })
   const client = await cluster.connect()
   const row = 'insert into t values (randomblob(3000000))'
@@ -110,11 +110,10 @@ test('after a restart, a copy still shares its pages with its source', async () 
   for (const name of ['a', 'b', 'c']) await cluster.run(client.copyDatabase('main', name))
   await cluster.run(cluster.node(0).server.replica.checkpoint())
   const pages = (): number => cluster.machines[0]!.engine!.memoryUsage().pageBytes
-  const before = pages()
-  expect(before).toBeLessThan(2 * 3_000_000)
+  expect(pages()).toBeLessThan(2 * 3_000_000)
   await cluster.stopNode(0)
   await cluster.startNode(0)
-  expect(pages()).toBe(before)
+  expect(pages()).toBe(0)
   expect(await cluster.run(client.database('c').query('select count(*) as n from t'))).toEqual([
     { n: 1 },
   ])

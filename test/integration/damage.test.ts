@@ -1,6 +1,6 @@
 // Damages every kind of record and file of a stopped node. Then `verify` and a start each have to
 // refuse the directory with an error that names the record and the remedy, or the node has to serve
-// exactly the acknowledged writes.
+// exactly the acknowledged writes. A start reads no pages: the statement that needs one is refused.
 
 import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -109,11 +109,11 @@ async function damage(
   else await rows.del(key)
 }
 
-async function expectRefused(copy: string, name: RegExp): Promise<void> {
+async function expectRefused(copy: string, name: RegExp, refused = name): Promise<void> {
   const { findings, refusal } = await outcomeOf(copy)
   const error = { code: 'STORAGE_DAMAGED', message: expect.stringMatching(name) as unknown }
   expect(findings[0]).toMatchObject(error)
-  expect(refusal).toMatchObject(error)
+  expect(refusal).toMatchObject({ ...error, message: expect.stringMatching(refused) as unknown })
 }
 
 const HARMLESS = { findings: [], refusal: undefined }
@@ -138,7 +138,7 @@ describe.each([
   test.each(Object.keys(CHANGES))('%s', async (change) => {
     const copy = await scratch.copyOf(image)
     await withBlocks(copy, (rows) => damage(rows, key(), blocks.pages[0]!, change))
-    await expectRefused(copy, name)
+    await expectRefused(copy, name, /^a page on the disk of this node is corrupt/)
   })
 })
 
@@ -193,7 +193,7 @@ describe.each(Object.keys(FILES))('%s that has', (what) => {
     // The first block is that of the empty database, which no root reaches any more.
     if (what === 'a table of the blocks' && change.endsWith('at its start') && !refusal) return
     expect(refusal).toMatchObject({ code: 'STORAGE_DAMAGED' })
-    expect(refusal?.message).toMatch(/storage|journal|of database 1 is corrupt/)
+    expect(refusal?.message).toMatch(/storage|journal|of this node is corrupt/)
   })
 })
 

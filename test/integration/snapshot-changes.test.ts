@@ -102,18 +102,24 @@ test('a returning node gets only the changed pages', async () => {
   expect(seen[0]?.bytes).toBeLessThan(0.1 * pages() * PAGE_BYTES)
 })
 
-test('a node whose pages cannot be the base of a snapshot gets all pages', async () => {
+test('a damaged page that a snapshot does not change is repaired when it is read', async () => {
   await leaveBehind()
   const { disk } = cluster.machines[lagging]!
   let damagedPages = 0
-  const seen = await catchUp(() => {
+  await catchUp(() => {
     const progress = cluster.machines[lagging]!.node?.server.replica.status().receiving
     if (!progress || damagedPages > 0) return
     damagedPages += flipOnDisk(disk, Math.floor(pages() / 2))
   })
   expect(damagedPages).toBe(1)
-  const bytes = seen.reduce((most, progress) => Math.max(most, progress.bytes), 0)
-  expect(bytes).toBeGreaterThan(0.9 * pages() * PAGE_BYTES)
+  const read = (i: number): Promise<unknown> =>
+    cluster.run(
+      client.query('select max(b), sum(length(hex(b))) from t', [], {
+        readFrom: replica(i).nodeId,
+      }),
+    )
+  expect(await read(lagging)).toEqual(await read(leader))
+  expect(replica(lagging).status().integrity.lastRepair).toMatchObject({ from: 'peer' })
 })
 
 test('pages that arrived before an interruption are not sent again', async () => {

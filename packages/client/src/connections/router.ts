@@ -239,6 +239,8 @@ export class Router {
     if (OUT_OF_SERVICE_CODES.has(error.code)) this.#topology.markUnreachable(nodeId)
     // An operator has to free disk space: the caller learns of that at once.
     if (error.code === 'DISK_LOW') return false
+    // No other node has the page.
+    if (error.code === 'STORAGE_DAMAGED' && this.#topology.members.length === 1) return false
     return error.retryable || NODE_STATE_CODES.has(error.code)
   }
 

@@ -68,6 +68,7 @@ const FAILED_FUNCTION = /^function \S+\(\) /
 const FAILED_FUNCTION_HINT = 'The function is from the module of the option `functions`.'
 const UNKNOWN_FUNCTION_HINT =
   'Correct its name, or define it on every node, with the option `functions`: see docs/functions.md.'
+const DAMAGED_MESSAGE = 'a page on the disk of this node is corrupt or cannot be read'
 const DAMAGED_HINT =
   'The node replaces the page by that of a peer. If none has it, restore the database from a backup.'
 const REJOIN_HINT =
@@ -179,7 +180,7 @@ function toQuorumliteError(error: unknown, source: FailureSource): QuorumliteErr
     return new QuorumliteError(error.code, error.message, { cause: error })
   }
   if (isUnreadable(error)) {
-    return new QuorumliteError('STORAGE_DAMAGED', error.message, {
+    return new QuorumliteError('STORAGE_DAMAGED', DAMAGED_MESSAGE, {
       cause: error,
       hint: DAMAGED_HINT,
     })
