@@ -6,6 +6,7 @@ import {
   TRANSACTIONS_PER_STREAM_MAX,
   TRANSACTION_BYTES_MAX,
 } from '@quorumlite/wire'
+import { expect } from 'vitest'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
 import { STEPS_PER_TRANSACTION_MAX } from '../../../packages/node/src/server/transaction-handler.ts'
 import { write } from '../../support/raw-client.ts'
@@ -123,11 +124,20 @@ export const WRITE_LIMITS: LimitCases = {
     exceed: ({ cluster, client }) =>
       cluster.run(client.execute('create temp table big as select zeroblob(1 << 20); select 1')),
   },
+  pageMemoryBytes: {
+    ...lowered('pageMemoryBytes', 1 << 20),
+    async exceed(scene) {
+      for (let i = 0; i < 3; i++) await insertMib(scene, 1)
+      const rows = await scene.cluster.run(
+        scene.client.query('select sum(length(hex(v))) n from t'),
+      )
+      expect(rows).toEqual([{ n: 6 << 20 }])
+      expect(scene.cluster.machines[0]!.engine!.memoryUsage().evictions).toBeGreaterThan(0)
+    },
+  },
   memoryBytesMax: {
     ...lowered('memoryBytesMax', 48 << 20),
-    async exceed(scene) {
-      for (let i = 0; i < 48; i++) await insertMib(scene, 1)
-    },
+    exceed: (scene) => insertMib(scene, 48),
   },
   databaseBytesMax: {
     value: DATABASE_PAGES_DEFAULT * PAGE_BYTES,

@@ -11,6 +11,9 @@ import type { CapacityErrors } from '../execution/errors.ts'
 import { heapCapacity, type HeapCapacity } from '../execution/heap-usage.ts'
 import type { WriterServices } from './writer-services.ts'
 
+/** With less room, the caches of SQLite can exhaust the memory before a transaction reaches its limit. */
+const CACHE_PAGES = 6_144
+
 /**
  * Limits how far one database may grow, by its size limit, and how much one transaction may write,
  * by the size of a commit and the memory of the node.
@@ -52,7 +55,7 @@ export class GrowthLimits implements CapacityErrors {
   refresh(): HeapCapacity {
     const capacity = heapCapacity(this.#services.engine)
     this.#growthPages = capacity.growthPages
-    this.#isLow = capacity.isLow
+    this.#isLow = capacity.isLow || capacity.transactionPages < CACHE_PAGES
     return capacity
   }
 
