@@ -23,7 +23,10 @@ export const largeFaults: Suite = {
       const beganMs = performance.now()
       await work()
       const checksums = await cluster.checksums(client, 'large', LONG.timeoutMs)
-      assert(new Set(checksums).size === 1, `after '${name}', the checksums are ${checksums}`)
+      assert(
+        new Set(checksums).size === 1,
+        `after '${name}', the checksums are ${checksums.join()}`,
+      )
       results.push({ name, extra: { seconds: (performance.now() - beganMs) / 1000 } })
     }
     {

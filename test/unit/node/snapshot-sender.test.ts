@@ -60,6 +60,7 @@ function createSender(
       group: 1,
       raft,
       loop: { wake: () => undefined },
+      repair: { onDamaged: () => undefined },
       clock,
       limits,
       storage,

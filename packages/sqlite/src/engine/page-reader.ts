@@ -5,7 +5,6 @@ import { readFile } from 'node:fs/promises'
 import {
   type PageReaderExports,
   type Pointer,
-  PAGE_BYTES,
   READERS_MAX,
   READER_HOLE,
   READER_MARK_BYTES,
