@@ -37,6 +37,7 @@ const FOLDER_ORDER: Readonly<Record<string, readonly string[]>> = {
     'service',
     'client',
     'databases',
+    'writer/threads',
     'writer',
     'reader',
     'import',

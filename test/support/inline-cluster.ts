@@ -22,6 +22,7 @@ import {
   createSimulatedNetwork,
   createVirtualClock,
   type SimulatedNetwork,
+  SimulatedScratchDisk,
   type VirtualClock,
 } from '@quorumlite/testing'
 import { openStorage, type NodeStorage } from '@quorumlite/storage'
@@ -92,6 +93,8 @@ interface Machine {
   /** While set, its SQL worker gets no commands and sends no reports. */
   isWorkerHung?: boolean
   readonly disk: SimulatedDisk
+  /** Of the last node that was started. */
+  scratch?: SimulatedScratchDisk
   readonly random: SeededRandom
   clock: StoppableClock | undefined
   node: InlineNode | undefined
@@ -238,7 +241,9 @@ export class InlineCluster {
       machine.stores.push(store)
       return store
     }
+    machine.scratch = new SimulatedScratchDisk(() => machine.disk.freeBytes)
     const platform = {
+      scratchDisk: machine.scratch,
       clock,
       engine,
       random: life,

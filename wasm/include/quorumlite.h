@@ -16,8 +16,8 @@
 ** Imports (module "env"): memory; now() -> f64, milliseconds since 1970; poll() -> i32, not 0 to interrupt
 ** the running statement; watchdog(), which may throw to end it (ql_unwound);
 ** random(address, bytes), fills with good randomness; call_function(id, context, argc, argv), for
-** ql_create_function; read_page ("Pages on disk"); and remote_ functions for readers in other threads (below). Nothing else is
-** imported.
+** ql_create_function; read_page ("Pages on disk"); remote_ functions for readers in other threads, and scratch_ functions for write
+** threads (below). Nothing else is imported.
 ** Call sqlite3_initialize() once after instantiation.
 */
 #ifndef QUORUMLITE_H
@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 12                   /* changes when a signature or a layout below does */
+#define QL_ABI 13                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -232,6 +232,28 @@ void QL_EXPORT(ql_evict_readers)(ql_store *store, double through_version);
 ** SQLITE_ABORT_ROLLBACK (it was dropped), SQLITE_PROTOCOL (too many pins). Connections to it read C and cannot write. */
 int QL_EXPORT(ql_remote_open)(const char *name, uintptr_t address, uint32_t id, ql_store **out);
 
+/* ---- Write threads -------------------------------------------------------------------------------
+** A reader can run one transaction at a time on an *overlay* of a store: written pages go to a scratch file, the others come from
+** a pin. The store does not change. Journals, sorts and temporary tables are scratch files, too. The host keeps them:
+**    scratch_open() -> handle; scratch_read(handle, out, bytes, f64 offset); scratch_write(...); scratch_close(handle)
+** The first three return 0 if they fail. After that, the overlay must be discarded. */
+
+/* Makes a new connection to a reader's store write to an overlay. Growth beyond `pages_max`, or more than `written_max` written
+** pages, is SQLITE_FULL for good. Call ql_overlay_discard also if it fails. */
+int QL_EXPORT(ql_overlay_attach)(sqlite3 *conn, uint32_t pages_max, uint32_t written_max, int has_journal);
+
+/* Releases the pin, after the connection was closed. The host closes the scratch files that are left. */
+void QL_EXPORT(ql_overlay_discard)(void);
+
+/* Writes 16 bytes to `out`, all u32: 0 pages written, 4 page count, 8 1 if all pages are written, 12 the exceeded limit or 0. */
+#define QL_OVERLAY_FULL 1
+#define QL_OVERLAY_TOO_LARGE 2
+void QL_EXPORT(ql_overlay_info)(uint8_t *out);
+
+/* After the commit: writes the next `pages_max` changed pages to `entry`, as an entry that follows the previous one, and has the
+** final page count. The first is based on the pinned version or, if `on_blank`, on ql_blank_page1. SQLITE_DONE after the last. */
+int QL_EXPORT(ql_overlay_encode)(int on_blank, uint32_t pages_max, uint8_t *entry);
+
 /* ---- Entries ----------------------------------------------------------------------------------- */
 /* An entry is what one commit changed. Header, 32 bytes:
 **    0 u8  format, 1                   8 u32 number of page records
@@ -272,6 +294,7 @@ int QL_EXPORT(ql_encode_part)(ql_store *store, double version, uint32_t from, ui
 ** the store's checksum is then computed from the resulting pages. QL_MALFORMED, QL_CHECKSUM_BEFORE,
 ** QL_CHECKSUM_AFTER, QL_SPECULATIVE, SQLITE_BUSY (a write transaction is open), SQLITE_NOMEM. */
 #define QL_APPLY_UNVERIFIED 1
+#define QL_APPLY_SPECULATIVE 2 /* the result is not published */
 int QL_EXPORT(ql_apply)(ql_store *store, const uint8_t *entry, uint32_t length, uint32_t flags);
 
 /* Stages the next fragment of a commit of another store. Its pages are based on the committed version, which must not change until

@@ -19,6 +19,10 @@ static const char text[] = "a text of some forty bytes, as they come";
 
 double ql_import_now(void) { return 1.8e12; }
 int ql_import_poll(void) { return 0; }
+int ql_import_scratch_open(void) { return 0; }
+int ql_import_scratch_read(int handle, void *out, int bytes, double offset) { return (void)handle, (void)out, (void)bytes, (void)offset, 0; }
+int ql_import_scratch_write(int handle, const void *in, int bytes, double offset) { return (void)handle, (void)in, (void)bytes, (void)offset, 0; }
+void ql_import_scratch_close(int handle) { (void)handle; }
 void ql_import_random(void *out, int bytes) {
   static uint32_t state = 1;
   for (int i = 0; i < bytes; i++) ((uint8_t *)out)[i] = (uint8_t)((state = state * 1664525u + 1013904223u) >> 24);

@@ -7,7 +7,8 @@ type Send = (client: Client, select: string) => Promise<unknown>
 
 const WAYS: Readonly<Record<string, Send>> = {
   query: (client, select) => client.query(select, [], { readFrom: 'leader', timeoutMs: 1000 }),
-  write: (client, select) => client.execute(`insert into sink (v) ${select}`),
+  write: (client, select) =>
+    client.execute(`insert into sink (v) ${select}`, [], { timeoutMs: 1000 }),
   transaction: (client, select) => client.transaction((tx) => tx.query(select)),
 }
 

@@ -16,8 +16,8 @@ export const GROUP = 1
 
 export const OPERATION_TIMEOUT_MS = 10_000
 export const IMPORT_TIMEOUT_MS = 600_000
-/** A migration may run for a minute, and may first wait for that of another process. */
-export const MIGRATION_TIMEOUT_MS = 180_000
+/** A migration may rebuild a large table, and may first wait for that of another process. */
+export const MIGRATION_TIMEOUT_MS = 3_600_000
 /** How long the driver asks for the outcome of a write after its deadline. */
 export const OUTCOME_GRACE_MS = 3000
 /** How long one node may take to report an outcome. After that the current leader is asked. */
@@ -33,6 +33,10 @@ export const SESSION_DOUBT_RATIO = 0.8
 
 /** Writes, reads and BEGINs in flight on one connection. The rest is reserved for requests that complete or cancel others. */
 export const CONNECTION_REQUESTS_MAX: number = STREAM_REQUESTS_MAX - 256
+
+/** Beyond `OUTSTANDING_REQUESTS_MAX` writes, a database gets only so many: the others may all wait for one long write. */
+export const RESERVED_WRITES = 32
+export const WRITES_MAX: number = 2 * OUTSTANDING_REQUESTS_MAX
 
 /** BEGINs that wait at the leader for one database. The rest of its limit is for transactions that are open or cancelled. */
 export const WAITING_BEGINS_MAX: number = TRANSACTIONS_PER_STREAM_MAX / 2
@@ -111,10 +115,7 @@ export const DIALS_MAX = 8
 export const CLOSE_OUTCOMES_MS = 2000
 export const CLOSE_SESSIONS_MS = 1000
 
-assert(
-  OUTSTANDING_REQUESTS_MAX < CONNECTION_REQUESTS_MAX,
-  'a full window of writes leaves capacity for reads',
-)
+assert(WRITES_MAX < CONNECTION_REQUESTS_MAX, 'a full window of writes leaves capacity for reads')
 assert(INLINE_BATCH_BYTES <= INLINE_PARAMETERS_BYTES_MAX)
 assert(ROWS_BYTES_MAX > ROW_BYTES_MAX, 'a query can return the largest row')
 assert(CONNECTION_REQUESTS_MAX < STREAM_REQUESTS_MAX)

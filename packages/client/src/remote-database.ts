@@ -279,7 +279,7 @@ export class RemoteDatabase implements Database {
       const send = toSendBatch(batch, inForce, changes.length > 0 && !migration)
       const admitted = this.context.transactions.admit(this.name, deadline)
       if (admitted) await admitted
-      executed = await this.context.writes.run(send, deadline)
+      executed = await this.context.writes.run(send, deadline, this.name)
     } finally {
       deadline[Symbol.dispose]()
     }

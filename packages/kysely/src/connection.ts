@@ -136,9 +136,8 @@ export class QuorumliteConnection implements DatabaseConnection {
     if (this.#transaction) {
       throw new QuorumliteError('INVALID_ARGUMENT', 'this connection has an open transaction')
     }
-    // One transaction has all migrations of a run, and they may be slow.
-    const duration = this.#migrator && { durationMs: Infinity }
-    this.#transaction = await this.#database.begin({ ...this.#options, ...duration, readOnly })
+    const options = this.#migrator?.beginOptions ?? this.#options
+    this.#transaction = await this.#database.begin({ ...options, readOnly })
   }
 
   /** After a failure the ended transaction stays until the rollback, and rejects all queries. */

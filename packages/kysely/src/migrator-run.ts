@@ -1,7 +1,9 @@
 import {
   type AdapterOptions,
+  type BeginOptions,
   type Database,
   endsTransaction,
+  MIGRATION_TIMEOUT_MS,
   type OpenTransaction,
   type OperationOptions,
   splitStatements,
@@ -37,7 +39,8 @@ type Control = keyof typeof SAVEPOINT_COMMANDS
 export class MigratorRun {
   readonly #database: Database
   readonly #options: OperationOptions
-  readonly #beginOptions: AdapterOptions
+  /** One transaction has all migrations of a run, and they may be slow. */
+  readonly beginOptions: BeginOptions
   readonly #beforeTransaction = new WeakMap<Target, ForeignKeyFaults>()
   /** The faults before the first write outside of a transaction, as with `disableTransactions`. */
   #beforeLoneWrites: ForeignKeyFaults | undefined
@@ -50,10 +53,10 @@ export class MigratorRun {
   #hasForeignKeys = false
 
   constructor(database: Database, options: AdapterOptions) {
-    const { timeoutMs, signal } = options
-    this.#beginOptions = options
+    const { timeoutMs = MIGRATION_TIMEOUT_MS, signal } = options
+    this.beginOptions = { ...options, timeoutMs, durationMs: Infinity, long: true }
     this.#database = database
-    this.#options = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) }
+    this.#options = { timeoutMs, ...(signal && { signal }) }
   }
 
   /** Runs statements in the transaction, or without one on the database. */
@@ -123,11 +126,9 @@ export class MigratorRun {
     const control = parseControl(sql)
     const transaction = ofMigrator ?? this.#ownTransaction
     if (!transaction) {
-      if (control !== 'begin') return this.#executeAlone(sql, params, options)
-      this.#ownTransaction = await this.#database.begin({
-        ...this.#beginOptions,
-        durationMs: Infinity,
-      })
+      if (control !== 'begin')
+        return this.#executeAlone(sql, params, { ...this.#options, ...options })
+      this.#ownTransaction = await this.#database.begin(this.beginOptions)
       return NO_RESULT
     }
     if (!ofMigrator && (control === 'commit' || control === 'rollback')) {

@@ -115,3 +115,12 @@ export class PageStoreError extends Error {
     this.code = code
   }
 }
+
+/** A scratch file has thrown `cause` outside a statement. */
+export class ScratchError extends Error {
+  override readonly name = 'ScratchError'
+
+  constructor(cause: unknown) {
+    super('a scratch file failed', { cause })
+  }
+}

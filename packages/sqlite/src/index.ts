@@ -1,12 +1,15 @@
 // SQLite in WebAssembly over a multi-version page store.
 export { createEngine } from './engine/engine.ts'
-export type { Engine, EngineOptions } from './engine/engine.ts'
-export type { EngineBase, MemoryUsage } from './engine/engine-base.ts'
+export type { Engine } from './engine/engine.ts'
+export type { EngineBase, EngineOptions, MemoryUsage } from './engine/engine-base.ts'
 export { createMemory, loadModule } from './module/instantiate.ts'
 export type { PageSource } from './module/runtime.ts'
 export { createReaderEngine } from './engine/reader-engine.ts'
 export type { ReaderEngine, ReaderEngineOptions, ReaderStore } from './engine/reader-engine.ts'
 export type { EngineSharing, StoreAddress } from './engine/page-reader.ts'
+export type { ScratchFile } from './engine/scratch-files.ts'
+export type { Overlay, OverlayChanges } from './page-store/overlay.ts'
+export { changedPagesOf, JoinedCommits } from './page-store/joined-commits.ts'
 export type {
   CommitFragments,
   EncodedCommit,
@@ -30,7 +33,7 @@ export type { CellBatch, Statement } from './connection/statement.ts'
 export { SETTINGS } from './connection/statement-kind.ts'
 export type { Setting, SettingChange, StatementKind } from './connection/statement-kind.ts'
 export type { IntegerMode, SqlParameter, SqlParameters, SqlValue } from './connection/values.ts'
-export { ClosedError, PageStoreError, ParameterError, SqliteError } from './errors.ts'
+export { ClosedError, PageStoreError, ParameterError, ScratchError, SqliteError } from './errors.ts'
 export type { ClosedReason, InterruptReason, PageStoreErrorCode } from './errors.ts'
 export type { WebAssemblyMemory, WebAssemblyModule } from './module/web-assembly.ts'
 export { createWaSqliteModule } from './wa-sqlite-module.ts'

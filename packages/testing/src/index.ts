@@ -10,6 +10,7 @@ export {
   type SimulatedDiskOptions,
   type WriteStep,
 } from './disk/simulated-disk.ts'
+export { SimulatedScratchDisk } from './disk/simulated-scratch-disk.ts'
 export {
   createSimulatedNetwork,
   type Delay,

@@ -492,6 +492,10 @@ export interface BeginRequest {
   readonly durationMs: number
   /** The caller has not asked for that duration: the node may grant less. */
   readonly isDefaultDuration: boolean
+  /** It runs in a write thread, and waits for one. */
+  readonly long?: boolean | undefined
+  /** It runs in a write thread if one is free. */
+  readonly hasRaisedTimeout?: boolean | undefined
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>

@@ -3437,6 +3437,9 @@ export const BeginRequest = {
       w.uint32(48).uint64(m.durationMs)
     if (m.isDefaultDuration != null && m.isDefaultDuration !== false)
       w.uint32(56).bool(m.isDefaultDuration)
+    if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
+    if (m.hasRaisedTimeout != null && m.hasRaisedTimeout !== false)
+      w.uint32(1688).bool(m.hasRaisedTimeout)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3502,6 +3505,18 @@ export const BeginRequest = {
           if (u !== 0) break
           if ((v = r.bool())) m.isDefaultDuration = v
           else m.isDefaultDuration = false
+          continue
+        }
+        case 210: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.long = v
+          else delete m.long
+          continue
+        }
+        case 211: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.hasRaisedTimeout = v
+          else delete m.hasRaisedTimeout
           continue
         }
       }

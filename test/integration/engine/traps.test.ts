@@ -62,6 +62,7 @@ test.each([
     const args = ['--require', PLANT, SERVICE, directory, sql]
     const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 110_000 })
     const errors = Object.fromEntries(ways.map((way) => [way, code]))
+    if (code === 'INTERRUPTED') errors['write'] = 'NOT_EXECUTED'
     expect(JSON.parse(stdout)).toEqual({ errors, staleReads: 0 })
   },
 )

@@ -53,7 +53,9 @@ test('a function cannot read the database within a local read', () => {
 
 test('slow calls end at the time limit, long before SQLite would poll', async () => {
   const slow = 'for (const end = Date.now() + 250; Date.now() < end; );'
-  const write = ql.db.execute('insert into t values (evaluate(?1)), (evaluate(?1))', [slow])
+  const write = ql.db.transaction((tx) =>
+    tx.execute('insert into t values (evaluate(?1)), (evaluate(?1))', [slow]),
+  )
   await expect(write).rejects.toMatchObject({ code: 'INTERRUPTED' })
 })
 
@@ -64,9 +66,13 @@ test('a function that never returns fails its write, and the node continues', as
   const reason = { code: 'INTERRUPTED', message }
   await expect(db.transaction((tx) => tx.execute(endless))).rejects.toMatchObject(reason)
   const together = ['insert into t values (twice(-1))', endless, 'insert into t values (-3)']
-  expect(await Promise.allSettled(together.map((sql) => db.execute(sql)))).toMatchObject([
+  expect(
+    await Promise.allSettled(
+      together.map((sql) => db.execute(sql, [], sql === endless ? { timeoutMs: 1_500 } : {})),
+    ),
+  ).toMatchObject([
     { status: 'fulfilled' },
-    { reason },
+    { reason: { code: 'NOT_EXECUTED' } },
     { status: 'fulfilled' },
   ])
   const rows = await db.query("select v from t where v in ('lost', -2, -3) order by v")
@@ -78,7 +84,9 @@ test('it is also stopped in a trigger that is temporary because its table is', a
   const sql = `create temp table z (a);
     create trigger g after insert on z begin select forever(); end;
     insert into z values (1)`
-  await expect(ql.db.execute(sql)).rejects.toThrow('function forever() was stopped')
+  await expect(ql.db.transaction((tx) => tx.execute(sql))).rejects.toThrow(
+    'function forever() was stopped',
+  )
 })
 
 test('a reader thread does not run a module that has changed since the start', async () => {

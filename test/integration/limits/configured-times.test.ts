@@ -72,7 +72,6 @@ test('an export that is read slowly outlasts its limit', async () => {
 test('--limit reaches the SQL worker and the reader threads', async () => {
   const limits = {
     statementTimeLimitMs: 50,
-    maintenanceTimeLimitMs: 60,
     readerTimeLimitMs: 70,
     transactionTotalMs: 80,
   }
@@ -82,11 +81,10 @@ test('--limit reaches the SQL worker and the reader threads', async () => {
   await using other = await cluster.connect({ timeoutMs: 120_000 })
   const transaction = await other.begin()
   // It runs when the transaction has been rolled back.
-  await expect(db.execute(ENDLESS)).rejects.toThrow(/ 50 ms.*limit statementTimeLimitMs/)
-  await expect(transaction.query('select 1')).rejects.toThrow('80 ms (limit transactionTotalMs)')
-  await expect(db.execute(ENDLESS, [], { migration: true })).rejects.toThrow(
-    / 60 ms.*limit maintenanceTimeLimitMs/,
+  await expect(db.transaction((tx) => tx.execute(ENDLESS))).rejects.toThrow(
+    / 50 ms.*limit statementTimeLimitMs/,
   )
+  await expect(transaction.query('select 1')).rejects.toThrow('80 ms (limit transactionTotalMs)')
   await expect(db.query(ENDLESS)).rejects.toThrow(/ 70 ms.*limit readerTimeLimitMs/)
 })
 

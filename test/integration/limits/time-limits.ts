@@ -1,7 +1,7 @@
-import { expect } from 'vitest'
 import { MANY_VIEWS, SLOW_CHECK, fileOf } from '../../../bench/src/hostile/slow-files.ts'
 import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import type { LimitCase, LimitCases } from './limit-case.ts'
+import { lowered, tokenOf } from './scene-steps.ts'
 import { DEFAULT_NODE_LIMITS as NODE } from '../../../packages/node/src/api/limits.ts'
 
 const SLOW_CALL = SLOW_STATEMENTS['instr']!.replace('select', '')
@@ -20,18 +20,22 @@ const load =
 
 export const TIME_LIMITS: LimitCases = {
   statementTimeLimitMs: timed(NODE.statementTimeLimitMs, ({ cluster, client }) =>
-    cluster.run(client.execute(SLOW_WRITE)),
+    cluster.run(client.transaction((tx) => tx.execute(SLOW_WRITE))),
   ),
-  maintenanceTimeLimitMs: timed(NODE.maintenanceTimeLimitMs, async ({ cluster, client }) => {
-    await cluster.run(client.execute('insert into t values (1)'))
-    await cluster.run(client.execute(`create index slow on t (v + ${SLOW_CALL})`))
+  longWriteTimeLimitMs: timed(NODE.longWriteTimeLimitMs, async (scene) => {
+    const token = await tokenOf(scene, 'app')
+    const app = await scene.cluster.connect({ secret: undefined, token, timeoutMs: 120_000 })
+    await scene.cluster.run(app.execute(SLOW_WRITE))
   }),
-  sessionPauseMs: timed(NODE.sessionPauseMs, async ({ cluster, client }) => {
-    const startMs = cluster.clock.nowMs()
-    await expect(cluster.run(client.execute(SLOW_WRITE))).rejects.toThrow('interrupted')
-    await cluster.run(client.execute('insert into t values (1)'))
-    expect(cluster.clock.nowMs() - startMs).toBeGreaterThanOrEqual(NODE.sessionPauseMs)
-  }),
+  writeThreads: {
+    ...lowered('writeThreads', 1),
+    async exceed({ cluster, client }) {
+      for (const name of ['a', 'b']) await cluster.run(client.createDatabase(name))
+      const held = await cluster.run(client.database('a').begin({ long: true }))
+      const waiting = client.database('b').begin({ long: true, timeoutMs: 1_000 })
+      await cluster.run(waiting.finally(() => held.rollback()))
+    },
+  },
   importCheckMs: timed(NODE.importCheckMs, load(SLOW_CHECK)),
   importCompileMs: timed(NODE.importCompileMs, load(MANY_VIEWS)),
 }

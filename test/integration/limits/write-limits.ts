@@ -122,7 +122,9 @@ export const WRITE_LIMITS: LimitCases = {
   temporaryBytesMax: {
     ...lowered('temporaryBytesMax', 1 << 20),
     exceed: ({ cluster, client }) =>
-      cluster.run(client.execute('create temp table big as select zeroblob(1 << 20); select 1')),
+      cluster.run(
+        client.transaction((tx) => tx.execute('create temp table big as select zeroblob(1 << 20)')),
+      ),
   },
   pageMemoryBytes: {
     ...lowered('pageMemoryBytes', 1 << 20),

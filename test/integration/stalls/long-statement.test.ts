@@ -18,7 +18,9 @@ test('a real SQL worker is not called stalled while a statement runs for twelve 
     onEvent: (event) => void (event.kind === 'stalled' && parts.push(event.part)),
   })
   await ql.db.execute('create table t (a)')
-  await expect(ql.db.execute(ENDLESS)).rejects.toMatchObject({ code: 'INTERRUPTED' })
+  await expect(ql.db.transaction((tx) => tx.execute(ENDLESS))).rejects.toMatchObject({
+    code: 'INTERRUPTED',
+  })
   // The disk of the test machine may be slow.
   expect(parts.filter((part) => part !== 'disk')).toEqual([])
 })

@@ -261,10 +261,12 @@ describe('transactions', () => {
     }))
 })
 
-test('a migration may take longer than other transactions', () =>
+test('a migration runs in a write thread, and may take longer than other transactions', () =>
   run(async (db, { cluster }) => {
-    const up = (): Promise<void> =>
-      new Promise((resolve) => cluster.clock.setTimer(40_000, resolve))
+    const up = async (): Promise<void> => {
+      expect(cluster.machines[cluster.leader()!]!.scratch!.openFiles).toBeGreaterThan(0)
+      await new Promise<void>((resolve) => cluster.clock.setTimer(40_000, resolve))
+    }
     const provider = { getMigrations: async () => ({ slow: { up } }) }
     expect((await new Migrator({ db, provider }).migrateToLatest()).error).toBeUndefined()
   }))

@@ -163,6 +163,9 @@ export function drawPlan(random: SeededRandom): FullPlan {
         // The lowest value that is allowed.
         uncommittedBytesMax: 2 * fragmentsInFlightMax * fragmentBytesMax,
         requestTimeoutMs: 2_000,
+        // SQLite counts steps across the runs of a statement, so some short writes reach it, too.
+        shortWriteSteps: random.pick([1_000, 1_000, Infinity]),
+        writeThreads: random.pick([1, 2]),
         pageMemoryBytes: random.pick(PAGE_MEMORIES),
         // With the default, scrubbing these few pages takes a second.
         scrubBytesPerSecond: random.pick([1 << 20, 128 << 10, 128 << 10]),

@@ -192,6 +192,16 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
     "task.kind === 'execute' && this.services.pipeline",
     "task.kind !== 'import' && this.services.pipeline",
   ],
+  'a write thread starts before earlier commits are published': [
+    EXECUTOR,
+    'if (!this.isSpeculative) this.long?.start()',
+    'this.long?.start()',
+  ],
+  'other writes run during a long write': [
+    EXECUTOR,
+    'if (isFull || this.#transaction || this.long)',
+    'if (isFull || this.#transaction)',
+  ],
   'connections stay open after the pages that they read are aborted': [
     'sqlite/src/page-store/wasm-page-store.ts',
     "if (connection.sawAbortedVersion) connection.close('aborted')",

@@ -9,7 +9,8 @@ await db.execute('create table t (id integer primary key, v)')
 const LAST = 'select id from t order by id desc limit 1'
 const ways = {
   local: () => db.local.get(sql),
-  write: () => db.execute(`insert into t (v) ${sql}`),
+  write: () =>
+    db.execute(`insert into t (v) ${sql}`, [], sql.includes('trap') ? {} : { timeoutMs: 1_000 }),
   transaction: () => db.transaction((tx) => tx.query(sql)),
   ...(sql.includes('trap') && {
     query: () => db.query(sql),

@@ -161,17 +161,12 @@ describe('sizes', () => {
     expect((await worker.run(`${rewrite} WHERE id <= 50`)).error).toBeUndefined()
   })
 
-  test('VACUUM is refused before it allocates memory if its result would be too large', async () => {
+  test('without drafts, VACUUM is refused if its result would be too large', async () => {
     await open({ limits: { transactionPagesMax: 60 } })
     const insert = `${numbers(25)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
     for (let i = 0; i < 3; i++) expect((await worker.run(insert)).error).toBeUndefined()
-    const { memoryBytes } = worker.engine.memoryUsage()
     const refused = await worker.error('VACUUM')
     expect(refused).toMatchObject({ code: 'TRANSACTION_TOO_LARGE' })
-    expect(refused.message).toMatch(
-      /VACUUM of database 'name 1' writes 0\.3 MiB, more than the 0\.2 MiB/,
-    )
-    expect(worker.engine.memoryUsage().memoryBytes).toBe(memoryBytes)
     // Only pages in use count, not the size of the file.
     await worker.run('DELETE FROM t WHERE id > 50')
     expect((await worker.run('vacuum')).error).toBeUndefined()
@@ -186,12 +181,22 @@ describe('sizes', () => {
     expect((await worker.run('VACUUM')).error).toBeUndefined()
   })
 
+  /** Outside a transaction it moves to a write thread, which has memory of its own. */
+  async function errorInTransaction(text: string): Promise<Error> {
+    expect((await worker.run(text)).error).toBeUndefined()
+    worker.request({ kind: 'begin', database: MAIN, transaction: 1, readOnly: false })
+    await worker.runPending()
+    const step = worker.request({ kind: 'step', transaction: 1, statement: sql(text) })
+    await worker.runPending()
+    return worker.refusal(step)
+  }
+
   test('a statement that runs out of memory fails with MEMORY_LOW when memory is short', async () => {
     await open({ memoryLimitBytes: 24 << 20 })
     const insert = `${numbers(100)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
     while (worker.hasMemory) await worker.result(insert)
     const sort = `UPDATE t SET v = zeroblob((SELECT length(hex(zeroblob(20000000))) % 1000)) WHERE id = 1`
-    expect(await worker.error(sort)).toMatchObject({
+    expect(await errorInTransaction(sort)).toMatchObject({
       code: 'MEMORY_LOW',
       details: { sqliteCode: 7 },
     })
@@ -200,7 +205,7 @@ describe('sizes', () => {
   test('a statement that runs out of memory fails with SQL_ERROR when memory is not short', async () => {
     await open({ memoryLimitBytes: 24 << 20 })
     const sort = `INSERT INTO t SELECT 1, length(hex(zeroblob(20000000)))`
-    expect(await worker.error(sort)).toMatchObject({
+    expect(await errorInTransaction(sort)).toMatchObject({
       code: 'SQL_ERROR',
       details: { sqliteCode: 7 },
     })
@@ -208,56 +213,13 @@ describe('sizes', () => {
 })
 
 describe('time', () => {
-  const forever =
-    'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n'
-
-  test('a statement that does not end is interrupted, and the worker continues', async () => {
-    await open({ realTime: true, limits: { statementTimeLimitMs: 20 } })
-    const error = await worker.error([sql('INSERT INTO t (v) VALUES (1)'), sql(forever)])
-    expect(error).toMatchObject({ code: 'INTERRUPTED', details: { statementIndex: 1 } })
-    expect(error.hint).not.toBe('')
-    expect((await worker.error(`INSERT INTO t (v) ${forever}`)).code).toBe('INTERRUPTED')
-    expect(await count()).toBe(0)
-  })
-
-  test('maintenance statements have a time limit of their own', async () => {
-    await open({
-      realTime: true,
-      limits: { statementTimeLimitMs: 600_000, maintenanceTimeLimitMs: 1 },
-    })
-    await worker.run(`${numbers(50_000)} INSERT INTO t (v) SELECT i FROM n`)
-    expect((await worker.error('CREATE INDEX by_v ON t (v)')).code).toBe('INTERRUPTED')
-    expect((await worker.error('-- once more\nCREATE UNIQUE INDEX by_v ON t (v)')).code).toBe(
-      'INTERRUPTED',
-    )
-    await worker.run('UPDATE t SET v = v + 1')
-    expect(await count()).toBe(50_000)
-  })
-
-  test('a migration has the time limit of maintenance statements', async () => {
-    await open({
-      realTime: true,
-      limits: { statementTimeLimitMs: 1, batchTimeLimitMs: 1, maintenanceTimeLimitMs: 600_000 },
-    })
-    const insert = `${numbers(50_000)} INSERT INTO t (v) SELECT i FROM n`
-    const statements = [sql(insert), sql('UPDATE t SET v = v + 1')]
-    const batch = { database: 'main', statements, foreignKeysOff: false, migration: true }
-    const requestId = worker.request({ kind: 'execute', database: MAIN, batch })
-    await worker.runPending()
-    const executed = worker.answer(requestId, 'executed')
-    expect(outcomeOf(executed).error).toBeUndefined()
-    worker.publish(executed)
-    expect((await worker.error(insert)).code).toBe('INTERRUPTED')
-  })
-
   test('all rows of parameters share the time limit of their statement', async () => {
-    await open({ realTime: true, limits: { statementTimeLimitMs: 1 } })
+    await open({ realTime: true, limits: { loneWriteMs: 1 } })
     const rows = new ParameterRows([])
     for (let i = 0; i < 50_000; i++) rows.add([i])
-    const { error } = await worker.run([
-      { sql: 'INSERT INTO t (v) VALUES (?)', parameters: rows.finish() },
-    ])
-    expect(error?.code).toBe('INTERRUPTED')
+    await worker.run([{ sql: 'INSERT INTO t (v) VALUES (?)', parameters: rows.finish() }])
+    expect(worker.of('writeMoved')).toHaveLength(1)
+    expect(await count()).toBe(50_000)
   })
 
   test.each([1, 4, 8, 10])(
@@ -273,13 +235,14 @@ describe('time', () => {
     },
   )
 
-  test('the statements of a batch share a time limit', async () => {
-    await open({ limits: { batchTimeLimitMs: 50 } })
+  test('the statements of a batch share the time of their caller', async () => {
+    await open()
+    worker.timeoutMs = 1
     // Each reading of the clock adds ten milliseconds.
     let nowMs = 0
     worker.clock.nowMs = () => (nowMs += 10)
     const insert = sql('INSERT INTO t (v) VALUES (1)')
-    const requestId = worker.execute(Array.from({ length: 100 }, () => insert))
+    const requestId = worker.execute(Array.from({ length: 200 }, () => insert))
     await worker.runPending()
     const { error } = outcomeOf(worker.answer(requestId, 'executed'))
     expect(error).toMatchObject({ code: 'INTERRUPTED' })

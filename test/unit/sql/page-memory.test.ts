@@ -68,16 +68,15 @@ test('a write that lacks memory waits for a checkpoint, and is refused only if t
 
 test.each(['read', 'write'])('a %s is refused if its connection lacks memory', async (what) => {
   worker = await openLeader({ memoryLimitBytes: 2 * MIB })
-  const others: Disposable[] = []
   expect(() => {
-    for (let i = 0; ; i++) others.push(worker.engine.createStore(`other ${i}`))
+    for (let i = 0; ; i++) worker.engine.createStore(`other ${i}`)
   }).toThrow(expect.objectContaining({ code: 'NO_MEMORY' }))
   const send = (): number =>
     what === 'read' ? worker.query('SELECT 1') : worker.execute('CREATE TABLE t (v)')
   const refused = send()
   await worker.runPending()
   expect(worker.refusal(refused).code).toBe('MEMORY_LOW')
-  for (const other of others) other[Symbol.dispose]()
+  worker.engine.setMemoryLimit(256 * MIB)
   const answered = send()
   await worker.runPending()
   expect(worker.answers(answered)[0]?.kind).toBe(what === 'read' ? 'rows' : 'executed')

@@ -56,7 +56,10 @@ test.each<[string, () => Promise<unknown>]>([
   ['a pragma', () => worker.result('PRAGMA temp.user_version = 7')],
   ['a batch', () => worker.run([sql(OBJECTS), sql(INSERT, ['temp'])])],
   ['a script that fails after its COMMIT', () => worker.error(`BEGIN; ${OBJECTS}; COMMIT; wrong`)],
-  ['a script beyond the limit', () => worker.error(`${OBJECTS}; ${TOO_LARGE}; SELECT 1`)],
+  [
+    'a script that has moved to a thread',
+    () => worker.result(`${OBJECTS}; ${TOO_LARGE}; SELECT 1`),
+  ],
   ['a commit', inTransaction(() => end('commit'))],
   ['a rollback', inTransaction(() => end('rollback'))],
   ['a timeout', inTransaction(() => worker.clock.advance(LIMITS.transactionTotalMs))],

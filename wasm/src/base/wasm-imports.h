@@ -35,5 +35,10 @@ QL_IMPORT("remote_unpin") void ql_import_remote_unpin(uintptr_t address, uint32_
 QL_IMPORT("remote_read") int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno,
                                                    uint32_t within, void *out, uint32_t bytes, uint8_t *root);
 QL_IMPORT("remote_want") void ql_import_remote_want(uintptr_t address, uint32_t pgno);
+/* Scratch files. The first returns a handle. Each returns 0 if it has failed. */
+QL_IMPORT("scratch_open") int ql_import_scratch_open(void);
+QL_IMPORT("scratch_read") int ql_import_scratch_read(int handle, void *out, int bytes, double offset);
+QL_IMPORT("scratch_write") int ql_import_scratch_write(int handle, const void *in, int bytes, double offset);
+QL_IMPORT("scratch_close") void ql_import_scratch_close(int handle);
 
 #endif

@@ -64,8 +64,8 @@ static int verify_pages(ql_store *store, const ql_page_version *list, const ql_e
 }
 
 /* Makes a complete list of pages the next committed version, or frees the list and `version`. */
-static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, int verify) {
-  int code = verify ? verify_pages(store, pages, entry) : SQLITE_OK;
+static int publish_pages(ql_store *store, ql_version *version, ql_page_version *pages, const ql_entry *entry, uint32_t flags) {
+  int code = flags & QL_APPLY_UNVERIFIED ? SQLITE_OK : verify_pages(store, pages, entry);
   if (code != SQLITE_OK) {
     ql_page_list_free(pages);
     ql_free(version);
@@ -78,7 +78,7 @@ static int publish_pages(ql_store *store, ql_version *version, ql_page_version *
     ql_version_link(store, version, page);
   }
   ql_version_seal(store, version, entry->page_count);
-  ql_publish(store, 1);
+  if (!(flags & QL_APPLY_SPECULATIVE)) ql_publish(store, 1);
   return SQLITE_OK;
 }
 
@@ -101,7 +101,7 @@ int ql_apply(ql_store *store, const uint8_t *bytes, uint32_t length, uint32_t fl
   ql_version *version = ql_version_new();
   code = version ? build_pages(store, bytes + QL_ENTRY_HEADER, length - QL_ENTRY_HEADER, &pages) : SQLITE_NOMEM;
   if (code == SQLITE_OK) code = build_rest(store, &entry, &pages);
-  if (code == SQLITE_OK) return publish_pages(store, version, pages, &entry, verify);
+  if (code == SQLITE_OK) return publish_pages(store, version, pages, &entry, flags);
   ql_page_list_free(pages);
   ql_free(version);
   return code;
@@ -161,7 +161,7 @@ int ql_stage_apply(ql_store *store, const uint8_t *header, uint32_t length, uint
   *end = stage->pages;
   stage->pages = 0;
   ql_stage_drop(store);
-  return publish_pages(store, version, rest, &entry, verify);
+  return publish_pages(store, version, rest, &entry, flags);
 }
 
 void ql_stage_drop(ql_store *store) {

@@ -4,9 +4,6 @@
 #include "memory/heap.h"
 #include "vfs/vfs.h"
 
-/* Pages in memory between two checks of the deadline: a tenth of a millisecond or more. */
-#define READS_PER_POLL 256u
-
 static const ql_mark *mark_of(const ql_file *file) {
   if (file->pin) return &file->pin->mark;
   return file->speculative ? &file->store->speculative : &file->store->committed;
@@ -68,7 +65,7 @@ static int main_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 off
   QL_CRITICAL_SECTION();
   ql_file *file = (ql_file *)base;
   if (file->doomed) return QL_FILE_DOOMED;
-  if (++file->reads % READS_PER_POLL == 0 && ql_read_is_overdue()) return ql_read_result(SQLITE_INTERRUPT);
+  if (++file->reads % QL_READS_PER_POLL == 0 && ql_read_is_overdue()) return ql_read_result(SQLITE_INTERRUPT);
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
   uint32_t within = (uint32_t)((uint64_t)offset % QL_PAGE_SIZE);
   if (file->store->remote) return ql_read_result(read_remote(file, pgno, within, out, (uint32_t)bytes));

@@ -1,5 +1,5 @@
-/* The VFS: opens only database files and WALs of stores. Temporary files and rollback journals do not exist
-** (TEMP_STORE=3, statement journals in memory). */
+/* The VFS: opens database files and WALs of stores. Only a write thread has temporary files and rollback journals: other
+** connections keep temporary data in memory (TEMP_STORE=2). */
 #include "vfs/vfs.h"
 
 #include <string.h>
@@ -44,7 +44,7 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
   if (out_flags) *out_flags = flags;
   if (flags & SQLITE_OPEN_MAIN_DB) return open_main(name, (ql_file *)file);
   if (flags & SQLITE_OPEN_WAL) return open_wal(name, (ql_wal_file *)file);
-  return SQLITE_CANTOPEN;
+  return ql_scratch_open((ql_scratch_file *)file);
 }
 
 static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync) {
@@ -55,9 +55,10 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync) {
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out) {
   (void)vfs, (void)flags;
   size_t length = strlen(name);
-  /* Every WAL exists, because SQLite requires it to open the database in WAL mode. Rollback journals do not
-  ** exist. */
-  *out = length >= 4 && strcmp(name + length - 4, "-wal") == 0;
+  /* Every WAL exists, because SQLite requires it to open the database in WAL mode. An overlay has none.
+  ** No rollback journal outlives its transaction. */
+  *out = length >= 4 && strcmp(name + length - 4, "-wal") == 0 &&
+         sqlite3_database_file_object(name)->pMethods != &ql_overlay_methods;
   return SQLITE_OK;
 }
 
@@ -98,6 +99,8 @@ static int vfs_last_error(sqlite3_vfs *vfs, int capacity, char *out) {
   return 0;
 }
 
+_Static_assert(sizeof(ql_scratch_file) <= sizeof(ql_file), "szOsFile has room for every kind of file");
+
 static sqlite3_vfs vfs = {
     .iVersion = 2,
     .szOsFile = sizeof(ql_file) > sizeof(ql_wal_file) ? sizeof(ql_file) : sizeof(ql_wal_file),
@@ -121,7 +124,7 @@ int sqlite3_os_end(void) { return SQLITE_OK; }
 ql_file *ql_file_of(sqlite3 *conn) {
   sqlite3_file *file = 0;
   if (sqlite3_file_control(conn, "main", SQLITE_FCNTL_FILE_POINTER, &file) != SQLITE_OK || !file) return 0;
-  return file->pMethods == &ql_main_methods ? (ql_file *)file : 0;
+  return file->pMethods == &ql_main_methods || file->pMethods == &ql_overlay_methods ? (ql_file *)file : 0;
 }
 
 void ql_files_doom(ql_store *store, uint64_t version) {

@@ -6,6 +6,8 @@
 #include "sql/watchdog.h"
 
 #define QL_SHM_REGION_BYTES 32768
+/* Pages in memory between two checks of the deadline: a tenth of a millisecond or more. */
+#define QL_READS_PER_POLL 256u
 
 /* A connection's database file. */
 struct ql_file {
@@ -31,6 +33,13 @@ typedef struct {
   ql_file *main;
 } ql_wal_file;
 
+/* A journal or temporary file, which the host keeps. */
+typedef struct {
+  sqlite3_file base;
+  int handle;
+  sqlite3_int64 size;
+} ql_scratch_file;
+
 /* Whether this file holds its store's WRITE lock. */
 static inline int ql_file_writes(const ql_file *file) { return file->store->transaction.owner == file; }
 
@@ -54,6 +63,11 @@ static inline int ql_read_result(int code) {
 
 extern const sqlite3_io_methods ql_main_methods; /* main-file.c */
 extern const sqlite3_io_methods ql_wal_methods;  /* wal-file.c */
+extern const sqlite3_io_methods ql_scratch_methods; /* scratch-file.c */
+extern sqlite3_io_methods ql_overlay_methods;       /* overlay-file.c: replace those of a database file */
+
+/* SQLITE_CANTOPEN outside a write thread. */
+int ql_scratch_open(ql_scratch_file *file);
 
 /* ---- wal-index.c */
 

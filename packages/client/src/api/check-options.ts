@@ -62,6 +62,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   values: rule.boolean,
   columnTypes: rule.boolean,
   readOnly: rule.boolean,
+  long: rule.boolean,
   foreignKeysOff: rule.boolean,
   migration: rule.boolean,
   ifNotExists: rule.boolean,

@@ -124,9 +124,8 @@ export interface ExecuteOptions extends OperationOptions, RowOptions {
   /** Executes with `PRAGMA foreign_keys = OFF`, which some schema changes need. */
   readonly foreignKeysOff?: boolean
   /**
-   * For schema changes of large tables: the statements may run for a minute, during which the
-   * leader executes no other SQL. Set `timeoutMs` accordingly. Foreign keys are off at first, and
-   * the write fails if it leaves a violation that was not there before.
+   * For schema changes: foreign keys are off at first, and the write fails if it leaves a violation
+   * that was not there before. Like any write, it may run for its `timeoutMs`.
    */
   readonly migration?: boolean
   /** For the rows of all statements together. Above it, nothing is changed. Default: as in the options of `connect`. */
@@ -141,7 +140,7 @@ export interface ExecuteManyOptions extends OperationOptions {
    *   After an error, earlier chunks stay committed.
    */
   readonly commit?: 'all' | 'chunk'
-  /** Rows of a chunk, which also ends at 512 KiB. A chunk has the time limit of one statement. Default: 4096. */
+  /** Rows of a chunk, which also ends at 512 KiB. Default: 4096. */
   readonly chunkRows?: number
   /** Called after each commit with the number of rows that are committed so far. */
   readonly onCommit?: (rowCount: number) => void
@@ -161,6 +160,16 @@ export interface BeginOptions extends ReadOptions {
   readonly timeoutMs?: number
   /** Only how long the transaction may stay open, if that differs from `timeoutMs`. */
   readonly durationMs?: number
+  /**
+   * Runs in a write thread of the leader, and waits for one if all are busy. Its statements may then
+   * take the whole `timeoutMs` instead of a second, and each costs a little more. With the cluster
+   * secret, `transactionTotalMs` does not apply. Default: in a write thread if `timeoutMs` is given
+   * here, is above 10 s, and a thread is free.
+   *
+   * @example
+   * await db.transaction((tx) => tx.execute('DELETE FROM visit'), { long: true, timeoutMs: 600_000 })
+   */
+  readonly long?: boolean
   /** Rolls back, with code ABORTED. */
   readonly signal?: AbortSignal
   readonly integers?: IntegerMode

@@ -27,6 +27,8 @@ export class WriteCoalescer {
   #last: RequestKey | undefined
   #writes: EncodedWrites[] = []
   #bytes = 0
+  /** The longest of their timeouts, after which the leader ends a long write. */
+  #timeoutMs = 0
 
   /** Returns false if this request cannot be joined with the pending ones. */
   add(request: OutgoingRequest): boolean {
@@ -38,6 +40,7 @@ export class WriteCoalescer {
     if (bytes > COALESCED_WRITE_BYTES_MAX || !canCoalesce(write)) return false
     if (!this.#first) this.#first = request
     else if (!this.#follows(id, key, write)) return false
+    this.#timeoutMs = Math.max(this.#timeoutMs, request.timeoutMs || Infinity)
     this.#last = key
     this.#writes.push(write)
     this.#bytes += bytes
@@ -50,6 +53,8 @@ export class WriteCoalescer {
     const last = this.#last
     if (!first || !last) return undefined
     const writes = this.#writes
+    const timeoutMs = this.#timeoutMs === Infinity ? 0 : this.#timeoutMs
+    this.#timeoutMs = 0
     this.#first = undefined
     this.#writes = []
     this.#bytes = 0
@@ -58,7 +63,7 @@ export class WriteCoalescer {
     // completed.
     const request = { ...last, sequenceNumber: last.sequenceNumber + 1 - writes.length }
     const operation = { kind: 'execute', value: coalesceWrites(writes) } as const
-    return { ...first, body: { kind: 'write', value: { request, operation } } }
+    return { id: first.id, timeoutMs, body: { kind: 'write', value: { request, operation } } }
   }
 
   #follows(id: number, { session, sequenceNumber }: RequestKey, write: EncodedWrites): boolean {

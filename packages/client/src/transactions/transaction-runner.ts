@@ -14,7 +14,7 @@ import type { MajorityWatch } from '../connections/majority-watch.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Router } from '../connections/router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
-import { WAITING_BEGINS_MAX } from '../limits.ts'
+import { OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
@@ -169,7 +169,10 @@ export class TransactionRunner {
     // other writers.
     if (!readOnly) await commitSessions.prepare(deadline)
     const duration = durationOf(options, defaults)
-    const value = { database, readOnly, ...duration, ...reads.requirement(options) }
+    const { long, timeoutMs = 0 } = options
+    const hasRaisedTimeout = long === undefined && timeoutMs > OPERATION_TIMEOUT_MS
+    const thread = { long: long ?? false, hasRaisedTimeout }
+    const value = { database, readOnly, ...duration, ...thread, ...reads.requirement(options) }
     const span = defaults.tracer.startStatement('BEGIN')
     const beginning = traced(span, this.#sendBegin(value, options, deadline))
     const { connection, begun } = await beginning.catch((error: unknown) => {

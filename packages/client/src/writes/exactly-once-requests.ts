@@ -65,15 +65,16 @@ export class ExactlyOnceRequests {
   }
 
   /**
-   * Calls `send` for each attempt.
+   * Calls `send` for each attempt. `database`: the one whose writer it needs.
    *
    * @throws the error of the write itself; WriteError if the deadline ended
    */
-  async run(send: SendWrite, deadline: Deadline): Promise<ExecutedWrite> {
+  async run(send: SendWrite, deadline: Deadline, database: string = ''): Promise<ExecutedWrite> {
     this.#running++
     try {
       for (;;) {
-        const number = this.#sessions.acquireNow(deadline) ?? (await this.#acquire(deadline))
+        const number =
+          this.#sessions.acquireNow(deadline, database) ?? (await this.#acquire(deadline, database))
         const outcome = await this.#sendUntilAnswered(number, send, deadline)
         if (outcome) return toExecuted(outcome)
       }
@@ -112,9 +113,9 @@ export class ExactlyOnceRequests {
     for (const listener of this.#idleListeners.splice(0)) listener()
   }
 
-  async #acquire(deadline: Deadline): Promise<SequenceNumber> {
+  async #acquire(deadline: Deadline, database?: string): Promise<SequenceNumber> {
     try {
-      return await this.#sessions.acquire(deadline)
+      return await this.#sessions.acquire(deadline, database)
     } catch (error) {
       if (deadline.reason) throw endedWrite(deadline.reason, 'not-executed', (error as Error).cause)
       throw error

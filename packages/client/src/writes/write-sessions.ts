@@ -4,10 +4,11 @@ import {
   type QuorumliteError,
   type RequestKey,
   limitExceeded,
+  Tally,
 } from '@quorumlite/wire'
 import assert from 'node:assert'
 import type { Router } from '../connections/router.ts'
-import { SESSION_DOUBT_RATIO, SESSION_TTL_MS } from '../limits.ts'
+import { RESERVED_WRITES, SESSION_DOUBT_RATIO, SESSION_TTL_MS, WRITES_MAX } from '../limits.ts'
 import { Deadline, withCause } from '../timing/deadline.ts'
 
 /** A session that is open in the cluster. */
@@ -114,10 +115,11 @@ export class WriteSessions {
   readonly #clock: Clock
   readonly #lifetime: Deadline
   readonly #timeoutMs: number
-  readonly #waiters = new Set<Waiter>()
+  /** By database. No set is empty. */
+  readonly #waiters = new Map<string, Set<Waiter>>()
   readonly #sessions = new Set<Session>()
-  /** Sequence numbers of all sessions that are not released. */
-  #incompleteCount = 0
+  /** Sequence numbers of all sessions that are not released, by database. */
+  readonly #unreleased = new Tally<string>()
   #isOpening = false
   /** Why the leader did not open the session that is being requested. */
   #refusal: QuorumliteError | undefined
@@ -132,14 +134,14 @@ export class WriteSessions {
   }
 
   /** The next sequence number, unless it takes waiting. */
-  acquireNow(deadline: Deadline): SequenceNumber | undefined {
-    if (deadline.reason || this.#waiters.size > 0 || this.#isFull) return undefined
+  acquireNow(deadline: Deadline, database: string = ''): SequenceNumber | undefined {
+    if (deadline.reason || this.#waiters.has(database) || this.#isFull(database)) return undefined
     const session = this.#findUsable()
-    return session && this.#createNumber(session)
+    return session && this.#createNumber(session, database)
   }
 
-  /** The next sequence number; first come, first served. @throws the deadline's reason, with the cause of the delay */
-  acquire(deadline: Deadline): Promise<SequenceNumber> {
+  /** The next sequence number; first come, first served within a database. @throws the deadline's reason, with the cause of the delay */
+  acquire(deadline: Deadline, database: string = ''): Promise<SequenceNumber> {
     return new Promise((resolve, reject) => {
       if (deadline.reason) return reject(deadline.reason)
       const waiter: Waiter = {
@@ -153,13 +155,13 @@ export class WriteSessions {
         },
       }
       const unsubscribe = deadline.onEnd(() => {
-        this.#waiters.delete(waiter)
-        const cause = this.#isFull
+        this.#removeWaiter(database, waiter)
+        const cause = this.#isFull(database)
           ? tooManyIncomplete()
           : (this.#refusal ?? this.#router.connectionErrors)
         reject(withCause(deadline.reason!, cause))
       })
-      this.#waiters.add(waiter)
+      this.#waiters.set(database, (this.#waiters.get(database) ?? new Set()).add(waiter))
       this.#serveWaiters()
     })
   }
@@ -201,8 +203,10 @@ export class WriteSessions {
     for (const session of this.#sessions) this.#remove(session)
   }
 
-  get #isFull(): boolean {
-    return this.#incompleteCount >= OUTSTANDING_REQUESTS_MAX
+  #isFull(database: string): boolean {
+    const { total } = this.#unreleased
+    if (total < OUTSTANDING_REQUESTS_MAX) return false
+    return total >= WRITES_MAX || this.#unreleased.of(database) >= RESERVED_WRITES
   }
 
   /** The first session that has capacity and cannot have expired. */
@@ -215,27 +219,35 @@ export class WriteSessions {
     return undefined
   }
 
+  /** Databases take turns: one that was served is added again, and so visited again. */
   #serveWaiters(): void {
-    for (const waiter of this.#waiters) {
-      if (this.#isFull) return
+    for (const [database, waiters] of this.#waiters) {
+      if (this.#unreleased.total >= WRITES_MAX) return
+      if (this.#isFull(database)) continue
       const session = this.#findUsable()
       if (!session) {
         if (!this.#isOpening) void this.#open()
         return
       }
-      this.#waiters.delete(waiter)
-      waiter.resolve(this.#createNumber(session))
+      const [waiter] = waiters
+      this.#waiters.delete(database)
+      waiters.delete(waiter!)
+      if (waiters.size > 0) this.#waiters.set(database, waiters)
+      waiter!.resolve(this.#createNumber(session, database))
     }
   }
 
-  #createNumber(session: Session): SequenceNumber {
-    this.#incompleteCount++
-    return new SequenceNumber(session, this.#onRelease)
+  #removeWaiter(database: string, waiter: Waiter): void {
+    const waiters = this.#waiters.get(database)
+    if (waiters?.delete(waiter) && waiters.size === 0) this.#waiters.delete(database)
   }
 
-  readonly #onRelease = (isFirst: boolean): void => {
-    if (isFirst) this.#incompleteCount--
-    if (this.#waiters.size > 0) this.#serveWaiters()
+  #createNumber(session: Session, database: string): SequenceNumber {
+    this.#unreleased.add(database, 1)
+    return new SequenceNumber(session, (isFirst) => {
+      if (isFirst) this.#unreleased.add(database, -1)
+      if (this.#waiters.size > 0) this.#serveWaiters()
+    })
   }
 
   /** Never rejects. A permanent error rejects the waiters; after others they wait until their own deadlines. */
@@ -244,7 +256,8 @@ export class WriteSessions {
     try {
       while (this.#waiters.size > 0 && !this.#findUsable()) await this.#openOnce()
     } catch (error) {
-      for (const waiter of this.#waiters) waiter.reject(error as Error)
+      for (const waiters of this.#waiters.values())
+        for (const waiter of waiters) waiter.reject(error as Error)
       this.#waiters.clear()
     } finally {
       this.#isOpening = false

@@ -2,7 +2,7 @@ import { BlockPages } from '@quorumlite/pages'
 import type { Engine } from '@quorumlite/sqlite'
 import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
 import { importFunctions, type SqlCommand, type SqlReport } from '@quorumlite/sql'
-import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
+import { createNodeEngine, SqlSupervisor, type ScratchDisk } from '@quorumlite/sql/service'
 import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
@@ -19,6 +19,8 @@ export interface InlinePlatform extends Platform {
   readonly portDelayMs?: PortDelay
   /** Delivers these messages. Simulations stop it to make the SQL worker hang. */
   readonly portClock?: Clock
+  /** Default: the data directory. */
+  readonly scratchDisk?: ScratchDisk
   /** For simulations with a virtual clock, which cannot wait until an engine is loaded. */
   readonly engine?: Engine
 }
@@ -29,7 +31,7 @@ export async function openInlineNode(
   platform: InlinePlatform = systemPlatform,
   listeners: Omit<NodeServerEvents, 'onFailure'> = {},
 ): Promise<InlineNode> {
-  const { clock, random, portDelayMs, portClock = clock } = platform
+  const { clock, random, portDelayMs, portClock = clock, scratchDisk } = platform
   const [replicaPort, sqlPort] = createInlinePorts<SqlCommand, SqlReport>(portClock, portDelayMs)
   const engine = platform.engine ?? (await createNodeEngine(clock, random))
   const functions = options.functions ? await importFunctions(options.functions) : []
@@ -39,7 +41,7 @@ export async function openInlineNode(
     (storage = await platform.openStorage(...given))
   const pageSource = new BlockPages((block) => storage?.readBlockSync(block))
   const sqlOptions = { port: sqlPort, options, functions, clock, random, storeListener: databases }
-  const sql = new SqlSupervisor({ ...sqlOptions, pageSource }, engine)
+  const sql = new SqlSupervisor({ ...sqlOptions, pageSource, scratchDisk, portDelayMs }, engine)
   let fail: (cause: Error) => void = () => undefined
   const failed = new Promise<Error>((resolve) => (fail = resolve))
   try {

@@ -161,8 +161,11 @@ function describeStates(
 ): (entry: Entry) => State {
   const holders = new Map<string, string>()
   for (const { id, task } of all) {
-    if (task?.kind === 'transaction' && task.needsWriter && typeof task.progress !== 'number')
-      holders.set(task.database, id)
+    if (!task?.needsWriter) continue
+    const { kind, progress, database } = task
+    const holds =
+      typeof progress === 'number' ? running.moved.has(progress) : kind === 'transaction'
+    if (holds) holders.set(database, id)
   }
   const inSqlWorker = all.find(({ task }) => task?.progress === running.inSqlWorker)?.id
   return ({ task, isBusy }) => {
@@ -176,6 +179,7 @@ function describeStates(
         blockedBy: '',
       }
     if (running.all.includes(progress)) return RUNNING
+    if (running.moved.has(progress)) return { state: 'waiting', waitsFor: 'thread', blockedBy: '' }
     const holder = needsWriter ? holders.get(database) : undefined
     const waitsFor = holder || (needsWriter && !inSqlWorker) ? 'writer' : 'thread'
     return { state: 'waiting', waitsFor, blockedBy: holder ?? inSqlWorker ?? '' }

@@ -308,10 +308,10 @@ export class ClientConnection implements ActiveClient {
       case 'closeSession':
       case 'write':
       case 'outcome':
-        return this.#writes.handle(body, responder)
+        return this.#writes.handle(body, timeoutMs, responder)
       case 'importChunk':
         this.#transactions.touch()
-        return this.#writes.handle(body, responder)
+        return this.#writes.handle(body, timeoutMs, responder)
       case 'query':
       case 'export':
       case 'backup':

@@ -166,7 +166,7 @@ export class TransactionHandler {
   }
 
   #start(
-    { database: name, readOnly }: BeginRequest,
+    { database: name, readOnly, long: isLong, hasRaisedTimeout }: BeginRequest,
     time: TransactionTime,
     timeoutMs: number,
     responder: Responder,
@@ -199,8 +199,9 @@ export class TransactionHandler {
       this.abandon(transaction)
       responder.fail(error)
     }
+    const long = isLong ? 'always' : hasRaisedTimeout ? 'if free' : undefined
     const requestId: number = sql.ask(
-      { kind: 'begin', transaction, database, readOnly, time, stream, principal },
+      { kind: 'begin', transaction, database, readOnly, time, long, stream, principal },
       (report) => {
         if (!open.refuseBegin) return
         open.refuseBegin = undefined

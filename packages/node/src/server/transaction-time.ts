@@ -8,13 +8,16 @@ import {
 } from '@quorumlite/wire'
 import { SECRET_HOLDER } from './access/login.ts'
 
+/** Stands for no limit. Timers cannot be set for much more. */
+const WEEK_MS = 7 * 24 * 3_600_000
+
 /**
  * The time that a transaction gets: see "Write transactions" in docs/limits.md.
  *
  * @throws QuorumliteError INVALID_ARGUMENT if its caller asks for more than the maximum
  */
 export function grantTime(
-  { readOnly, durationMs: wantedMs = 0, isDefaultDuration }: BeginRequest,
+  { readOnly, durationMs: wantedMs = 0, isDefaultDuration, long }: BeginRequest,
   { principal, isInProcess }: { readonly principal: number; readonly isInProcess: boolean },
   limits: NodeLimits,
 ): TransactionTime {
@@ -22,9 +25,9 @@ export function grantTime(
   // Drivers of release 0.2 state no duration, and send no keep-alives.
   const keepsAlive = wantedMs > 0
   const isAsked = keepsAlive && !isDefaultDuration
-  const limit = maximumOf(isToken, readOnly, limits)
-  const maxMs = limits[limit]
-  if (isAsked && wantedMs > maxMs && wantedMs !== LONGEST_TRANSACTION) {
+  const limit = long && !isToken && !readOnly ? undefined : maximumOf(isToken, readOnly, limits)
+  const maxMs = limit ? limits[limit] : WEEK_MS
+  if (limit && isAsked && wantedMs > maxMs && wantedMs !== LONGEST_TRANSACTION) {
     const message = `the transaction asks for ${wantedMs} ms, and may take at most ${maxMs} ms`
     throw limitExceeded('INVALID_ARGUMENT', limit, message, {
       hint: 'Give a lower `timeoutMs` or `durationMs`, or raise this limit on all nodes. `durationMs: Infinity` asks for the maximum.',
@@ -39,7 +42,7 @@ export function grantTime(
     limit: durationMs === maxMs ? limit : undefined,
     // A client in the process of the node cannot be lost without it.
     silenceLimit: isInProcess ? undefined : silenceLimit,
-    yields: isToken && !isAsked,
+    yields: isToken && !isAsked && !long,
   }
 }
 

@@ -50,10 +50,10 @@ export class WriteHandler {
     this.#login = login
   }
 
-  handle(body: Body, responder: Responder): void {
+  handle(body: Body, timeoutMs: number, responder: Responder): void {
     switch (body.kind) {
       case 'write':
-        return this.#write(body.value, responder)
+        return this.#write(body.value, timeoutMs, responder)
       case 'outcome':
         return this.#submit(body.value.request, { kind: 'outcome' }, responder)
       case 'importChunk':
@@ -68,9 +68,9 @@ export class WriteHandler {
     }
   }
 
-  #write({ request, operation }: WriteRequest, responder: Responder): void {
+  #write({ request, operation }: WriteRequest, timeoutMs: number, responder: Responder): void {
     // Takes an upload immediately: the client may reuse its number after the response.
-    const validated = this.#toOperation(operation, responder)
+    const validated = this.#toOperation(operation, timeoutMs, responder)
     const submit = (): void => this.#submit(request, validated, responder)
     if (operation.kind !== 'import' || !operation.value.create) return submit()
     const { database } = operation.value
@@ -83,11 +83,15 @@ export class WriteHandler {
       .catch((cause: unknown) => responder.fail(cause))
   }
 
-  #toOperation(operation: WriteRequest['operation'], responder: Responder): WriteOperation {
+  #toOperation(
+    operation: WriteRequest['operation'],
+    timeoutMs: number,
+    responder: Responder,
+  ): WriteOperation {
     const origin = responder.stream
     switch (operation.kind) {
       case 'execute':
-        return { kind: 'execute', writes: operation.value, origin }
+        return { kind: 'execute', writes: operation.value, timeoutMs, origin }
       case 'executeUploaded': {
         const batch = this.#uploads.take(operation.value.upload, responder)
         const writes = decodeBatch(batch)
@@ -95,7 +99,7 @@ export class WriteHandler {
         if (refusal) throw refusal
         origin.attribute(responder, writes.database, 'writes', batch.length)
         responder.uploadedSql = peekBatch(writes.statements)
-        return { kind: 'execute', writes, origin, upload: batch.buffer }
+        return { kind: 'execute', writes, timeoutMs, origin, upload: batch.buffer }
       }
       case 'createDatabase': {
         const { name, ifNotExists } = operation.value

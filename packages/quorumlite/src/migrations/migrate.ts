@@ -13,7 +13,7 @@ import { isRepeatable } from './migration-name.ts'
 import { readAppliedByOtherTool } from './other-tools.ts'
 import { upSection } from './up-section.ts'
 
-/** `timeoutMs` applies to each migration. Default: three minutes. */
+/** `timeoutMs` applies to each migration. Default: one hour. */
 export interface MigrateOptions extends OperationOptions {
   /** Called after each migration that this call has committed. */
   readonly onApplied?: (name: string) => void

@@ -15,7 +15,7 @@ import {
 } from '@quorumlite/node'
 import { type Clock, createScopedClock, systemRandom } from '@quorumlite/runtime'
 import { openStorage } from '@quorumlite/storage'
-import { createSimulatedDisk } from '@quorumlite/testing'
+import { createSimulatedDisk, SimulatedScratchDisk } from '@quorumlite/testing'
 import { openSecretRing } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
 import { connectToNode, type OpenOptions, type Quorumlite } from '../open.ts'
@@ -152,6 +152,7 @@ export class MemoryMachine {
       clock,
       random: systemRandom,
       compression: inlineCompression,
+      scratchDisk: new SimulatedScratchDisk(),
       loadKey: () => openSecretRing(secret),
       resolveAddress: async (address) => [address],
       // A node that is killed while it starts must not take disk and address from the next one.

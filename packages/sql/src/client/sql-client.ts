@@ -40,6 +40,7 @@ export class SqlClient {
   readonly #port: Port<SqlCommand, SqlReport>
   readonly #listeners = new Map<SqlEvent['kind'], ((event: SqlEvent) => void)[]>()
   readonly #requests = new SequentialIdMap<PendingRequest>()
+  readonly #moved = new Set<number>()
   #signals: ThreadSignals | undefined
   #nextRequestId = 1
   #closed = false
@@ -53,6 +54,10 @@ export class SqlClient {
       this.#emit({ kind: 'batchEnd' })
     })
     this.on('started', ({ signals }) => (this.#signals = new ThreadSignals(signals)))
+    this.on('writeMoved', ({ request }) => {
+      for (const id of this.#moved) if (!this.isPending(id)) this.#moved.delete(id)
+      this.#moved.add(request)
+    })
     // The service that had these requests has stopped.
     this.on('engineFailed', () =>
       this.refuseAll(new QuorumliteError('DIVERGED', 'the engine of this node has crashed')),
@@ -169,10 +174,11 @@ export class SqlClient {
     return this.#requests.has(requestId)
   }
 
-  /** The ids of the requests that run at this moment: in any thread, and in the SQL worker (0: none). */
-  running(): { readonly all: readonly number[]; readonly inSqlWorker: number } {
+  /** The ids of the requests that run at this moment: in any thread, and in the SQL worker (0: none). `moved`: see `WriteMoved`. */
+  running(): { all: readonly number[]; inSqlWorker: number; moved: ReadonlySet<number> } {
     const signals = this.#signals
     return {
+      moved: this.#moved,
       all: signals?.allRunning() ?? [],
       inSqlWorker: signals?.running(SQL_WORKER_THREAD) ?? 0,
     }

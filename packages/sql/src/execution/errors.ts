@@ -208,7 +208,13 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
       }),
   }
   const because = (why: QuorumliteError | undefined): QuorumliteError | undefined =>
-    why && new QuorumliteError(why.code, why.message, { cause: error, details, hint: why.hint })
+    why &&
+    new QuorumliteError(why.code, why.message, {
+      cause: error,
+      details,
+      hint: why.hint,
+      retryable: why.retryable,
+    })
   const refuse = (code: ErrorCode, hint?: string): QuorumliteError =>
     new QuorumliteError(code, error.message, { cause: error, details, ...(hint && { hint }) })
 

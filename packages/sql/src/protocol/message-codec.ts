@@ -33,6 +33,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.number(command.requestId)
         writer.number(command.database)
         writer.number(command.session ?? 0)
+        writer.number(command.timeoutMs ?? 0)
         writer.count(command.count)
         writer.bytes(command.statements)
         writer.number(command.stream ?? 0)
@@ -79,6 +80,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           requestId: reader.number(),
           database: reader.number(),
           session: reader.number(),
+          timeoutMs: reader.number() || undefined,
           count: reader.count(),
           statements: reader.bytes(),
           stream: reader.number() || undefined,
@@ -113,7 +115,7 @@ export const SQL_REPORT_PACKING: MessageCodec<SqlReport> = {
   encode(report, writer) {
     switch (report.kind) {
       case 'executed':
-        if (!isSmallCommit(report)) return false
+        if (report.draft || !isSmallCommit(report)) return false
         writer.u8(Tag.executed)
         writer.number(report.requestId)
         writer.number(report.database)

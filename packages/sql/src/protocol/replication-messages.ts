@@ -10,12 +10,15 @@ export type ReplicationCommand =
   | ApplyStagedCommitCommand
   | DiscardStagedCommitCommand
   | EncodeFragmentCommand
+  | EncodeDraftPartCommand
+  | EndDraftCommand
+  | AllowDraftsCommand
   | MarkAppliedCommand
   | AbortSpeculationCommand
   | SetLeadershipCommand
   | PingCommand
 
-export type ReplicationReport = Applied | EncodedFragment | Pong
+export type ReplicationReport = Applied | EncodedFragment | DraftPart | Pong
 
 /** Publishes the oldest speculative commit of the database, which must be this one. */
 export interface PublishCommitCommand {
@@ -59,6 +62,23 @@ export interface EncodeFragmentCommand {
   readonly database: number
   readonly speculation: number
 }
+/** Answer: `draftPart`, in the order of the commands; `refused` if the draft cannot be completed. */
+export interface EncodeDraftPartCommand {
+  readonly kind: 'encodeDraftPart'
+  readonly requestId: number
+  readonly database: number
+  readonly speculation: number
+}
+/** The draft was adopted or dropped: the writer of the database runs again. */
+export interface EndDraftCommand {
+  readonly kind: 'endDraft'
+  readonly database: number
+  readonly speculation: number
+}
+/** Until this command, a write above `transactionPagesMax` fails. */
+export interface AllowDraftsCommand {
+  readonly kind: 'allowDrafts'
+}
 /** All entries up to `index` were sent before. Answer: `applied`. */
 export interface MarkAppliedCommand {
   readonly kind: 'markApplied'
@@ -96,6 +116,12 @@ export interface Pong {
 export interface Applied {
   readonly kind: 'applied'
   readonly index: number
+}
+export interface DraftPart {
+  readonly kind: 'draftPart'
+  readonly requestId: number
+  /** An encoded commit of the draft, with its final page count. Undefined after the last one. */
+  readonly pages: Uint8Array | undefined
 }
 export interface EncodedFragment {
   readonly kind: 'encodedFragment'

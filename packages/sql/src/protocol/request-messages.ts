@@ -1,3 +1,4 @@
+import type { OverlayChanges } from '@quorumlite/sqlite'
 import type { Failure } from '@quorumlite/wire'
 
 // Requests of clients: writes, interactive transactions, queries, and exports.
@@ -22,6 +23,7 @@ export type RequestCommand =
 export type RequestReport =
   | Executed
   | WritesSplit
+  | WriteMoved
   | Refused
   | Begun
   | Stepped
@@ -67,6 +69,8 @@ export interface ExecuteCommand extends FromStream {
   readonly database: number
   /** The session of the client, which is paused if the write has to be stopped. Default: 0, none. */
   readonly session?: number
+  /** For how long its caller waits. Default: 0, no limit. */
+  readonly timeoutMs?: number | undefined
   /** As in EncodedWrites. */
   readonly count: number
   readonly statements: Uint8Array
@@ -76,6 +80,13 @@ export interface ExecuteCommand extends FromStream {
 export interface WritesSplit {
   readonly kind: 'writesSplit'
   readonly requestId: number
+}
+
+/** A write or a BEGIN holds the writer of its database, and runs in a write thread or waits for one. */
+export interface WriteMoved {
+  readonly kind: 'writeMoved'
+  /** Its `requestId`. */
+  readonly request: number
 }
 
 /** Writes ran in one transaction. They become one log entry, also if they failed or changed nothing. */
@@ -90,6 +101,11 @@ export interface Executed extends Execution {
   readonly result: Uint8Array
   /** Further requests that ran in the same transaction, in order. */
   readonly others: readonly ExecutedAnswer[]
+  /**
+   * The pages are too many for a commit in memory: `encodeDraftPart` returns them. The writer runs
+   * nothing until `endDraft`, or until speculative commits are aborted.
+   */
+  readonly draft?: OverlayChanges | undefined
 }
 export interface ExecutedAnswer {
   readonly requestId: number
@@ -115,6 +131,8 @@ export interface BeginCommand extends FromStream {
   readonly readOnly: boolean
   /** Default: `transactionTotalMs`, or `snapshotAgeMaxMs` if it is read-only. */
   readonly time?: TransactionTime | undefined
+  /** Whether it runs in a write thread. Default: no. */
+  readonly long?: 'always' | 'if free' | undefined
 }
 /** When a transaction is ended. Only its duration applies to a read-only one. */
 export interface TransactionTime {
@@ -171,7 +189,7 @@ export interface GrantCreditCommand {
   readonly count: number
 }
 /**
- * Cancels a request that waits, or a read that runs: it is refused with ABORTED, or with CANCELLED
+ * Cancels a request that waits, a read, or a write in a write thread: it is refused with ABORTED, or with CANCELLED
  * if `ThreadSignals` has it as cancelled. Has no effect on writes that have run. No answer of its own.
  */
 export interface CancelCommand {
@@ -198,7 +216,7 @@ export interface WithdrawStreamCommand {
   readonly kind: 'withdrawStream'
   readonly stream: number
 }
-/** Refuses a request with NOT_EXECUTED if it waits for an open transaction. No answer of its own. */
+/** Refuses a request with NOT_EXECUTED if it waits for a transaction or a long write, or is one. No answer of its own. */
 export interface WithdrawBlockedCommand {
   readonly kind: 'withdrawBlocked'
   readonly blocked: number

@@ -23,7 +23,7 @@ export interface AttachedReader {
  */
 export async function openReader(
   { sharing, reader, blocks }: AttachedReader,
-  hooks: Pick<ReaderEngineOptions, 'mayGrow'> = {},
+  hooks: Pick<ReaderEngineOptions, 'mayGrow' | 'createScratchFile'> = {},
 ): Promise<ReaderEngine> {
   try {
     const engine = await createReaderEngine({

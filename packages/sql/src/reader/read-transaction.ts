@@ -75,12 +75,8 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     running.begin(requestId, this.#owner.database, this.#owner.principal)
     try {
       const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
-      const timer = new RequestTimer(
-        scheduler.clock,
-        running,
-        'readerTimeLimitMs',
-        limits.readerTimeLimitMs,
-      )
+      const limit = { ms: limits.readerTimeLimitMs, name: 'readerTimeLimitMs' } as const
+      const timer = new RequestTimer(scheduler.clock, running, limit)
       const rows = this.#runner.step(statement, budget, timer)
       const result = encodeStepped(rows, budget)
       running.end()

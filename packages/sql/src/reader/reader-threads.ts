@@ -43,8 +43,10 @@ const LONG_QUERY_UNITS_MAX = 8 * 1024
 
 type ThreadServices = ReadServices & { readonly report: SendReport }
 
-export interface StartedReader {
-  readonly port: Port<ReaderCommand, ReaderReport>
+export type StartedReader = StartedThread<ReaderCommand, ReaderReport>
+
+export interface StartedThread<Command, Report> {
+  readonly port: Port<Command, Report>
   /** Resolves with the cause when the thread has ended. */
   readonly ended: Promise<Error>
   terminate(): void

@@ -1,16 +1,21 @@
 import { Worker } from 'node:worker_threads'
 import { systemClock, createThreadPort, workerEntry } from '@quorumlite/runtime'
-import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
-import type { ReaderSetup, StartedReader } from './reader-threads.ts'
+import type { ReaderSetup, StartedReader, StartedThread } from './reader-threads.ts'
 
 /** SQLite recurses on deeply nested SQL, which must not overflow the stack. */
 const RESOURCE_LIMITS = { stackSizeMb: 32 }
 
 export function startReaderThread(setup: ReaderSetup): StartedReader {
-  const entry = workerEntry(
-    new URL('../../bundle/reader-thread/reader-thread-entry.js', import.meta.url),
-  )
-  const worker = new Worker(entry, {
+  const entry = new URL('../../bundle/reader-thread/reader-thread-entry.js', import.meta.url)
+  return startThread(entry, setup)
+}
+
+/** Starts a thread that runs SQLite. */
+export function startThread<Command, Report>(
+  entry: URL,
+  setup: unknown,
+): StartedThread<Command, Report> {
+  const worker = new Worker(workerEntry(entry), {
     workerData: setup,
     resourceLimits: RESOURCE_LIMITS,
   })
@@ -20,7 +25,7 @@ export function startReaderThread(setup: ReaderSetup): StartedReader {
     worker.on('exit', (code) => resolve(cause ?? new Error(`it ended with code ${code}`)))
   })
   return {
-    port: createThreadPort<ReaderCommand, ReaderReport>(worker, systemClock),
+    port: createThreadPort<Command, Report>(worker, systemClock),
     ended,
     terminate: () => void worker.terminate(),
   }

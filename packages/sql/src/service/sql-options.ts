@@ -5,9 +5,12 @@ import type { StoreListener } from '../databases/page-addresses.ts'
 import type { FunctionModule } from '../execution/function-module.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import type { ReaderThreadsOptions } from '../reader/reader-threads.ts'
+import type { WriteThreadsOptions } from '../writer/write-threads.ts'
 
 /** The options of a node that concern its SQL worker. */
 export interface SqlOptions {
+  /** Scratch files are created there. */
+  readonly dataDir: string
   /** False: each commit is published before the next request runs. Slow; a reference for tests. */
   readonly pipeline: boolean
   /** Threads for long queries. 0: they run in the SQL worker, in time slices. */
@@ -26,6 +29,7 @@ export interface SqlServiceOptions {
   readonly pipeline?: boolean
   /** Runs long reads in threads. Needs an engine with shared memory. Default: they run in time slices. */
   readonly readerThreads?: ReaderThreadsOptions | undefined
+  readonly startWriteThread: WriteThreadsOptions['start']
   /** Reads the databases in the host thread. */
   readonly storeListener?: StoreListener | undefined
   /** See `Started`. */

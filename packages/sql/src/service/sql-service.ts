@@ -33,6 +33,9 @@ import { ReaderThreads } from '../reader/reader-threads.ts'
 import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
 import { PausedPrincipals } from '../writer/paused-principals.ts'
 import { PausedSessions } from '../writer/paused-sessions.ts'
+import { ShortWriteTime } from '../writer/short-write-time.ts'
+import { handleDraftCommand } from '../writer/long-write.ts'
+import { WriteThreads } from '../writer/write-threads.ts'
 import { UnsentResults } from '../writer/unsent-results.ts'
 import { ImportChecks } from './import-checks.ts'
 import { ReadRouter } from './read-router.ts'
@@ -47,7 +50,7 @@ export class SqlService {
   readonly #port: Port<SqlReport, SqlCommand>
   readonly #engine: Engine
   readonly #report: SendReport
-  readonly #leadership = { term: 0 }
+  readonly #leadership = { term: 0, allowsDrafts: false }
   readonly #sizeLimits = new SizeLimits()
   readonly #scheduler: Scheduler
   readonly #running: RunningRequest
@@ -63,6 +66,8 @@ export class SqlService {
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
   readonly #pausedPrincipals: PausedPrincipals
+  readonly #shortWrites: ShortWriteTime
+  readonly #writeThreads: WriteThreads
   readonly #unsentResults: UnsentResults
   readonly #imports: ImportChecks
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
@@ -135,6 +140,9 @@ export class SqlService {
 
     this.#pausedPrincipals = new PausedPrincipals(clock)
     this.#unsentResults = new UnsentResults(limits)
+    this.#shortWrites = new ShortWriteTime(engine, clock, limits)
+    const start = options.startWriteThread
+    this.#writeThreads = new WriteThreads({ engine, scheduler, running, limits, report, start })
     const writerServices = {
       engine,
       scheduler,
@@ -148,6 +156,8 @@ export class SqlService {
       paused: new PausedSessions(clock, limits.sessionPauseMs),
       pausedPrincipals: this.#pausedPrincipals,
       unsentResults: this.#unsentResults,
+      shortWrites: this.#shortWrites,
+      threads: this.#writeThreads,
       report,
     }
     this.#imports = new ImportChecks(writerServices, threads, (command) => this.#handle(command))
@@ -203,6 +213,7 @@ export class SqlService {
 
   #stopTimers(): void {
     this.#snapshots.close()
+    this.#writeThreads.close()
   }
 
   /** Corruption costs the databases, a trap the engine, any other error the node: its consequences are unknown. */
@@ -254,6 +265,7 @@ export class SqlService {
   #receive(command: SqlCommand): void {
     this.#snapshots.onCommand()
     this.#pausedPrincipals.onCommand(command)
+    this.#shortWrites.onCommand(command)
     if (this.#corruption && command.kind !== 'ping') this.#refuse(command, this.#corruption)
     else this.#handle(command)
   }
@@ -314,7 +326,9 @@ export class SqlService {
       case 'withdrawStream':
         return this.#withdrawStream(command.stream)
       case 'withdrawBlocked':
-        return this.#transactions.withdrawBlocked(command.blocked)
+        this.#transactions.withdrawBlocked(command.blocked)
+        for (const { writer } of databases.all()) writer.long?.withdrawBlocked(command.blocked)
+        return
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction, command.isKeepAlive)
       case 'publishCommit':
@@ -329,6 +343,15 @@ export class SqlService {
         return databases.get(command.database).writer.discardStaged()
       case 'encodeFragment':
         return this.#withDatabase(command, ({ writer }) => writer.encodeFragment(command))
+      case 'encodeDraftPart':
+      case 'endDraft':
+        return handleDraftCommand(
+          command,
+          databases.find(command.database)?.writer.long,
+          this.#report,
+        )
+      case 'allowDrafts':
+        return void (this.#leadership.allowsDrafts = true)
       case 'markApplied':
         this.#addresses.endReplay()
         return this.#report({ kind: 'applied', index: command.index })

@@ -15,10 +15,12 @@ import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts
 import { SQL_COMMAND_PACKING, SQL_REPORT_PACKING } from '../protocol/message-codec.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
 import { startReaderThread } from '../reader/start-reader-thread.ts'
+import { startWriteThread } from '../writer/threads/start-write-thread.ts'
 import { startSqlService } from './start-sql-service.ts'
 import type { SqlWorkerData } from './start-sql-worker.ts'
 
 const data = workerData as SqlWorkerData
+const { dataDir } = data.options
 
 startBufferCollector(systemClock)
 
@@ -38,6 +40,8 @@ await startSqlService({
   createMemory: sharedMemory,
   startReader: (setup) =>
     startReaderThread({ ...setup, blocks, functions: data.options.functions }),
+  startWriter: (setup) =>
+    startWriteThread({ ...setup, blocks, dataDir, functions: data.options.functions }),
   steps: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
   hostPort: createThreadPort<AddressReport, AddressCommand>(data.localPort, systemClock),
 })

@@ -5,17 +5,23 @@ import {
   type PageSource,
   type WebAssemblyMemory,
 } from '@quorumlite/sqlite'
-import type { Clock, Random, Port } from '@quorumlite/runtime'
+import type { Clock, Random, Port, PortDelay } from '@quorumlite/runtime'
 import type { Failure } from '@quorumlite/wire'
 import { connectHostThread, type StoreListener } from '../databases/page-addresses.ts'
 import { toNodeFailure } from '../execution/errors.ts'
 import type { AddressCommand, AddressReport } from '../protocol/page-messages.ts'
 import type { SqlCommand, SqlReport } from '../protocol/messages.ts'
+import type { AttachedReader } from '../reader/open-reader.ts'
 import type { ReaderSetup, StartedReader } from '../reader/reader-threads.ts'
+import { directoryScratchDisk } from '../writer/threads/directory-scratch-disk.ts'
+import type { ScratchDisk } from '../writer/threads/scratch-files.ts'
+import { startInlineWriteThread } from '../writer/threads/start-write-thread.ts'
+import type { StartedWriteThread, WriteThreadSetup } from '../writer/write-threads.ts'
 import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 
 export type { StoreListener, StoreState } from '../databases/page-addresses.ts'
+export type { ScratchDisk } from '../writer/threads/scratch-files.ts'
 export { SqlService } from './sql-service.ts'
 
 export interface StartSqlOptions {
@@ -32,6 +38,11 @@ export interface StartSqlOptions {
   readonly createMemory?: () => WebAssemblyMemory | undefined
   /** Needs shared memory. */
   readonly startReader?: (setup: ReaderSetup) => StartedReader
+  /** Needs shared memory. Without it, write threads run in the calling thread. */
+  readonly startWriter?: (setup: WriteThreadSetup & AttachedReader) => StartedWriteThread
+  /** For write threads that run in the calling thread. Default: the data directory. */
+  readonly scratchDisk?: ScratchDisk | undefined
+  readonly portDelayMs?: PortDelay | undefined
   /** To the host thread, if it is another one. */
   readonly hostPort?: Port<AddressReport, AddressCommand>
   /** Reads databases in the calling thread. */
@@ -55,6 +66,8 @@ export function createNodeEngine(
 ): Promise<Engine> {
   return createEngine({
     ...(memory && { memory }),
+    // Only the SQL worker has `steps`, and it needs shared memory for real write threads.
+    localReaders: !(memory && steps),
     now: () => clock.wallMs(),
     // SQLite reads this clock for as long as a statement runs, and ends the statement at its limit.
     monotonicMs: () => {
@@ -101,6 +114,7 @@ export class SqlSupervisor {
       limits,
       readerThreads:
         startReader && threadsMax > 0 ? { threadsMax, reserve, start: startReader } : undefined,
+      startWriteThread: (setup) => this.#startWriteThread(engine, setup),
       storeListener: this.#hostPort
         ? connectHostThread(this.#hostPort, engine, (database) =>
             this.#service.loadDatabase(database),
@@ -110,6 +124,14 @@ export class SqlSupervisor {
       corruption,
       onEngineFailed: (why) => void this.#restart(why),
     })
+  }
+
+  #startWriteThread(engine: Engine, setup: WriteThreadSetup): StartedWriteThread {
+    const { options, functions, clock, startWriter, scratchDisk, portDelayMs } = this.#options
+    const { sharing } = engine
+    if (sharing && startWriter) return startWriter({ ...setup, sharing })
+    const disk = scratchDisk ?? directoryScratchDisk(options.dataDir, setup.reader)
+    return startInlineWriteThread(engine, setup, { disk, clock, portDelayMs, functions })
   }
 
   async #restart(why: Failure): Promise<void> {

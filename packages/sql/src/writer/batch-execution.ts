@@ -1,4 +1,4 @@
-import type { Connection } from '@quorumlite/sqlite'
+import type { Connection, OverlayChanges } from '@quorumlite/sqlite'
 import {
   errorToFailure,
   firstWord,
@@ -12,15 +12,22 @@ import { encodeFailed, encodeOk, type ResultBudget } from '../execution/result-e
 import {
   cancelled,
   toStatementFailure,
-  wasStopped,
+  type CapacityErrors,
   type FailureSource,
 } from '../execution/errors.ts'
 import { changesRows, prepareOrdinary, runWithoutRows } from '../execution/statement-execution.ts'
-import { RequestTimer } from '../execution/request-timer.ts'
+import type { RequestTimer } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
-import type { GrowthLimits } from './growth-limits.ts'
 import { checkMigration } from './migration-check.ts'
+
+const SQLITE_NOMEM = 7
+/** The write may succeed later, or on another node, which has the page that is damaged here. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  'TOO_MANY_REQUESTS',
+  'UNAVAILABLE',
+  'STORAGE_DAMAGED',
+])
 
 export interface WriteOutcome {
   /** An encoded RecordedResult. */
@@ -29,8 +36,11 @@ export interface WriteOutcome {
   readonly failed: boolean
   /** It failed because memory is low, and may succeed later. */
   readonly lackedMemory?: boolean
-  /** It has used up its time, or has crashed SQLite. */
-  readonly wasStopped?: boolean
+  /** See `needsThread`. */
+  readonly needsThread?: boolean
+  readonly hasCrashed?: boolean
+  /** Its pages are too many for a commit in memory, and stay in its write thread. */
+  readonly draft?: OverlayChanges
   /**
    * Set if it is refused instead of answered, so that the log does not record the failure. If it was
    * cancelled, the replica knows whether it may be sent again.
@@ -41,29 +51,44 @@ export interface WriteOutcome {
 export function failedOutcome(failure: Failure): WriteOutcome {
   const lackedMemory = failure.code === 'MEMORY_LOW'
   const wasCancelled = failure.code === 'CANCELLED'
-  // Another node may have the page that is damaged here.
-  const mayRunLater = failure.code === 'TOO_MANY_REQUESTS' || failure.code === 'STORAGE_DAMAGED'
+  const mayRunLater = REFUSALS.has(failure.code)
   return {
     result: encodeFailed(failure),
     failed: true,
     lackedMemory,
-    wasStopped: !wasCancelled && wasStopped(failure),
+    needsThread: needsThread(failure),
+    hasCrashed: failure.code === 'ENGINE_FAILED',
     refusal: wasCancelled ? errorToFailure(cancelled()) : mayRunLater ? failure : undefined,
   }
+}
+
+/** The request has exceeded the time or the memory that it gets in the SQL worker. */
+export function needsThread({ code, sqliteCode }: Failure): boolean {
+  return code === 'INTERRUPTED' || code === 'TRANSACTION_TOO_LARGE' || sqliteCode === SQLITE_NOMEM
+}
+
+/** Whether the request is expected to read a whole table or database. */
+export function isMaintenance({ migration, statements }: StatementBatch): boolean {
+  if (migration) return true
+  const sql = statements.length === 1 ? statements[0]!.sql : ''
+  const verb = firstWord(sql)
+  if (verb === 'create') return /^create (unique )?index\b/.test(firstWords(sql, 3))
+  return verb === 'vacuum' || verb === 'reindex' || verb === 'analyze'
+}
+
+/** Further statements would make it fail: VACUUM cannot run in a transaction. */
+export function isVacuum({ statements }: StatementBatch): boolean {
+  return firstWord(statements[0]?.sql ?? '') === 'vacuum'
 }
 
 export interface WriteRules {
   readonly budget: ResultBudget
   readonly temporaryBytesMax: number
-  readonly batchTimeLimitMs: number
-  readonly maintenanceTimeLimitMs: number
-  /** Runs a statement that reads the whole database, with a longer time limit. */
-  readonly maintain: <T>(run: () => T) => T
+  readonly timer: RequestTimer
   /** Opens a connection that sees the state before the running request. */
   readonly connectReader: () => Connection
-  readonly nowMs: () => number
   readonly running: RunningRequest
-  readonly growth: GrowthLimits
+  readonly capacity: CapacityErrors
 }
 
 /**
@@ -80,14 +105,14 @@ export function executeBatch(
     const runner = new StatementRunner(writer, 'batch', batch.remembersSettings)
     if (batch.foreignKeysOff) runner.set({ setting: 'foreign_keys', on: false })
     const result = batch.migration
-      ? rules.maintain(() => runMigration(writer, runner, batch, rules, progress))
+      ? runMigration(writer, runner, batch, rules, progress)
       : runAll(writer, runner, batch, rules, progress)
     return { result, failed: false }
   } catch (error) {
     rules.running.protect()
     const { statementIndex } = progress
     const sql = batch.statements[statementIndex ?? -1]?.sql
-    const source: FailureSource = { sql, capacity: rules.growth }
+    const source: FailureSource = { sql, capacity: rules.capacity }
     const failure = toStatementFailure(
       error,
       statementIndex === undefined ? source : { ...source, statementIndex },
@@ -117,16 +142,12 @@ function runAll(
     // VACUUM cannot run in a transaction. A statement that changes rows must: with the conflict
     // clause FAIL it would otherwise commit the rows changed before the error.
     if (settingsOn) runner.turnOn(settingsOn)
-    const run = (): StatementResult => runWithoutRows(writer, prepared, only)
-    const verb = firstWord(prepared.sql)
-    if (verb === 'vacuum') rules.growth.checkVacuum(pagesInUse(writer))
-    const result = isMaintenance(verb, prepared.sql) ? rules.maintain(run) : run()
-    return encodeOk([result], rules.budget)
+    return encodeOk([runWithoutRows(writer, prepared, only)], rules.budget)
   }
   writer.begin()
   // Not earlier, because SQLite turns `defer_foreign_keys` off at the end of each transaction.
   if (settingsOn) runner.turnOn(settingsOn)
-  const results = runEach(writer, runner, statements, rules, 'batchTimeLimitMs', progress)
+  const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
   const encoded = encodeOk(results, rules.budget)
   writer.commit()
@@ -145,25 +166,14 @@ function runMigration(
   // If the migration turns foreign keys on, their actions run, but only the check below decides:
   // SQLite would count an old violation that is copied to a rebuilt table as a new one.
   writer.set('defer_foreign_keys', true)
-  const results = runEach(writer, runner, statements, rules, 'maintenanceTimeLimitMs', progress)
+  const results = runEach(writer, runner, statements, rules, progress)
   progress.statementIndex = undefined
   // SQLite forgets the violations that it has counted.
   writer.set('defer_foreign_keys', false)
-  const timer = new RequestTimer(
-    rules,
-    rules.running,
-    'maintenanceTimeLimitMs',
-    rules.maintenanceTimeLimitMs,
-  )
-  checkMigration(writer, rules.connectReader, timer)
+  checkMigration(writer, rules.connectReader, rules.timer)
   const encoded = encodeOk(results, rules.budget)
   writer.commit()
   return encoded
-}
-
-function pagesInUse(writer: Connection): number {
-  const count = (pragma: string): number => Number(writer.cached(`PRAGMA ${pragma}`).get()?.[0])
-  return count('page_count') - count('freelist_count')
 }
 
 function runEach(
@@ -171,11 +181,10 @@ function runEach(
   runner: StatementRunner,
   statements: Statements,
   rules: WriteRules,
-  limit: 'batchTimeLimitMs' | 'maintenanceTimeLimitMs',
   progress: Progress,
 ): StatementResult[] {
   const results: StatementResult[] = []
-  const timer = new RequestTimer(rules, rules.running, limit, rules[limit])
+  const { timer } = rules
   writer.allowTemporaryObjects(rules.temporaryBytesMax)
   const runNext = (): boolean => {
     progress.statementIndex = results.length
@@ -195,10 +204,4 @@ function runEach(
 function endedTransaction(): QuorumliteError {
   const message = 'the statement ended the transaction that it was part of'
   return new QuorumliteError('STATEMENT_REFUSED', message)
-}
-
-/** True for statements that read a whole table or database, and cannot be split. */
-function isMaintenance(verb: string, sql: string): boolean {
-  if (verb === 'create') return /^create (unique )?index\b/.test(firstWords(sql, 3))
-  return verb === 'vacuum' || verb === 'reindex' || verb === 'analyze'
 }

@@ -14,6 +14,7 @@ import {
   isTrap,
   toStatementFailure,
 } from '../execution/errors.ts'
+import { RequestTimer } from '../execution/request-timer.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
@@ -28,15 +29,21 @@ import {
   soleStatement,
 } from './shared-transaction.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
-import { WriteTransaction, type TransactionHost } from './write-transaction.ts'
+import { LongWrite, startsInThread, type LongWriteHost } from './long-write.ts'
+import {
+  beginShortSession,
+  WriteTransaction,
+  type TransactionSession,
+} from './write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
-import { WriterQueue, type WriterTask } from './writer-queue.ts'
+import { WriterQueue, type BeginTask, type ExecuteTask, type WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /** Changes one database: runs queued writes, and applies the commits of other nodes. */
-export class DatabaseWriter implements TransactionHost {
+export class DatabaseWriter implements LongWriteHost {
   readonly services: WriterServices
   readonly database: number
+  readonly name: string
   readonly store: PageStore
   readonly growth: GrowthLimits
   readonly #queue: WriterQueue
@@ -44,6 +51,8 @@ export class DatabaseWriter implements TransactionHost {
   readonly #speculation: SpeculativeCommits
   #epoch = 0
   #transaction: WriteTransaction | undefined
+  /** Holds the writer from its start until its pages are in the store, or its draft has ended. */
+  long: LongWrite | undefined
   /** The queue pauses: the writer is being reset, or the next time slice is scheduled. */
   #held = false
   #closed = false
@@ -61,6 +70,7 @@ export class DatabaseWriter implements TransactionHost {
   ) {
     this.services = services
     this.database = database.id
+    this.name = database.name
     this.store = store
     this.#writer = new WriterConnection(store)
     this.#queue = new WriterQueue(services.scheduler, () => this.run())
@@ -73,12 +83,16 @@ export class DatabaseWriter implements TransactionHost {
     return !this.#speculation.isEmpty
   }
 
-  /** Requests run or wait. */
-  get isBusy(): boolean {
-    return this.#isRunning || this.#transaction !== undefined || !this.#queue.isEmpty
+  get speculation(): number {
+    return this.#speculation.lastNumber
   }
 
-  get contention(): TransactionHost['contention'] {
+  /** Requests run or wait. */
+  get isBusy(): boolean {
+    return this.#isRunning || Boolean(this.#transaction ?? this.long) || !this.#queue.isEmpty
+  }
+
+  get contention(): LongWriteHost['contention'] {
     return this.#queue.contention
   }
 
@@ -93,10 +107,11 @@ export class DatabaseWriter implements TransactionHost {
     else this.run()
   }
 
-  execute({ requestId, session = 0, stream, principal, ...encoded }: ExecuteCommand): void {
+  execute(command: ExecuteCommand): void {
+    const { requestId, session = 0, stream, principal, timeoutMs } = command
     let writes: StatementBatch[]
     try {
-      writes = decodeWrites(encoded)
+      writes = decodeWrites(command)
     } catch (error) {
       return this.services.report({
         kind: 'refused',
@@ -104,7 +119,7 @@ export class DatabaseWriter implements TransactionHost {
         failure: toStatementFailure(error, {}),
       })
     }
-    this.enqueue({ kind: 'execute', requestId, session, writes, stream, principal })
+    this.enqueue({ kind: 'execute', requestId, session, writes, stream, principal, timeoutMs })
   }
 
   resumeStream(stream: number): void {
@@ -119,8 +134,9 @@ export class DatabaseWriter implements TransactionHost {
     return true
   }
 
-  /** Refuses a task that has not run. Returns false if it is not queued. */
+  /** Refuses a task that is queued, or runs in a write thread. Returns false if there is none. */
   withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean {
+    if (this.long?.withdraw(matches, why)) return true
     const task = this.#queue.remove(matches)
     if (task) this.#refuse(task, why)
     return task !== undefined
@@ -138,7 +154,8 @@ export class DatabaseWriter implements TransactionHost {
     this.services.pausedPrincipals.forEach((id, leftMs) => this.#queue.pausePrincipal(id, leftMs))
     while (!this.#held && !this.#closed) {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
-      if (isFull || this.#transaction) return this.#queue.endTurn()
+      if (!this.isSpeculative) this.long?.start()
+      if (isFull || this.#transaction || this.long) return this.#queue.endTurn()
       this.#queue.startTurn()
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
@@ -202,15 +219,16 @@ export class DatabaseWriter implements TransactionHost {
     this.#held = true
     this.#epoch = epoch
     this.#queue.resumeAll()
-    this.#endTransaction(failure('TRANSACTION_LOST', 'an earlier commit was aborted'))
+    this.interrupt(failure('TRANSACTION_LOST', 'an earlier commit was aborted'))
     this.store.abort()
     this.#speculation.reset()
     this.#held = false
     this.#runAtSliceEnd()
   }
 
-  /** Refuses the queued tasks that `matches`, by default all. */
+  /** As `withdraw`, for all tasks that `matches`, by default all. */
   failQueue(why: Failure, matches: (task: WriterTask) => boolean = () => true): void {
+    this.long?.withdraw(matches, why)
     for (const task of this.#queue.drain()) {
       if (matches(task)) this.#refuse(task, why)
       else this.#queue.push(task)
@@ -220,9 +238,25 @@ export class DatabaseWriter implements TransactionHost {
   /** Does not close the store. */
   close(why: Failure): void {
     this.#closed = true
-    this.#endTransaction(why)
+    this.interrupt(why)
     this.failQueue(why)
     this.#writer.close()
+  }
+
+  interrupt(why: Failure): void {
+    if (this.#transaction) this.services.transactions.end(this.#transaction, why)
+    this.long?.stop(why)
+  }
+
+  onBegun(task: BeginTask, session: TransactionSession): void {
+    const { requestId, transaction } = task
+    this.#transaction = new WriteTransaction(this, task, session)
+    this.services.report({ kind: 'begun', requestId, transaction })
+  }
+
+  onLongWriteEnd(): void {
+    this.long = undefined
+    this.#runAtSliceEnd()
   }
 
   onTransactionEnd(): void {
@@ -251,9 +285,9 @@ export class DatabaseWriter implements TransactionHost {
     }
     assert(!(written && outcome.failed), 'a failed request leaves nothing behind')
     if (outcome.refusal) return this.#refuse({ requestId }, outcome.refusal)
-    const { result } = outcome
+    const { result, draft } = outcome
     const pages = written?.commit.bytes ?? NO_PAGES
-    const speculation = written?.speculation ?? 0
+    const speculation = draft ? this.#speculation.reserve() : (written?.speculation ?? 0)
     report(
       {
         kind: 'executed',
@@ -266,19 +300,10 @@ export class DatabaseWriter implements TransactionHost {
         isFragmented: written?.commit.fragments !== undefined,
         result,
         others,
+        draft,
       },
       transferable(pages, result),
     )
-  }
-
-  readonly #maintain = <T>(run: () => T): T => {
-    const { engine, limits } = this.services
-    engine.setTimeLimit(limits.maintenanceTimeLimitMs, 'maintenanceTimeLimitMs')
-    try {
-      return run()
-    } finally {
-      engine.setTimeLimit(limits.statementTimeLimitMs, 'statementTimeLimitMs')
-    }
   }
 
   readonly #connectReader = (): Connection =>
@@ -306,16 +331,18 @@ export class DatabaseWriter implements TransactionHost {
   #runTogether(): boolean {
     if (!this.services.pipeline) return false
     const queue = this.#queue
-    const { scheduler, running } = this.services
+    const { scheduler, running, shortWrites } = this.services
     const tasks = queue.shareable(SHARED_REQUESTS_MAX)
     const requests = tasks.flatMap(({ writes }) => writes.map(soleStatement))
     if (requests.length < 2) return false
     const startedMs = scheduler.clock.nowMs()
-    const { results, failedAt, stopped } = executeShared(this.#writer.connection, requests, {
-      isOver: () => scheduler.isSliceOver,
-      beginNext: beginInTurn(tasks, this.database, running),
-      protect: () => running.protect(),
-    })
+    const { results, failedAt, isLong, stopped } = shortWrites.limit(startedMs, () =>
+      executeShared(this.#writer.connection, requests, {
+        isOver: () => scheduler.isSliceOver,
+        beginNext: beginInTurn(tasks, this.database, running),
+        protect: () => running.protect(),
+      }),
+    )
     running.end()
     // A slow write ends the time slice, so it is the last one that ran.
     const last = queue.taskOf(failedAt ?? results.length - 1)
@@ -330,7 +357,7 @@ export class DatabaseWriter implements TransactionHost {
     const [first, ...others] = answersOf(queue.shareable(SHARED_REQUESTS_MAX), results)
     // Otherwise a write that fails would undo the writes before it in each time slice.
     const failed = failedAt === undefined ? undefined : queue.taskOf(failedAt)!.task
-    if (failed?.kind === 'execute') failed.runsAlone = true
+    if (failed?.kind === 'execute') Object.assign(failed, { runsAlone: true, needsThread: isLong })
     if (first) {
       queue.shift(1 + others.length)
       this.reportExecuted(first.requestId, { result: first.result, failed: false }, others)
@@ -344,13 +371,17 @@ export class DatabaseWriter implements TransactionHost {
     this.#splitCoalesced(this.#queue.taskOf(write)!.task)
     const { task } = this.#queue.taskOf(write)!
     this.#queue.remove((queued) => queued === task)
-    this.#conclude(task, failedOutcome(why))
+    this.conclude(task, failedOutcome(why))
   }
 
   #refusePaused(): void {
     const { sessions, refusal } = this.services.paused
     if (sessions.size === 0) return
-    this.failQueue(refusal, (task) => task.kind === 'execute' && sessions.has(task.session))
+    const running = this.long?.task
+    this.failQueue(
+      refusal,
+      (it) => it.kind === 'execute' && sessions.has(it.session) && it !== running,
+    )
   }
 
   #runFirst(): void {
@@ -362,10 +393,11 @@ export class DatabaseWriter implements TransactionHost {
     // The command that cancels it may still be on its way.
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
+    if (task.kind !== 'import' && startsInThread(this, task)) return this.#move(task)
     const startedMs = scheduler.clock.nowMs()
     running.begin(task.requestId, this.database, task.principal)
     if (task.kind !== 'execute') running.protect()
-    this.#runTask(task)
+    this.#runTask(task, startedMs)
     running.end()
     this.services.pausedPrincipals.charge(task.principal, startedMs)
   }
@@ -377,41 +409,42 @@ export class DatabaseWriter implements TransactionHost {
     this.services.report({ kind: 'writesSplit', requestId: task.requestId })
   }
 
-  #runTask(task: WriterTask): void {
+  #runTask(task: WriterTask, startedMs: number): void {
     switch (task.kind) {
       case 'execute': {
         const { connection } = this.#writer
-        const { limits, scheduler, running, unsentResults } = this.services
+        const { limits, scheduler, running, unsentResults, shortWrites } = this.services
         const batch = task.writes[0]!
-        const outcome = executeBatch(connection, batch, {
-          budget: unsentResults.budgetFor(task, batch.statements[0]),
-          temporaryBytesMax: limits.temporaryBytesMax,
-          batchTimeLimitMs: limits.batchTimeLimitMs,
-          maintenanceTimeLimitMs: limits.maintenanceTimeLimitMs,
-          maintain: this.#maintain,
-          connectReader: this.#connectReader,
-          nowMs: () => scheduler.clock.nowMs(),
-          running,
-          growth: this.growth,
-        })
+        const outcome = shortWrites.limit(startedMs, (ms) =>
+          executeBatch(connection, batch, {
+            budget: unsentResults.budgetFor(task, batch.statements[0]),
+            temporaryBytesMax: limits.temporaryBytesMax,
+            timer: new RequestTimer(scheduler.clock, running, { ms }),
+            connectReader: this.#connectReader,
+            running,
+            capacity: this.growth,
+          }),
+        )
         running.protect()
-        this.#conclude(task, outcome)
+        if (outcome.needsThread) this.#move(task)
+        else this.conclude(task, outcome)
         return this.#writer.endRequest()
       }
       case 'import': {
         if (task.failure) return this.reportExecuted(task.requestId, failedOutcome(task.failure))
         const outcome = importDatabase(this.services, this.store, this.database, task.file)
-        return this.#conclude(task, outcome)
+        return this.conclude(task, outcome)
       }
-      case 'begin': {
-        const { requestId, transaction } = task
-        this.#transaction = new WriteTransaction(this, task, this.#writer.connection)
-        return this.services.report({ kind: 'begun', requestId, transaction })
-      }
+      case 'begin':
+        return this.onBegun(task, beginShortSession(this, task, this.#writer.connection))
     }
   }
 
-  #conclude(task: WriterTask, outcome: WriteOutcome): void {
+  #move(task: ExecuteTask | BeginTask): void {
+    this.long = new LongWrite(this, task)
+  }
+
+  conclude(task: WriterTask, outcome: WriteOutcome): void {
     if (outcome.lackedMemory && !task.runsAgain && this.services.memory.reclaim()) {
       // Frees its cache.
       this.#writer.close()
@@ -422,7 +455,7 @@ export class DatabaseWriter implements TransactionHost {
       this.services.unsentResults.add(task.requestId, task, outcome.result)
       this.reportExecuted(task.requestId, outcome)
     }
-    if (!outcome.wasStopped) return
+    if (!outcome.hasCrashed) return
     if (task.kind === 'execute') this.services.paused.add(task.session)
     // After a trap, the pages are verified before the next request runs.
     this.#runNextSlice()
@@ -444,10 +477,6 @@ export class DatabaseWriter implements TransactionHost {
       this.#held = false
       this.run()
     })
-  }
-
-  #endTransaction(why: Failure): void {
-    if (this.#transaction) this.services.transactions.end(this.#transaction, why)
   }
 
   #refuse(task: Pick<WriterTask, 'requestId'>, why: Failure): void {

@@ -1,4 +1,4 @@
-import type { PageStore } from '@quorumlite/sqlite'
+import type { OverlayChanges, PageStore } from '@quorumlite/sqlite'
 import {
   PAGE_BYTES,
   databaseFull,
@@ -80,30 +80,11 @@ export class GrowthLimits implements CapacityErrors {
     return this.#isLow ? this.#memoryLow() : undefined
   }
 
-  /**
-   * VACUUM copies all used pages into memory, and writes them as one transaction. If that cannot
-   * succeed, it must not start: the WebAssembly memory that it takes is never returned.
-   *
-   * @throws QuorumliteError TRANSACTION_TOO_LARGE, MEMORY_LOW
-   */
-  checkVacuum(pagesInUse: number): void {
-    if (pagesInUse <= this.#transactionPagesMax) return
-    const what = `VACUUM of database '${this.#name}' writes ${sizeOf(pagesInUse)}`
+  /** Why the pages of a write thread cannot become a commit in memory; undefined if they can. */
+  refusalOf({ pages }: OverlayChanges): QuorumliteError | undefined {
     const { transactionPagesMax } = this.#services.limits
-    if (pagesInUse <= transactionPagesMax) {
-      throw memoryLow(
-        `${what} twice, which is more than half of the memory left`,
-        this.#growthPages,
-      )
-    }
-    throw limitExceeded(
-      'TRANSACTION_TOO_LARGE',
-      'transactionBytesMax',
-      `${what}, more than the ${sizeOf(transactionPagesMax)} of one transaction`,
-      {
-        hint: 'Free pages are used again without it. To make the file smaller, copy the rows into a new database.',
-      },
-    )
+    if (pages > transactionPagesMax) return transactionTooLarge(transactionPagesMax)
+    return pages > this.refresh().transactionPages ? this.#memoryLow() : undefined
   }
 
   /** A database that is already above its limit keeps its size. */
@@ -123,7 +104,7 @@ export class GrowthLimits implements CapacityErrors {
   }
 }
 
-function transactionTooLarge(pagesMax: number): QuorumliteError {
+export function transactionTooLarge(pagesMax: number): QuorumliteError {
   const mib = Math.floor((pagesMax * PAGE_BYTES) / (1024 * 1024))
   return limitExceeded(
     'TRANSACTION_TOO_LARGE',

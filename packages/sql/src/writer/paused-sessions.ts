@@ -2,9 +2,9 @@ import type { Clock } from '@quorumlite/runtime'
 import { errorToFailure, limitExceeded, type Failure } from '@quorumlite/wire'
 
 /**
- * Sessions whose last write had to be stopped. Their next writes are refused for a moment, and sent
- * again by the driver. So other clients wait for one slow statement, however many of them a session
- * has queued.
+ * Sessions whose last write has crashed SQLite. Their next writes are refused for a moment, and sent
+ * again by the driver. So other clients wait for one verification of the pages, however many such
+ * writes a session has queued.
  */
 export class PausedSessions {
   readonly refusal: Failure

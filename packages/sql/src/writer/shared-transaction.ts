@@ -24,6 +24,8 @@ export interface SharedOutcome {
   readonly results: readonly Uint8Array[]
   /** Nothing was committed. The request at this index has to run alone. */
   readonly failedAt?: number
+  /** It needs a write thread. */
+  readonly isLong?: boolean
   /** The `count` requests from `failedAt` on must not run again: they have failed with this. */
   readonly stopped?: { readonly count: number; readonly failure: Failure }
 }
@@ -85,7 +87,9 @@ export function executeShared(
     // Throws errors that no statement can cause.
     const failure = toStatementFailure(error, { statementIndex: 0 })
     writer.rollback()
-    if (wasStopped(failure)) {
+    if (failure.code === 'INTERRUPTED' && !isComplete)
+      return { results: [], failedAt: results.length, isLong: true }
+    if (wasStopped(failure) && failure.code !== 'INTERRUPTED') {
       // Any of the requests may have caused what happened during the commit.
       const [failedAt, count] = isComplete ? [0, results.length] : [results.length, 1]
       return { results: [], failedAt, stopped: { count, failure } }

@@ -22,6 +22,10 @@ export class SpeculativeCommits {
     this.#store = store
   }
 
+  get lastNumber(): number {
+    return this.#lastNumber
+  }
+
   get isEmpty(): boolean {
     return this.#inFlight.length === 0
   }
@@ -47,6 +51,11 @@ export class SpeculativeCommits {
     this.#inFlight.push({ speculation, bytes, fragments })
     this.#bytes += bytes
     return { speculation, commit }
+  }
+
+  /** A number for a draft, which is no commit of the store. */
+  reserve(): number {
+    return ++this.#lastNumber
   }
 
   /** The fragments of a commit; undefined if it is not waiting any more. */

@@ -26,8 +26,11 @@ export class UnsentResults {
 
   /** `first` is the first statement of the request. Below the limits its result may have any size, so that none is refused forever. */
   budgetFor(owner: FromStream, first: Statement | undefined): ResultBudget {
-    const refusal = this.#byRequest.size > 0 ? this.#refusal(owner) : undefined
-    return new ResultBudget(this.#limits.resultBytesMax, first?.rowsBytesMax, refusal)
+    return new ResultBudget(
+      this.#limits.resultBytesMax,
+      first?.rowsBytesMax,
+      this.refusalFor(owner),
+    )
   }
 
   add(request: number, { stream = 0, principal = 0 }: FromStream, result: Uint8Array): void {
@@ -50,8 +53,12 @@ export class UnsentResults {
     for (const request of this.#byRequest.keys()) this.release(request)
   }
 
-  /** The holders of the cluster secret count as one principal: otherwise nothing would limit their streams together. */
-  #refusal({ stream = 0, principal = 0 }: FromStream): QuorumliteError | undefined {
+  /**
+   * The error for another large result, if there is no room for one. The holders of the cluster
+   * secret count as one principal: otherwise nothing would limit their streams together.
+   */
+  refusalFor({ stream = 0, principal = 0 }: FromStream): QuorumliteError | undefined {
+    if (this.#byRequest.size === 0) return undefined
     const exceeded = (
       bytes: number,
       limit: 'unreadBytesPerStreamMax' | 'unreadBytesPerPrincipalMax',

@@ -1,30 +1,25 @@
-import type { Connection } from '@quorumlite/sqlite'
-import { type Failure, QuorumliteError, type Statement } from '@quorumlite/wire'
-import { failure, toStatementFailure, wasStopped } from '../execution/errors.ts'
+import type { Connection, PageStore } from '@quorumlite/sqlite'
+import type { Failure, Statement } from '@quorumlite/wire'
+import { failure } from '../execution/errors.ts'
 import type { OpenTransaction } from '../execution/open-transactions.ts'
 import { RequestTimer } from '../execution/request-timer.ts'
-import {
-  encodeDone,
-  encodeFailed,
-  encodeStepped,
-  transferable,
-} from '../execution/result-encoding.ts'
-import { prepareOrNot } from '../execution/statement-execution.ts'
-import { StatementRunner } from '../execution/statement-runner.ts'
+import { transferable } from '../execution/result-encoding.ts'
 import { type Contention, TransactionDeadline } from '../execution/transaction-deadline.ts'
 import type { FromStream } from '../protocol/request-messages.ts'
-import type { WriteOutcome } from './batch-execution.ts'
+import { needsThread, type WriteOutcome } from './batch-execution.ts'
 import type { GrowthLimits } from './growth-limits.ts'
+import { type StepOutcome, TransactionStatements } from './transaction-statements.ts'
 import type { BeginTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
-/** The errors of `ResultBudget`. */
-const RESULT_REFUSALS: ReadonlySet<string> = new Set(['RESULT_TOO_LARGE', 'TOO_MANY_REQUESTS'])
+const LONG_HINT =
+  'Begin the transaction with `long: true`, or send the statement outside a transaction: it then runs in a write thread, for as long as you wait.'
 
 /** The database writer that a transaction holds. */
 export interface TransactionHost {
   readonly services: WriterServices
   readonly database: number
+  readonly store: PageStore
   readonly growth: GrowthLimits
   readonly contention: Contention
   /** Refuses a request that waits for the writer. Returns false if it does not. */
@@ -34,27 +29,30 @@ export interface TransactionHost {
   reportExecuted(requestId: number, outcome: WriteOutcome): void
 }
 
+/** Where the statements of a transaction run. After `rollback`, it calls `done` no more. */
+export interface TransactionSession {
+  step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void
+  commit(requestId: number, done: (outcome: WriteOutcome) => void): void
+  rollback(): void
+}
+
 /** An interactive transaction. It holds the writer of its database until it ends. */
 export class WriteTransaction implements OpenTransaction {
   readonly transaction: number
   readonly #host: TransactionHost
   readonly #owner: FromStream
-  readonly #writer: Connection
-  readonly #runner: StatementRunner
+  readonly #session: TransactionSession
   readonly #deadline: TransactionDeadline
 
   constructor(
     host: TransactionHost,
     { transaction, stream, principal, time }: BeginTask,
-    writer: Connection,
+    session: TransactionSession,
   ) {
     this.#owner = { stream, principal }
     this.transaction = transaction
     this.#host = host
-    this.#writer = writer
-    this.#runner = new StatementRunner(writer, 'interactive')
-    writer.begin()
-    writer.allowTemporaryObjects(host.services.limits.temporaryBytesMax)
+    this.#session = session
     const { scheduler, limits, transactions } = host.services
     this.#deadline = new TransactionDeadline(
       scheduler,
@@ -66,41 +64,19 @@ export class WriteTransaction implements OpenTransaction {
     transactions.add(this)
   }
 
-  /** As in SQLite, a failed statement leaves the transaction open, unless the error has ended it. */
   step(requestId: number, statement: Statement): void {
-    const { services, growth } = this.#host
-    const { batchTimeLimitMs } = services.limits
-    const { scheduler, running, unsentResults } = services
-    const startedMs = scheduler.clock.nowMs()
-    growth.refresh()
-    running.begin(requestId, this.#host.database, this.#owner.principal)
-    try {
-      const budget = unsentResults.budgetFor(this.#owner, statement)
-      const timer = new RequestTimer(scheduler.clock, running, 'batchTimeLimitMs', batchTimeLimitMs)
-      const rows = this.#runner.step(statement, budget, timer)
-      const result = encodeStepped(rows, budget)
-      if (this.#writer.autocommit) throw endedByStatement()
-      unsentResults.add(requestId, this.#owner, result)
-      services.report({ kind: 'stepped', requestId, result }, transferable(result))
-    } catch (error) {
-      running.protect()
-      const failure = toStatementFailure(error, { sql: statement.sql, capacity: growth })
-      const isIncomplete = RESULT_REFUSALS.has(failure.code) && !this.#readsOnly(statement.sql)
-      const isDamaged = failure.code === 'STORAGE_DAMAGED'
-      if (
-        isIncomplete ||
-        isDamaged ||
-        wasStopped(failure) ||
-        this.#writer.closed ||
-        this.#writer.autocommit
-      )
-        this.#endRolledBack(failure)
+    const { unsentResults, report } = this.#host.services
+    this.#session.step(requestId, statement, (outcome) => {
+      this.touch(false)
+      if ('result' in outcome) {
+        const { result } = outcome
+        unsentResults.add(requestId, this.#owner, result)
+        return report({ kind: 'stepped', requestId, result }, transferable(result))
+      }
+      if (outcome.endsTransaction) this.#endRolledBack(outcome.failure)
       // After the end, so that the node knows its reason when the next request arrives.
-      services.report({ kind: 'refused', requestId, failure })
-    }
-    running.end()
-    services.pausedPrincipals.charge(this.#owner.principal, startedMs)
-    this.touch(false)
+      report({ kind: 'refused', requestId, failure: outcome.failure })
+    })
   }
 
   touch(isKeepAlive: boolean): void {
@@ -113,39 +89,17 @@ export class WriteTransaction implements OpenTransaction {
   }
 
   commit(requestId: number): void {
-    const { services, growth } = this.#host
-    let outcome: WriteOutcome
-    services.running.begin(requestId, this.#host.database, this.#owner.principal)
-    services.running.protect()
-    try {
-      const result = encodeDone()
-      this.#writer.commit()
-      outcome = { result, failed: false }
-    } catch (error) {
-      // For example a deferred constraint is violated.
-      this.#writer.rollback()
-      const why = toStatementFailure(error, { capacity: growth })
-      const isLost = why.code === 'STORAGE_DAMAGED'
-      outcome = {
-        result: encodeFailed(isLost ? failure('TRANSACTION_LOST', why.message) : why),
-        failed: true,
-      }
-    }
     this.#unregister()
-    this.#host.reportExecuted(requestId, outcome)
-    services.running.end()
-    this.#host.onTransactionEnd()
+    this.#session.commit(requestId, (outcome) => {
+      this.#host.reportExecuted(requestId, outcome)
+      this.#host.onTransactionEnd()
+    })
   }
 
   rollback(): void {
-    this.#writer.rollback()
+    this.#session.rollback()
     this.#unregister()
     this.#host.onTransactionEnd()
-  }
-
-  /** If a writing statement returns too many rows, SQLite keeps its changes until a rollback. */
-  #readsOnly(sql: string): boolean {
-    return prepareOrNot(this.#writer, sql)?.readonly ?? false
   }
 
   #endRolledBack(cause: Failure): void {
@@ -162,6 +116,35 @@ export class WriteTransaction implements OpenTransaction {
   }
 }
 
-function endedByStatement(): QuorumliteError {
-  return new QuorumliteError('STATEMENT_REFUSED', 'the statement ended the transaction it was in')
+/** Begins a transaction whose statements run in the SQL worker. */
+export function beginShortSession(
+  { services, database, growth }: TransactionHost,
+  owner: FromStream,
+  writer: Connection,
+): TransactionSession {
+  const { scheduler, running, limits, unsentResults, pausedPrincipals } = services
+  const rules = { temporaryBytesMax: limits.temporaryBytesMax, capacity: growth }
+  const statements = new TransactionStatements(writer, running, rules)
+  const timeLimit = { ms: limits.batchTimeLimitMs, name: 'batchTimeLimitMs' } as const
+  return {
+    step(requestId, statement, done) {
+      const startedMs = scheduler.clock.nowMs()
+      growth.refresh()
+      running.begin(requestId, database, owner.principal)
+      const budget = unsentResults.budgetFor(owner, statement)
+      const timer = new RequestTimer(scheduler.clock, running, timeLimit)
+      const outcome = statements.step(statement, budget, timer)
+      const isLong = 'failure' in outcome && needsThread(outcome.failure)
+      done(isLong ? { ...outcome, failure: { ...outcome.failure, hint: LONG_HINT } } : outcome)
+      running.end()
+      pausedPrincipals.charge(owner.principal, startedMs)
+    },
+    commit(requestId, done) {
+      running.begin(requestId, database, owner.principal)
+      running.protect()
+      done(statements.commit())
+      running.end()
+    },
+    rollback: () => writer.rollback(),
+  }
 }

@@ -14,6 +14,9 @@ export type WriterTask = (
       readonly writes: readonly StatementBatch[]
       /** It failed in a shared transaction. */
       runsAlone?: boolean
+      /** It has used up its time in the SQL worker. */
+      needsThread?: boolean
+      readonly timeoutMs?: number | undefined
     }
   | {
       readonly kind: 'import'
@@ -22,7 +25,7 @@ export type WriterTask = (
       /** The file did not pass its check. The task only records that. */
       readonly failure?: Failure | undefined
     }
-  | Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time'>
+  | Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long'>
 ) &
   FromStream & {
     /** It failed because memory was low, and runs once more. */
@@ -113,6 +116,7 @@ export class WriterQueue {
       kind: 'execute' as const,
       requestId: task.requestId + position,
       session: task.session,
+      timeoutMs: task.timeoutMs,
       writes: [write],
       stream: task.stream,
       principal: task.principal,

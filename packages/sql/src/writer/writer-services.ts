@@ -8,6 +8,8 @@ import type { SizeLimits } from '../execution/size-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
 import type { PausedPrincipals } from './paused-principals.ts'
 import type { PausedSessions } from './paused-sessions.ts'
+import type { ShortWriteTime } from './short-write-time.ts'
+import type { WriteThreads } from './write-threads.ts'
 import type { UnsentResults } from './unsent-results.ts'
 
 /** Objects that the writers of all databases share. */
@@ -20,10 +22,12 @@ export interface WriterServices {
   readonly paused: PausedSessions
   readonly pausedPrincipals: PausedPrincipals
   readonly unsentResults: UnsentResults
+  readonly shortWrites: ShortWriteTime
+  readonly threads: WriteThreads
   readonly limits: NodeLimits
   readonly sizeLimits: SizeLimits
   /** The term in which this node leads; 0: it does not lead, and writer queues pause. */
-  readonly leadership: { readonly term: number }
+  readonly leadership: { readonly term: number; readonly allowsDrafts: boolean }
   /** False: each commit is published before the next request runs. Slow; a reference for tests. */
   readonly pipeline: boolean
   readonly report: SendReport

@@ -206,7 +206,8 @@ export class WasmConnection implements Connection, StatementConnection {
   }
 
   get generation(): number | undefined {
-    return this.#hasTemporaryObjects ? undefined : this.runtime.generation
+    const ownsSchema = this.#hasTemporaryObjects || this.profile === 'writer'
+    return ownsSchema ? undefined : this.runtime.generation
   }
 
   get isResettable(): boolean {

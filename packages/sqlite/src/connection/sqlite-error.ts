@@ -26,6 +26,8 @@ export function sqliteError(
   if (code === QL_UNREADABLE) {
     return new SqliteError(`cannot read a page from disk: ${runtime.readFailure}`, { code })
   }
+  if (runtime.scratch.failure !== undefined)
+    return new SqliteError('a scratch file failed', { code: SQLITE_FULL, isSizeLimit: true })
   // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from
   // an earlier refusal.
   const mayBeDenied = preparing !== undefined || (code & 0xff) === SQLITE_AUTH

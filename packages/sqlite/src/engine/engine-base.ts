@@ -8,6 +8,29 @@ import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
 import type { TimedStatement } from '../module/interrupts.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
 import type { PageSource, Runtime } from '../module/runtime.ts'
+import type { WebAssemblyMemory, WebAssemblyModule } from '../module/web-assembly.ts'
+
+export interface EngineOptions {
+  /**
+   * The result of `loadModule`, which may be from another thread. It must be `shared` if the memory
+   * is. Default: the package's module, compiled once per thread.
+   */
+  readonly module?: WebAssemblyModule
+  /** The result of `createMemory`. Shared memory allows reader engines in other threads. */
+  readonly memory?: WebAssemblyMemory
+  /** Enables `createLocalReader`. */
+  readonly localReaders?: boolean
+  /** The clock of `datetime('now')`, in milliseconds since 1970. Default: Date.now. */
+  readonly now?: () => number
+  /** Fills an array with random bytes for `random()` and rowids. Default: node:crypto. */
+  readonly random?: (into: Uint8Array) => void
+  /** While its first element is nonzero, running statements fail with SQLITE_INTERRUPT. Use a SharedArrayBuffer. */
+  readonly interrupt?: Int32Array
+  /** Called every thousand steps of SQLite's virtual machine. Returns true to interrupt. Must not call the engine or throw. */
+  readonly onPoll?: () => boolean
+  /** The clock of the time limit, in milliseconds. Default: performance.now. */
+  readonly monotonicMs?: () => number
+}
 
 export interface MemoryUsage {
   /** Size of the WebAssembly memory, which never shrinks. */

@@ -1,34 +1,16 @@
 // An instance of SQLite in WebAssembly, with all databases of one thread.
 import assert from 'node:assert'
 import { PAGE_BYTES, ROOT_BYTES, SQLITE_OK } from '../module/abi.ts'
-import { type EngineBase, WasmEngineBase } from './engine-base.ts'
+import { type EngineBase, type EngineOptions, WasmEngineBase } from './engine-base.ts'
 import { PageStoreError } from '../errors.ts'
 import { isShared, loadModule } from '../module/instantiate.ts'
 import { copyIn, pageStoreError } from '../page-store/page-store-error.ts'
-import type { EngineSharing } from './page-reader.ts'
+import { type EngineSharing, loadPageReader } from './page-reader.ts'
+import { instantiateReader, type ReaderEngine } from './reader-engine.ts'
+import type { ScratchFile } from './scratch-files.ts'
 import type { PageStore } from '../page-store/page-store.ts'
 import { Runtime } from '../module/runtime.ts'
-import type { WebAssemblyMemory, WebAssemblyModule } from '../module/web-assembly.ts'
-
-export interface EngineOptions {
-  /**
-   * The result of `loadModule`, which may be from another thread. It must be `shared` if the memory
-   * is. Default: the package's module, compiled once per thread.
-   */
-  readonly module?: WebAssemblyModule
-  /** The result of `createMemory`. Shared memory allows reader engines in other threads. */
-  readonly memory?: WebAssemblyMemory
-  /** The clock of `datetime('now')`, in milliseconds since 1970. Default: Date.now. */
-  readonly now?: () => number
-  /** Fills an array with random bytes for `random()` and rowids. Default: node:crypto. */
-  readonly random?: (into: Uint8Array) => void
-  /** While its first element is nonzero, running statements fail with SQLITE_INTERRUPT. Use a SharedArrayBuffer. */
-  readonly interrupt?: Int32Array
-  /** Called every thousand steps of SQLite's virtual machine. Returns true to interrupt. Must not call the engine or throw. */
-  readonly onPoll?: () => boolean
-  /** The clock of the time limit, in milliseconds. Default: performance.now. */
-  readonly monotonicMs?: () => number
-}
+import type { WebAssemblyModule } from '../module/web-assembly.ts'
 
 /** Every method throws ClosedError once the engine was disposed, or its module failed. */
 export interface Engine extends EngineBase {
@@ -47,9 +29,11 @@ export interface Engine extends EngineBase {
   readonly sharing: EngineSharing | undefined
   /**
    * Registers a reader engine, and returns its number for `createReaderEngine`. Throws
-   * PageStoreError STATE if there are 32 already, or if the memory is not shared.
+   * PageStoreError STATE if there are 32 already, or if the engine cannot have readers.
    */
   attachReader(): number
+  /** Creates a reader engine in this thread, with the clocks, the randomness and the page source of this one. Needs the option `localReaders`. */
+  createLocalReader(reader: number, createScratchFile: () => ScratchFile): ReaderEngine
   /**
    * Releases everything that a reader engine has pinned. Call it only after the reader engine was
    * disposed or its thread has exited, even during a read.
@@ -94,6 +78,8 @@ export async function createEngine(options: EngineOptions = {}): Promise<Engine>
       onPoll: options.onPoll,
       monotonicMs: options.monotonicMs ?? (() => performance.now()),
     }),
+    options,
+    options.localReaders ? [await loadModule(), await loadPageReader(shared)] : undefined,
   )
 }
 
@@ -101,12 +87,25 @@ class WasmEngine extends WasmEngineBase implements Engine {
   readonly sharing: EngineSharing | undefined
   readonly #runtime: Runtime
   readonly #readers = new Set<number>()
+  readonly #options: EngineOptions
+  /** The modules of a local reader. */
+  readonly #modules: readonly [WebAssemblyModule, WebAssemblyModule] | undefined
+  /** Also set for unshared memory, if there may be local readers. */
+  readonly #sharing: EngineSharing | undefined
 
-  constructor(runtime: Runtime) {
+  constructor(
+    runtime: Runtime,
+    options: EngineOptions,
+    modules: readonly [WebAssemblyModule, WebAssemblyModule] | undefined,
+  ) {
     super(runtime)
     this.#runtime = runtime
     const { memory } = runtime.heap
-    if (isShared(memory)) this.sharing = { memory, address: runtime.exports.ql_share() >>> 0 }
+    this.#options = options
+    this.#modules = modules
+    if (isShared(memory) || modules)
+      this.#sharing = { memory, address: runtime.exports.ql_share() >>> 0 }
+    if (isShared(memory)) this.sharing = this.#sharing
   }
 
   createStore(name: string): PageStore {
@@ -141,12 +140,20 @@ class WasmEngine extends WasmEngineBase implements Engine {
     this.#runtime.assertOpen()
     let reader = 0
     while (this.#readers.has(reader)) reader++
-    if (!this.sharing || this.#runtime.exports.ql_reader_attach(reader) !== SQLITE_OK) {
-      const why = this.sharing ? 'there are 32 readers' : 'the memory is not shared'
+    if (!this.#sharing || this.#runtime.exports.ql_reader_attach(reader) !== SQLITE_OK) {
+      const why = this.#sharing ? 'there are 32 readers' : 'the memory is not shared'
       throw new PageStoreError('STATE', `cannot attach a reader: ${why}`)
     }
     this.#readers.add(reader)
     return reader
+  }
+
+  createLocalReader(reader: number, createScratchFile: () => ScratchFile): ReaderEngine {
+    assert(this.#modules && this.#sharing, 'the engine was created with localReaders')
+    const options = { ...this.#options, sharing: this.#sharing, reader, createScratchFile }
+    const engine = instantiateReader(options, ...this.#modules)
+    engine.setPageSource(this.#runtime.pageSource)
+    return engine
   }
 
   detachReader(reader: number): void {

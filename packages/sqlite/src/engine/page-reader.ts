@@ -12,6 +12,7 @@ import {
   READER_RECORD_BYTES,
   ROOT_BYTES,
 } from '../module/abi.ts'
+import { setSharing } from '../module/instantiate.ts'
 import {
   type WebAssemblyMemory,
   type WebAssemblyModule,
@@ -32,13 +33,14 @@ export interface StoreAddress {
   readonly id: number
 }
 
-let compiled: Promise<WebAssemblyModule> | undefined
+/** For unshared and for shared memory. */
+const compiled: Promise<WebAssemblyModule>[] = []
 
-function loadPageReader(): Promise<WebAssemblyModule> {
-  compiled ??= readFile(new URL('../../wasm/page-reader.wasm', import.meta.url)).then((bytes) =>
-    webAssembly.compile(bytes),
-  )
-  return compiled
+export function loadPageReader(shared: boolean): Promise<WebAssemblyModule> {
+  const url = new URL('../../wasm/page-reader.wasm', import.meta.url)
+  return (compiled[Number(shared)] ??= readFile(url).then((bytes) =>
+    webAssembly.compile(setSharing(bytes, shared)),
+  ))
 }
 
 export class RemotePages {
@@ -48,16 +50,13 @@ export class RemotePages {
   readonly #sharing: EngineSharing
   readonly #reader: number
 
-  private constructor(sharing: EngineSharing, reader: number, module: WebAssemblyModule) {
+  /** `module`: from `loadPageReader`. */
+  constructor(sharing: EngineSharing, reader: number, module: WebAssemblyModule) {
     assert(reader >= 0 && reader < READERS_MAX, 'the number is from attachReader')
     const { exports } = new webAssembly.Instance(module, { env: { memory: sharing.memory } })
     this.#exports = exports as unknown as PageReaderExports
     this.#sharing = sharing
     this.#reader = reader
-  }
-
-  static async open(sharing: EngineSharing, reader: number): Promise<RemotePages> {
-    return new RemotePages(sharing, reader, await loadPageReader())
   }
 
   /** Imports of the reader's module: see "Readers in other threads" in wasm/include/quorumlite.h. */

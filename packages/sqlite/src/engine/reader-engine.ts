@@ -7,22 +7,31 @@ import {
   SQLITE_PROTOCOL,
 } from '../module/abi.ts'
 import type { Connection, ConnectOptions } from '../connection/connection.ts'
-import { type EngineBase, WasmEngineBase } from './engine-base.ts'
-import type { EngineOptions } from './engine.ts'
+import { type EngineBase, type EngineOptions, WasmEngineBase } from './engine-base.ts'
 import { ClosedError, PageStoreError } from '../errors.ts'
 import { loadModule } from '../module/instantiate.ts'
 import { pageStoreError } from '../page-store/page-store-error.ts'
-import { type EngineSharing, type StoreAddress, RemotePages } from './page-reader.ts'
+import {
+  type EngineSharing,
+  type StoreAddress,
+  loadPageReader,
+  RemotePages,
+} from './page-reader.ts'
+import type { ScratchFile } from './scratch-files.ts'
+import { Overlay, type OverlayOptions } from '../page-store/overlay.ts'
+import type { WebAssemblyModule } from '../module/web-assembly.ts'
 import type { WasmPageStore } from '../page-store/wasm-page-store.ts'
 import { Runtime } from '../module/runtime.ts'
 
-export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory'> {
+export interface ReaderEngineOptions extends Omit<EngineOptions, 'memory' | 'localReaders'> {
   /** `Engine.sharing` of the engine that has the stores. */
   readonly sharing: EngineSharing
   /** The result of its `attachReader`. Only one reader engine may use it. */
   readonly reader: number
   /** Called before the memory grows by `bytes`. If it returns false, the allocation fails. It must not throw or use the engine. */
   readonly mayGrow?: (bytes: number) => boolean
+  /** For `ReaderStore.beginOverlay`. */
+  readonly createScratchFile?: () => ScratchFile
 }
 
 /** A store of another engine. Each read transaction sees the version that is committed when it begins. */
@@ -36,6 +45,8 @@ export interface ReaderStore extends Disposable {
    * SQLITE_ABORT_ROLLBACK if the store was disposed.
    */
   connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection
+  /** Begins to write on top of the committed version. An engine has one overlay at a time, whose end closes all its connections. */
+  beginOverlay(options: OverlayOptions): Overlay
 }
 
 /** Every method throws ClosedError once the engine was disposed, or its module failed. */
@@ -58,9 +69,20 @@ export interface ReaderEngine extends EngineBase {
  * connection.cached('SELECT count(*) FROM t').get()
  */
 export async function createReaderEngine(options: ReaderEngineOptions): Promise<ReaderEngine> {
+  const module = options.module ?? (await loadModule())
+  return instantiateReader(options, module, await loadPageReader(true))
+}
+
+/** `createReaderEngine` with modules that are compiled already. */
+export function instantiateReader(
+  options: ReaderEngineOptions,
+  module: WebAssemblyModule,
+  pageReader: WebAssemblyModule,
+): ReaderEngine {
   const runtime = new Runtime({
-    module: options.module ?? (await loadModule()),
-    remote: await RemotePages.open(options.sharing, options.reader),
+    module,
+    remote: new RemotePages(options.sharing, options.reader, pageReader),
+    createScratchFile: options.createScratchFile,
     now: options.now,
     random: options.random,
     flag: options.interrupt,
@@ -112,6 +134,10 @@ class RemoteStore implements ReaderStore {
 
   connect(options: Omit<ConnectOptions, 'view' | 'writable'>): Connection {
     return this.#store.connect({ ...options, view: 'committed' })
+  }
+
+  beginOverlay(options: OverlayOptions): Overlay {
+    return new Overlay(this.#store, options)
   }
 
   [Symbol.dispose](): void {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 12
+export const ABI_VERSION = 13
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -57,8 +57,11 @@ export const READER_RECORD_BYTES = 64
 export const READER_MARK_BYTES = 32
 
 export const ENTRY_HEADER_BYTES = 32
+export const RECORD_HEADER_BYTES = 8
 export const ENTRY_FLAG_IMPORT = 1
+export const ENTRY_FLAG_FRAGMENTED = 2
 export const APPLY_UNVERIFIED = 1
+export const APPLY_SPECULATIVE = 2
 
 export const OPEN_WRITABLE = 1
 export const OPEN_SPECULATIVE = 2
@@ -130,6 +133,11 @@ export interface Exports {
   ql_readers_collect(): void
   ql_evict_readers(store: Pointer, throughVersion: number): void
   ql_remote_open(name: Pointer, address: Pointer, id: number, out: Pointer): number
+
+  ql_overlay_attach(db: Pointer, pagesMax: number, writtenMax: number, hasJournal: number): number
+  ql_overlay_discard(): void
+  ql_overlay_info(out: Pointer): void
+  ql_overlay_encode(onBlank: number, pagesMax: number, entry: Pointer): number
 
   ql_encode(store: Pointer, version: number, flags: number, maxBytes: number, out: Pointer): number
   ql_encode_part(

@@ -4,8 +4,12 @@ import assert from 'node:assert'
 import { randomFillSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { type Exports, type Pointer, ABI_VERSION, SQLITE_OK } from './abi.ts'
-import type { RemotePages } from '../engine/page-reader.ts'
 import { type WebAssemblyMemory, type WebAssemblyModule, webAssembly } from './web-assembly.ts'
+
+/** Implements some imports of the module. */
+interface Imports {
+  importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown>
+}
 
 export interface InstantiateOptions {
   readonly module: WebAssemblyModule
@@ -20,7 +24,8 @@ export interface InstantiateOptions {
   /** See wasm/src/base/wasm-imports.h. It must not throw. */
   readonly readPage: (root: Pointer, pgno: number, hash: Pointer, page: Pointer) => number
   /** Set in a reader engine, which reads the pages of another instance. */
-  readonly remote?: RemotePages | undefined
+  readonly remote?: Imports | undefined
+  readonly scratch: Imports
   /**
    * Called for every exception that leaves the module. Returns the error to throw. `connection` is
    * in an undefined state; if it is 0, the whole instance is.
@@ -53,8 +58,8 @@ let compiledShared: Promise<WebAssemblyModule> | undefined
 
 /** Compiles the package's module once per thread. The result can be posted to other threads. */
 export function loadModule(options: ModuleOptions = {}): Promise<WebAssemblyModule> {
-  if (options.shared) return (compiledShared ??= readModule().then(shareMemory).then(compile))
-  return (compiled ??= readModule().then(compile))
+  if (!options.shared) return (compiled ??= readModule().then(compile))
+  return (compiledShared ??= readModule().then((bytes) => compile(setSharing(bytes, true))))
 }
 
 function readModule(): Promise<Uint8Array> {
@@ -71,11 +76,11 @@ const LIMITS_WITH_MAXIMUM = 1
 const LIMITS_SHARED_WITH_MAXIMUM = 3
 
 /** The modules for shared and unshared memory differ only in this byte. */
-function shareMemory(bytes: Uint8Array): Uint8Array {
+export function setSharing(bytes: Uint8Array, shared: boolean): Uint8Array {
   const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(MEMORY_IMPORT)
   const flags = at + MEMORY_IMPORT.length
-  assert(at > 0 && bytes[flags] === LIMITS_WITH_MAXIMUM, 'the module imports its memory')
-  bytes[flags] = LIMITS_SHARED_WITH_MAXIMUM
+  assert(at > 0 && bytes[flags]! & LIMITS_WITH_MAXIMUM, 'the module imports its memory')
+  bytes[flags] = shared ? LIMITS_SHARED_WITH_MAXIMUM : LIMITS_WITH_MAXIMUM
   return bytes
 }
 
@@ -100,6 +105,7 @@ export function instantiate(options: InstantiateOptions): Instance {
         new Uint8Array(memory.buffer, address >>> 0, bytes).set(fresh)
       },
       ...(options.remote?.importsFor(memory) ?? NO_REMOTE_PAGES),
+      ...options.scratch.importsFor(memory),
     },
   })
   const initialize = instance.exports['_initialize'] as (() => void) | undefined

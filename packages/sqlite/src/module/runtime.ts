@@ -14,12 +14,16 @@ import { Heap } from './heap.ts'
 import { type InstantiateOptions, instantiate } from './instantiate.ts'
 import { type InterruptSources, Interrupts } from './interrupts.ts'
 import type { RemotePages } from '../engine/page-reader.ts'
+import { type ScratchFile, ScratchHandles } from '../engine/scratch-files.ts'
 
 export type RuntimeOptions = Omit<
   InstantiateOptions,
-  'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound'
+  'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound' | 'scratch'
 > &
-  InterruptSources
+  InterruptSources & {
+    readonly remote?: RemotePages
+    readonly createScratchFile?: (() => ScratchFile) | undefined
+  }
 
 /** `values` is the address of `count` pointers to SQLite's values. It must not throw. */
 export type HostFunction = (context: Pointer, count: number, values: Pointer) => void
@@ -53,6 +57,7 @@ export class Runtime {
   readonly exports: Exports
   readonly heap: Heap
   readonly interrupts: Interrupts
+  readonly scratch: ScratchHandles
   /** SQL functions in JavaScript, by the id that `ql_create_function` was given. */
   readonly functions: Map<number, HostFunction> = new Map()
   lastFunctionId = 0
@@ -73,8 +78,10 @@ export class Runtime {
   constructor(options: RuntimeOptions) {
     this.interrupts = new Interrupts(options)
     this.#remote = options.remote
+    this.scratch = new ScratchHandles(options.createScratchFile ?? noScratchFile)
     const { exports, memory, unwind } = instantiate({
       ...options,
+      scratch: this.scratch,
       poll: () => this.interrupts.poll(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
       readPage: (root, pgno, hash, page) =>
@@ -151,4 +158,8 @@ export class Runtime {
     }
     return new ClosedError('engine', 'failed', { cause: this.#cause })
   }
+}
+
+function noScratchFile(): never {
+  throw new Error('this engine has no scratch files')
 }

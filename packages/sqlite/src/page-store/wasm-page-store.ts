@@ -1,10 +1,11 @@
 // The page store of the WebAssembly module (wasm/README.md).
 import assert from 'node:assert'
-import { type Connection, type ConnectOptions, WasmConnection } from '../connection/connection.ts'
+import { type ConnectOptions, WasmConnection } from '../connection/connection.ts'
 import type { StoreAddress } from '../engine/page-reader.ts'
 import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
 import {
   type Pointer,
+  APPLY_SPECULATIVE,
   APPLY_UNVERIFIED,
   ENTRY_FLAG_IMPORT,
   HASH_BYTES,
@@ -127,7 +128,7 @@ export class WasmPageStore implements StoreHandle {
     this.runtime.exports.ql_store_set_limits(this.usePointer(), 0, Math.floor(bytes / PAGE_BYTES))
   }
 
-  connect(options: ConnectOptions): Connection {
+  connect(options: ConnectOptions): WasmConnection {
     const store = this.usePointer()
     const speculative = options.view === 'speculative'
     assert(speculative || !options.writable, 'a writable connection has the speculative view')
@@ -201,7 +202,9 @@ export class WasmPageStore implements StoreHandle {
   #applyWith(apply: 'ql_apply' | 'ql_stage_apply', bytes: Uint8Array, options: ApplyOptions): void {
     const store = this.usePointer()
     const { exports, heap } = this.runtime
-    const flags = options.verify === false ? APPLY_UNVERIFIED : 0
+    const flags =
+      (options.verify === false ? APPLY_UNVERIFIED : 0) |
+      (options.speculative ? APPLY_SPECULATIVE : 0)
     const operation = `apply a commit to ${this.name}`
     const code = exports[apply](store, copyIn(heap, bytes, operation), bytes.length, flags)
     heap.trimScratch()

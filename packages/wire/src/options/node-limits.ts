@@ -38,13 +38,15 @@ export const STABLE_LIMITS = {
   pageMemoryBytes: [times(3 / 4, 'memoryBytesMax'), 16 * PAGE_BYTES, 3 * GIB] as Setting,
   /** With less free disk space, a leader accepts no writes. 0: the disk is not monitored. */
   diskReserveBytes: [256 * MIB, 0] as Setting,
-  /** Run time of a statement of a write. The writes of all databases wait for it. */
+  /** Run time of a statement in a transaction that is not `long`. All databases wait for it. */
   statementTimeLimitMs: [1_000, 1, DAY] as Setting,
-  /** The same for VACUUM, REINDEX, ANALYZE, CREATE INDEX and migrations. */
-  maintenanceTimeLimitMs: [times(1, 'statementTimeLimitMs', 60_000), 1, DAY] as Setting,
-  /** The most time that a transaction can ask for. Other writes to its database wait for it. */
+  /** Run time of a write of a client with a token. Other clients get the time that they wait. */
+  longWriteTimeLimitMs: [60_000, 1, DAY] as Setting,
+  /** Long writes that run at a time, each in a thread. Further ones wait. */
+  writeThreads: [4, 1, 6] as Setting,
+  /** The most time that a transaction can ask for, unless it is `long`. Other writes to its database wait for it. */
   transactionTotalMs: [600_000, 1, DAY] as Setting,
-  /** The same for clients with a token, if it is lower. */
+  /** The same for all transactions of clients with a token, if it is lower. */
   tokenTransactionTotalMs: [30_000, 1, DAY] as Setting,
   /** Pause of a token's transaction that asks for no time, while another principal waits for it. */
   contendedTransactionIdleMs: [1_500, 1, DAY] as Setting,
@@ -63,19 +65,19 @@ export const STABLE_LIMITS = {
 }
 
 export const EXPERIMENTAL_LIMITS = {
-  /** Run time of all statements of a batch. It is checked between them. */
+  /** Run time of a script in a transaction that is not `long`. It is checked between statements. */
   batchTimeLimitMs: [times(5, 'statementTimeLimitMs', 5_000), 1, DAY] as Setting,
   /** An export ends if its client reads nothing for this time. Its duration has no limit. */
   exportAgeMaxMs: [HOUR, 1, DAY] as Setting,
   /** Old pages that reads keep. Above it, the oldest reads fail. */
   snapshotBytesMax: [times(1 / 4, 'pageMemoryBytes', MIB), MIB, 4 * GIB] as Setting,
-  /** Memory of all reader threads together, for sorting and caches. */
+  /** Memory of all reader threads together, for sorting and caches. Also that of each write thread. */
   readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
-  /** Temporary tables and indexes of one script, batch, transaction or migration. */
+  /** Temporary tables and indexes of a transaction that is not `long`. */
   temporaryBytesMax: [times(1 / 16, 'memoryBytesMax'), 64 * KIB, 4 * GIB] as Setting,
-  // The page store has room for 32 readers.
+  // The page store has room for 32 readers, with write threads.
   /** Threads beyond `readerThreads` for other clients. A node may start three times as many. */
-  readerThreadsReserve: [1, 0, 4] as Setting,
+  readerThreadsReserve: [1, 0, 2] as Setting,
   /** Read-only transactions, row streams and exports on a node. */
   openReadsMax: [128, 1] as Setting,
   /** The result of a write, or of a statement in a transaction. The node holds all of it in memory. */
@@ -164,12 +166,17 @@ export const FIXED_LIMITS = {
   transactionSilenceMs: times(2, 'contendedTransactionIdleMs') as Value,
   /** Pages that one transaction may write. */
   transactionPagesMax: COMMIT_PAGES as Value,
-  /** After a write had to be stopped, further writes of its session are refused for so long. */
+  /** After a write has crashed SQLite, further writes of its session are refused for so long. */
   sessionPauseMs: 250,
   /** Reading the schema of an imported file, or compiling one object. Connections repeat that. */
   importCompileMs: 500,
   /** A query that takes longer in the SQL worker starts again in a reader thread. */
   shortReadMs: 2,
+  /** The same for a write and a write thread, while other databases are used; and otherwise. */
+  shortWriteMs: times(1 / 20, 'statementTimeLimitMs') as Value,
+  loneWriteMs: times(3 / 4, 'statementTimeLimitMs') as Value,
+  /** The same in steps of SQLite, for simulations: their clock stands still during a statement. */
+  shortWriteSteps: Infinity as Value,
   /** A time slice: how long queues run before new messages are read, and the rows of a query. */
   sliceMs: 10,
   sliceRowsMax: 1_024,

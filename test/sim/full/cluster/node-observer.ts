@@ -110,6 +110,7 @@ export class NodeObserver implements ClusterObserver {
       checkpointIndex,
       firstIndex,
     }
+    replica.sql.on('writeMoved', () => this.#coverage.count('write in a thread'))
     if (checkpointIndex > 0) this.#coverage.count('start from a checkpoint')
     if (raft.lastIndex > checkpointIndex) this.#coverage.count('start with a log to replay')
     // The log may have been truncated before this object observed the node.
@@ -306,4 +307,5 @@ export const OBSERVER_COUNTERS: readonly string[] = [
   'snapshot installed',
   'start from a checkpoint',
   'start with a log to replay',
+  'write in a thread',
 ]

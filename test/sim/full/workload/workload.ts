@@ -207,22 +207,26 @@ export class Workload {
   #changeLists(sender: Sender): Promise<void> {
     const { random } = this.#options
     const kinds = Array.from({ length: 1 + random.below(3) }, () => random.chance(0.6))
+    const long = random.chance(0.3)
     return this.#write(sender, 'list transaction', (write) =>
-      sender.database.transaction(async (tx) => {
-        write.steps = []
-        await this.#begin(tx, write)
-        for (const [i, isAppend] of kinds.entries()) {
-          const key = random.below(KEYS)
-          if (isAppend) {
-            const value = write.number * 10 + i
-            const params = [key, value]
-            await this.#step(tx, write, 'insert into item (list, value) values (?, ?)', params)
-            write.steps.push({ kind: 'append', key, value })
-          } else write.steps.push({ kind: 'read', key, values: await readList(tx, key) })
-          if (random.chance(0.1)) await this.#pause(random.next() * 300)
-        }
-        if (random.chance(0.05)) throw new QuorumliteError('ABORTED', 'the function gave up')
-      }),
+      sender.database.transaction(
+        async (tx) => {
+          write.steps = []
+          await this.#begin(tx, write)
+          for (const [i, isAppend] of kinds.entries()) {
+            const key = random.below(KEYS)
+            if (isAppend) {
+              const value = write.number * 10 + i
+              const params = [key, value]
+              await this.#step(tx, write, 'insert into item (list, value) values (?, ?)', params)
+              write.steps.push({ kind: 'append', key, value })
+            } else write.steps.push({ kind: 'read', key, values: await readList(tx, key) })
+            if (random.chance(0.1)) await this.#pause(random.next() * 300)
+          }
+          if (random.chance(0.05)) throw new QuorumliteError('ABORTED', 'the function gave up')
+        },
+        { long },
+      ),
     )
   }
 

@@ -13,7 +13,11 @@ async function openSlowLeader(): Promise<TestWorker> {
   const virtualMs = clock.nowMs.bind(clock)
   let workedMs = 0
   clock.nowMs = () => virtualMs() + workedMs
-  const engine = await createEngine({ now: () => (workedMs += SLOW_MS), monotonicMs: virtualMs })
+  const engine = await createEngine({
+    localReaders: true,
+    now: () => (workedMs += SLOW_MS),
+    monotonicMs: virtualMs,
+  })
   const worker = new TestWorker(engine, { clock })
   worker.createDatabase()
   worker.lead()

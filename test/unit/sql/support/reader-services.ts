@@ -47,6 +47,7 @@ export async function openLeaderWithReaders(
 ): Promise<{ worker: TestWorker; readers: Readers }> {
   const clock = createVirtualClock()
   const engine = await createEngine({
+    localReaders: true,
     memory: createMemory({ shared: true }),
     now: () => clock.wallMs(),
   })

@@ -1,5 +1,5 @@
 import { createEngine, type Engine } from '@quorumlite/sqlite'
-import { createVirtualClock, type VirtualClock } from '@quorumlite/testing'
+import { createVirtualClock, SimulatedScratchDisk, type VirtualClock } from '@quorumlite/testing'
 import {
   decodeCell,
   decodeRecordedResult,
@@ -33,6 +33,11 @@ import type {
 } from '../../../../packages/sql/src/protocol/request-messages.ts'
 import type { ReaderThreadsOptions } from '../../../../packages/sql/src/reader/reader-threads.ts'
 import { SqlService } from '../../../../packages/sql/src/service/sql-service.ts'
+import { startInlineWriteThread } from '../../../../packages/sql/src/writer/threads/start-write-thread.ts'
+import type {
+  StartedWriteThread,
+  WriteThreadSetup,
+} from '../../../../packages/sql/src/writer/write-threads.ts'
 import { createDelayedPorts } from './inline-ports.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 
@@ -40,6 +45,8 @@ export interface TestWorkerOptions {
   readonly limits?: Partial<NodeLimits>
   readonly pipeline?: boolean
   readonly delayMs?: () => number
+  /** Of each message to or from a write thread. Default: `delayMs`. */
+  readonly threadDelayMs?: () => number
   readonly clock?: VirtualClock
   /** Uses the real clock, for time limits of statements. */
   readonly realTime?: boolean
@@ -58,6 +65,8 @@ type Unencoded =
       readonly kind: 'execute'
       readonly database: number
       readonly batch: Omit<ExecuteBatch, 'database'>
+      readonly stream?: number
+      readonly principal?: number
     }
   | {
       readonly kind: 'query'
@@ -71,9 +80,9 @@ function encodeCommand(
   command: WithoutRequestId<SqlRequest> | Unencoded,
 ): WithoutRequestId<SqlRequest> {
   if ('batch' in command) {
-    const { kind, database, batch } = command
+    const { batch, ...rest } = command
     const { count, statements } = encodeWrite({ database: '', ...batch })
-    return { kind, database, count, statements }
+    return { ...rest, count, statements }
   }
   if ('statement' in command && 'sql' in command.statement) {
     return { ...command, statement: encodeStatement(command.statement) }
@@ -90,7 +99,12 @@ export class TestWorker implements Disposable {
   readonly engine: Engine
   readonly service: SqlService
   readonly reports: SqlReport[] = []
+  readonly scratch = new SimulatedScratchDisk()
+  /** In the order of their start. */
+  readonly writeThreads: StartedWriteThread[] = []
   readonly #port: Port<SqlCommand, SqlReport>
+  /** For how long the callers of writes wait. */
+  timeoutMs = 0
   #nextRequestId = 1
   /** Numbers of coalesced writes, by their first requestId. The others have the requestIds after it. */
   readonly #coalescedCounts = new Map<number, number>()
@@ -112,7 +126,16 @@ export class TestWorker implements Disposable {
     const { pipeline = true, readerThreads, storeListener } = options
     const { clock } = this
     const limits = { ...DEFAULT_NODE_LIMITS, slowStatementMs: Infinity, ...options.limits }
-    const mode = { limits, pipeline, readerThreads, storeListener }
+    const startWriteThread = (setup: WriteThreadSetup): StartedWriteThread => {
+      const started = startInlineWriteThread(engine, setup, {
+        disk: this.scratch,
+        clock,
+        portDelayMs: options.threadDelayMs ?? delayMs,
+      })
+      this.writeThreads.push(started)
+      return started
+    }
+    const mode = { limits, pipeline, readerThreads, storeListener, startWriteThread }
     this.service = new SqlService({ port: its, engine, clock, ...mode })
   }
 
@@ -127,7 +150,8 @@ export class TestWorker implements Disposable {
   /** Posts a command and returns its requestId. */
   request(command: WithoutRequestId<SqlRequest> | Unencoded): number {
     const requestId = this.#nextRequestId++
-    this.#port.post({ ...encodeCommand(command), requestId } as SqlRequest)
+    const time = command.kind === 'execute' && { timeoutMs: this.timeoutMs }
+    this.#port.post({ ...time, ...encodeCommand(command), requestId } as SqlRequest)
     return requestId
   }
 
@@ -349,6 +373,7 @@ export function sql(text: string, parameters: SqlParameters = []): Statement {
 export async function openWorker(options: TestWorkerOptions = {}): Promise<TestWorker> {
   const clock = options.clock ?? createVirtualClock()
   const engine = await createEngine({
+    localReaders: true,
     now: () => clock.wallMs(),
     ...(!options.realTime && { monotonicMs: () => clock.nowMs() }),
   })

@@ -1,10 +1,11 @@
 import { expect, test, vi } from 'vitest'
 import { createEngine } from '@quorumlite/sqlite'
-import { encodeWrite } from '@quorumlite/wire'
 import { SLOW_STATEMENTS } from '../../../../bench/src/hostile/slow-statements.ts'
 import { MAIN, TestWorker, openLeader, outcomeOf, sql } from '../support/sql-worker.ts'
 
 const LIMIT_MS = 300
+/** A write thread ends a write a second after its caller has stopped waiting. */
+const THREAD_MS = 1_001
 const SLOW = ['instr', 'common table expressions'].map(
   (name) => [name, `INSERT INTO t ${SLOW_STATEMENTS[name]}`] as const,
 )
@@ -13,8 +14,11 @@ const SLOW = ['instr', 'common table expressions'].map(
 let engineMs = 0
 
 async function open(): Promise<TestWorker> {
-  const engine = await createEngine({ monotonicMs: () => engineMs++ })
-  const worker = new TestWorker(engine, { limits: { statementTimeLimitMs: LIMIT_MS } })
+  const engine = await createEngine({ localReaders: true, monotonicMs: () => (engineMs += 4) })
+  const worker = new TestWorker(engine, {
+    limits: { statementTimeLimitMs: LIMIT_MS, loneWriteMs: LIMIT_MS },
+  })
+  worker.timeoutMs = 1
   worker.createDatabase()
   worker.lead()
   await worker.result('CREATE TABLE t (v)')
@@ -22,16 +26,21 @@ async function open(): Promise<TestWorker> {
   return worker
 }
 
-test.each(SLOW)('%s in a shared transaction runs once, and fails alone', async (_, slow) => {
-  using worker = await open()
-  const texts = ['INSERT INTO t VALUES (1)', slow, 'INSERT INTO t VALUES (2)']
-  const [, stopped] = worker.executeCoalesced(texts.map((text) => sql(text)))
-  await worker.runPending()
-  expect(outcomeOf(worker.answer(stopped!, 'executed')).error?.code).toBe('INTERRUPTED')
-  expect(engineMs).toBeLessThan(2 * LIMIT_MS)
-  for (const executed of worker.of('executed').slice(1)) worker.publish(executed)
-  expect(await worker.rows('SELECT v FROM t')).toEqual([[1], [2]])
-})
+test.each(SLOW)(
+  '%s in a shared transaction goes straight to a thread, and fails alone',
+  async (_, slow) => {
+    using worker = await open()
+    const texts = ['INSERT INTO t VALUES (1)', slow, 'INSERT INTO t VALUES (2)']
+    const [, stopped] = worker.executeCoalesced(texts.map((text) => sql(text)))
+    await worker.runPending()
+    worker.publish(worker.of('executed')[1]!)
+    await worker.runPending()
+    expect(outcomeOf(worker.answer(stopped!, 'executed')).error?.code).toBe('INTERRUPTED')
+    expect(engineMs).toBeLessThan(2 * LIMIT_MS + THREAD_MS)
+    for (const executed of worker.of('executed').slice(2)) worker.publish(executed)
+    expect(await worker.rows('SELECT v FROM t')).toEqual([[1], [2]])
+  },
+)
 
 test.each(SLOW)('%s ends its transaction', async (_, slow) => {
   using worker = await open()
@@ -40,7 +49,8 @@ test.each(SLOW)('%s ends its transaction', async (_, slow) => {
   worker.request({ kind: 'step', transaction: 1, statement: sql('INSERT INTO t VALUES (1)') })
   const stopped = worker.request({ kind: 'step', transaction: 1, statement: sql(slow) })
   await worker.result('INSERT INTO t VALUES (2)')
-  expect(worker.refusal(stopped).code).toBe('INTERRUPTED')
+  const hint = expect.stringContaining('`long: true`')
+  expect(worker.refusal(stopped)).toMatchObject({ code: 'INTERRUPTED', hint })
   expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
 })
 
@@ -48,28 +58,8 @@ test.each(SLOW)('%s leaves no temporary object', async (_, slow) => {
   using worker = await open()
   const stopped = await worker.error([sql('CREATE TEMP TABLE t (v)'), sql(slow)])
   expect(stopped.code).toBe('INTERRUPTED')
-  await worker.clock.advance(250)
   await worker.result('INSERT INTO t VALUES (2)')
   expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
-})
-
-test('another client waits for one slow write of a session, not for all of them', async () => {
-  using worker = await open()
-  const write = (session: number, text: string): number => {
-    const encoded = encodeWrite({ database: '', statements: [sql(text)], foreignKeysOff: false })
-    return worker.request({ ...encoded, kind: 'execute', database: MAIN, session })
-  }
-  const slow = Array.from({ length: 5 }, () => write(1, SLOW[0]![1]))
-  const other = write(2, 'INSERT INTO t VALUES (1)')
-  await worker.runPending()
-  worker.answer(other, 'executed')
-  expect(engineMs).toBeLessThan(2 * LIMIT_MS)
-  expect(worker.refusal(slow[4]!)).toMatchObject({ code: 'TOO_MANY_REQUESTS', retryable: true })
-
-  await worker.clock.advance(250)
-  const later = write(1, 'INSERT INTO t VALUES (2)')
-  await worker.runPending()
-  worker.answer(later, 'executed')
 })
 
 test('settings of FTS5 do not survive a batch that was rolled back', async () => {
@@ -85,16 +75,13 @@ test('settings of FTS5 do not survive a batch that was rolled back', async () =>
   expect(await worker.result(rank)).toEqual(before)
 })
 
-test('the statements of a batch or script share one time limit', async () => {
+test('the statements of a script in a transaction share one time limit', async () => {
   using worker = await openLeader({ limits: { batchTimeLimitMs: 50 } })
   let nowMs = 0
   vi.spyOn(worker.clock, 'nowMs').mockImplementation(() => nowMs++)
   const statements = Array.from({ length: 60 }, () => 'SELECT 1;')
   const script = statements.join('')
   const limit = '(limit experimental.batchTimeLimitMs)'
-  expect((await worker.error(statements.map((text) => sql(text)))).message).toContain(limit)
-  expect((await worker.error(script)).message).toContain(limit)
-
   worker.request({ kind: 'begin', database: MAIN, transaction: 1, readOnly: false })
   const step = worker.request({ kind: 'step', transaction: 1, statement: sql(script) })
   await worker.runPending()

@@ -2,6 +2,7 @@
 import { createSeededRandom } from '@quorumlite/runtime'
 import { createEngine, loadModule } from '@quorumlite/sqlite'
 import { expect, test } from 'vitest'
+import { ScratchHandles } from '../../../../packages/sqlite/src/engine/scratch-files.ts'
 import type { Exports } from '../../../../packages/sqlite/src/module/abi.ts'
 import { instantiate } from '../../../../packages/sqlite/src/module/instantiate.ts'
 import { SEED } from '../../../support/seed.ts'
@@ -28,6 +29,7 @@ test('allocated blocks are aligned, keep their content, and are freed', async ()
     watchdog: () => undefined,
     callFunction: () => undefined,
     readPage: () => -1,
+    scratch: new ScratchHandles(() => expect.unreachable()),
     onUnwound: (cause) => cause as Error,
   })
   const heap = exports as Allocator

@@ -23,7 +23,11 @@ export type WriteOperation = Action & { readonly origin?: WriteOrigin }
 
 type Action =
   /** One transaction of statements, or coalesced writes: a transaction for each statement. */
-  | ({ readonly kind: 'execute'; readonly writes: EncodedWrites } & FromClient)
+  | ({
+      readonly kind: 'execute'
+      readonly writes: EncodedWrites
+      readonly timeoutMs?: number
+    } & FromClient)
   | ({ readonly kind: 'import'; readonly database: string; readonly file: Uint8Array } & FromClient)
   | { readonly kind: 'createDatabase'; readonly name: string; readonly ifNotExists: boolean }
   | { readonly kind: 'dropDatabase'; readonly name: string; readonly ifExists: boolean }

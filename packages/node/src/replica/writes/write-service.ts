@@ -234,7 +234,7 @@ export class WriteService {
     return true
   }
 
-  /** Its client has stopped waiting, and the transaction before it may stay open for minutes. */
+  /** Its client has stopped waiting, and it, or the transaction before it, may take minutes. */
   #withdrawIfBlocked(request: RequestKey): void {
     const blocked = this.progressOf(request)
     if (typeof blocked === 'number') this.#options.sql.send({ kind: 'withdrawBlocked', blocked })
@@ -265,6 +265,7 @@ export class WriteService {
           kind: 'execute',
           database: id,
           session: write.request.session,
+          timeoutMs: operation.timeoutMs ?? 0,
           count,
           statements,
           stream: operation.origin?.id,

@@ -1,0 +1,296 @@
+import { changedPagesOf, JoinedCommits, type OverlayChanges } from '@quorumlite/sqlite'
+import {
+  describeLimit,
+  errorToFailure,
+  memoryLow,
+  type Failure,
+  type Statement,
+} from '@quorumlite/wire'
+import { diverged, failure, isOutOfMemory } from '../execution/errors.ts'
+import type { TimeLimit } from '../execution/request-timer.ts'
+import { transferable } from '../execution/result-encoding.ts'
+import type { SendReport } from '../protocol/messages.ts'
+import type { EncodeDraftPartCommand, EndDraftCommand } from '../protocol/replication-messages.ts'
+import { failedOutcome, isMaintenance, type WriteOutcome } from './batch-execution.ts'
+import type { StepOutcome } from './transaction-statements.ts'
+import type { TransactionHost, TransactionSession } from './write-transaction.ts'
+import type { BeginTask, ExecuteTask, WriterTask } from './writer-queue.ts'
+import type { Concluded, LongWriteSetup } from './write-thread-messages.ts'
+import type { ThreadUser, WriteThread } from './write-threads.ts'
+
+/** The database writer that a long write holds. */
+export interface LongWriteHost extends TransactionHost {
+  readonly name: string
+  /** The number of its last speculative commit or draft. */
+  readonly speculation: number
+  /** The transaction of the write has begun in its thread. */
+  onBegun(task: BeginTask, session: TransactionSession): void
+  /** The outcome is a speculative commit of the store by now, or a draft. */
+  conclude(task: ExecuteTask, outcome: WriteOutcome): void
+  /** Ends the open transaction and the long write. */
+  interrupt(why: Failure): void
+  onLongWriteEnd(): void
+}
+
+/** A client ends its write when its time is over. The node does so this much later, for clients that are gone. */
+const CALLER_GRACE_MS = 1_000
+/** Stands for no limit. Timers cannot be set for much more. */
+const WEEK_MS = 7 * 24 * 3_600_000
+/** Removing a page costs each node about this part of what writing one does. */
+const REMOVAL_COST = 1 / 16
+const ENDED = failure('TRANSACTION_LOST', 'the transaction has ended')
+
+/** Maintenance of a larger database is not tried in the SQL worker. */
+const SMALL_DATABASE_PAGES = 2048
+
+export function startsInThread(host: LongWriteHost, task: ExecuteTask | BeginTask): boolean {
+  if (task.kind === 'begin') {
+    const { long, principal = 0 } = task
+    return long === 'always' || (long === 'if free' && host.services.threads.hasRoomFor(principal))
+  }
+  if (task.needsThread) return true
+  return isMaintenance(task.writes[0]!) && host.store.pageCount > SMALL_DATABASE_PAGES
+}
+
+/** `long`: that of the database, which may be a later write than the command means. */
+export function handleDraftCommand(
+  command: EncodeDraftPartCommand | EndDraftCommand,
+  long: LongWrite | undefined,
+  report: SendReport,
+): void {
+  const own = long?.hasDraft(command.speculation) ? long : undefined
+  if (command.kind === 'endDraft') own?.stop(ENDED)
+  else if (own) own.encodeDraftPart(command.requestId)
+  else report({ kind: 'refused', requestId: command.requestId, failure: ENDED })
+}
+
+/**
+ * A write or a transaction that runs in a write thread, as the SQL worker sees it. It holds the
+ * writer of its database, so the committed version stays its base. Nothing that the thread does has
+ * an effect until its pages are taken here, so the write can be ended at any time without waiting.
+ */
+export class LongWrite implements ThreadUser, TransactionSession {
+  readonly principal: number
+  readonly task: ExecuteTask | BeginTask
+  readonly #host: LongWriteHost
+  /** The requests that have no answer yet. */
+  readonly #pending = new Set<number>()
+  #thread: WriteThread | undefined
+  #isStarted = false
+  #isStaging = false
+  #isEnded = false
+  #draft: OverlayChanges | undefined
+  #draftFailure: Failure | undefined
+  /** The pages from here on were compared with their hashes, if a draft removes them. */
+  #verifiedFrom = Infinity
+
+  constructor(host: LongWriteHost, task: ExecuteTask | BeginTask) {
+    this.principal = task.principal ?? 0
+    this.task = task
+    this.#host = host
+    this.#pending.add(task.requestId)
+    host.services.report({ kind: 'writeMoved', request: task.requestId })
+  }
+
+  /** Stops it if its task `matches` and has no answer yet. Returns whether it did. */
+  withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean {
+    const isWithdrawn = this.#pending.has(this.task.requestId) && matches(this.task)
+    if (isWithdrawn) this.stop(why)
+    return isWithdrawn
+  }
+
+  /** The caller of a request has stopped waiting. Refuses it if it is this write, or waits for it. */
+  withdrawBlocked(requestId: number): void {
+    const why =
+      requestId !== this.task.requestId
+        ? 'it waited for a long write to the database; `quorumlite activity` shows it'
+        : this.#thread
+          ? 'it was still running, and was rolled back; give it a longer `timeoutMs`'
+          : `it waited for a write thread (${describeLimit('writeThreads')}); \`quorumlite activity\` shows their writes`
+    this.#host.cancel(requestId, failure('NOT_EXECUTED', why))
+  }
+
+  /** Called when all earlier commits of the database are published. */
+  start(): void {
+    if (this.#isStarted) return
+    this.#isStarted = true
+    this.#host.services.threads.acquire(this)
+  }
+
+  onThread(thread: WriteThread): void {
+    this.#thread = thread
+    const task = this.task
+    const { requestId } = task
+    const setup = this.#setup()
+    if (task.kind === 'begin') {
+      return thread.ask({ kind: 'begin', requestId, setup }, (answer) => {
+        if (answer.failure) return this.stop(answer.failure)
+        this.#pending.delete(requestId)
+        this.#host.onBegun(task, this)
+      })
+    }
+    const command = { requestId, setup, batch: task.writes[0]!, refusal: this.#refusal() }
+    thread.ask({ kind: 'execute', ...command }, (answer) =>
+      this.#take(requestId, answer, (outcome) => this.#host.conclude(task, outcome)),
+    )
+  }
+
+  onThreadEnded(cause: Error): void {
+    const why = failure('ENGINE_FAILED', `the thread of the write ended: ${cause.message}`)
+    if (this.#draft) this.#failDraft(why)
+    else this.#host.interrupt(why)
+  }
+
+  step(requestId: number, statement: Statement, done: (outcome: StepOutcome) => void): void {
+    this.#pending.add(requestId)
+    this.#thread!.ask(
+      { kind: 'step', requestId, statement, refusal: this.#refusal() },
+      (answer) => {
+        this.#pending.delete(requestId)
+        done(answer)
+      },
+    )
+  }
+
+  commit(requestId: number, done: (outcome: WriteOutcome) => void): void {
+    this.#pending.add(requestId)
+    this.#thread!.ask({ kind: 'commit', requestId }, (it) => this.#take(requestId, it, done))
+  }
+
+  rollback(): void {
+    this.stop(ENDED)
+  }
+
+  /** Its outcome was reported as a draft with this number. */
+  hasDraft(speculation: number): boolean {
+    return this.#draft !== undefined && this.#host.speculation === speculation
+  }
+
+  /** Reports the next part of its draft. */
+  encodeDraftPart(requestId: number): void {
+    const { report } = this.#host.services
+    const { replaces, pageCount } = this.#draft!
+    this.#pending.add(requestId)
+    if (this.#draftFailure) return this.#refusePending(this.#draftFailure)
+    this.#thread!.ask({ kind: 'encode', requestId, onBlank: replaces }, ({ pages, failure }) => {
+      if (failure) return this.#failDraft(failure)
+      if (pages) this.#verifyBase(pages, replaces ? Infinity : pageCount + 1)
+      this.#pending.delete(requestId)
+      report({ kind: 'draftPart', requestId, pages }, pages && transferable(pages))
+    })
+  }
+
+  /** Ends the write, frees the writer, and refuses the requests that have no answer. */
+  stop(why: Failure): void {
+    if (this.#isEnded) return
+    this.#isEnded = true
+    this.#refusePending(why)
+    if (this.#isStaging) this.#host.store.dropStaged()
+    this.#host.services.threads.release(this)
+    this.#host.onLongWriteEnd()
+  }
+
+  /** The writer stays held: the replica may have all parts, and a later write must not get the base of the draft. */
+  #failDraft(why: Failure): void {
+    this.#draftFailure = why
+    this.#refusePending(why)
+    this.#host.services.threads.release(this)
+  }
+
+  #refusePending(why: Failure): void {
+    const { running, scheduler, report } = this.#host.services
+    for (const requestId of this.#pending) {
+      running.signals.cancel(requestId)
+      // After the end of a transaction was reported, so that the node knows its reason.
+      scheduler.atSliceEnd(() => report({ kind: 'refused', requestId, failure: why }))
+    }
+    this.#pending.clear()
+  }
+
+  #setup(): LongWriteSetup {
+    const { services, database, name, store } = this.#host
+    const { sizeLimits, limits, leadership } = services
+    return {
+      store: store.address,
+      name,
+      owner: { database, principal: this.principal },
+      pagesMax: sizeLimits.of(database),
+      writtenMax: leadership.allowsDrafts ? Infinity : limits.transactionPagesMax,
+      timeLimit: this.#timeLimit(),
+    }
+  }
+
+  #timeLimit(): TimeLimit {
+    const task = this.task
+    const askedMs = task.kind === 'begin' ? task.time?.durationMs : task.timeoutMs
+    const ms = Math.min(askedMs ? askedMs + CALLER_GRACE_MS : Infinity, WEEK_MS)
+    const { longWriteTimeLimitMs } = this.#host.services.limits
+    const isLimited = this.principal !== 0 && longWriteTimeLimitMs < ms
+    return isLimited ? { ms: longWriteTimeLimitMs, name: 'longWriteTimeLimitMs' } : { ms }
+  }
+
+  #refusal(): Failure | undefined {
+    const refusal = this.#host.services.unsentResults.refusalFor(this.task)
+    return refusal && errorToFailure(refusal)
+  }
+
+  /** Brings the pages of an outcome into the store, unless they become a draft. */
+  #take(requestId: number, answer: Concluded, done: (outcome: WriteOutcome) => void): void {
+    const { growth, store, services } = this.#host
+    const { changes } = answer
+    const finish = (outcome: WriteOutcome): void => {
+      this.#pending.delete(requestId)
+      done(outcome)
+      if (!outcome.draft) this.stop(ENDED)
+    }
+    if (!changes) return finish(answer.outcome)
+    const refusal = growth.refusalOf(changes)
+    const removed = store.pageCount - changes.pageCount
+    const isLarge = refusal || removed * REMOVAL_COST > services.limits.transactionPagesMax
+    if (isLarge && services.leadership.allowsDrafts) {
+      this.#draft = changes
+      finish({ ...answer.outcome, draft: changes })
+    } else if (refusal) finish(failedOutcome(errorToFailure(refusal)))
+    else this.#stage(requestId, (why) => finish(why ? failedOutcome(why) : answer.outcome))
+  }
+
+  /** One part at a time, so that other databases are served in between. */
+  #stage(requestId: number, done: (failure?: Failure) => void): void {
+    const { store, services } = this.#host
+    const joined = new JoinedCommits()
+    const askNext = (): void =>
+      this.#thread!.ask({ kind: 'encode', requestId, onBlank: false }, ({ pages, failure }) => {
+        if (failure) return done(failure)
+        const fragment = pages && joined.add(pages)
+        try {
+          services.memory.retry(() => {
+            if (fragment) store.stageFragment(fragment)
+            else store.applyStaged(joined.header, { speculative: true })
+          })
+        } catch (error) {
+          if (!isOutOfMemory(error)) throw error
+          return done(errorToFailure(memoryLow('the pages of the write do not fit', 0)))
+        }
+        if (fragment) askNext()
+        else done()
+      })
+    this.#isStaging = true
+    askNext()
+  }
+
+  /**
+   * The thread computes deltas and checksums from the pages that it has read. If one of them is
+   * corrupt, every node would find that the committed part does not apply.
+   */
+  #verifyBase(part: Uint8Array, removedFrom: number): void {
+    const { store, database } = this.#host
+    using pin = store.pin()
+    const verify = (pgno: number, count: number): void => {
+      const [corrupt] = pgno > pin.pageCount ? [] : pin.verify(pgno, count).corrupt
+      if (corrupt) throw diverged(database, `page ${corrupt} does not match its hash`)
+    }
+    if (removedFrom < this.#verifiedFrom) verify(removedFrom, pin.pageCount)
+    this.#verifiedFrom = removedFrom
+    for (const pgno of changedPagesOf(part)) verify(pgno, 1)
+  }
+}

@@ -1,0 +1,46 @@
+import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
+import type { Engine, FunctionDefinition } from '@quorumlite/sqlite'
+import type { FunctionModule } from '../../execution/function-module.ts'
+import type { AttachedReader } from '../../reader/open-reader.ts'
+import { startThread } from '../../reader/start-reader-thread.ts'
+import { aboveReserve, type ScratchDisk } from './scratch-files.ts'
+import type { WriteThreadCommand, WriteThreadReport } from '../write-thread-messages.ts'
+import { WriteThreadService } from './write-thread-service.ts'
+import type { StartedWriteThread, WriteThreadSetup } from '../write-threads.ts'
+
+export interface WriteThreadData extends WriteThreadSetup, AttachedReader {
+  /** For scratch files. */
+  readonly dataDir: string
+  readonly functions: FunctionModule | undefined
+}
+
+export function startWriteThread(data: WriteThreadData): StartedWriteThread {
+  const entry = new URL('../../../bundle/write-thread/write-thread-entry.js', import.meta.url)
+  return startThread(entry, data)
+}
+
+export interface InlineThreadOptions {
+  readonly disk: ScratchDisk
+  readonly clock: Clock
+  readonly portDelayMs?: PortDelay | undefined
+  readonly functions?: readonly FunctionDefinition[] | undefined
+}
+
+/** A write thread in the calling thread, which its statements block. `engine` needs `localReaders`. */
+export function startInlineWriteThread(
+  engine: Engine,
+  { reader, limits, signals }: WriteThreadSetup,
+  { disk, clock, portDelayMs, functions = [] }: InlineThreadOptions,
+): StartedWriteThread {
+  const [port, its] = createInlinePorts<WriteThreadCommand, WriteThreadReport>(clock, portDelayMs)
+  const own = engine.createLocalReader(reader, aboveReserve(disk, limits.diskReserveBytes))
+  own.defineFunctions(functions)
+  new WriteThreadService({ port: its, engine: own, clock, limits, reader, signals })
+  let onEnded: (cause: Error) => void
+  const terminate = (): void => {
+    its.close()
+    own[Symbol.dispose]()
+    onEnded(new Error('it was ended'))
+  }
+  return { port, ended: new Promise((resolve) => (onEnded = resolve)), terminate }
+}

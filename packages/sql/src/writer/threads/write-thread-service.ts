@@ -1,0 +1,201 @@
+import type { Clock, Port } from '@quorumlite/runtime'
+import {
+  ClosedError,
+  PageStoreError,
+  ScratchError,
+  type Overlay,
+  type ReaderEngine,
+  type ReaderStore,
+} from '@quorumlite/sqlite'
+import {
+  databaseFull,
+  errorToFailure,
+  failureToError,
+  PAGE_BYTES,
+  type QuorumliteError,
+  type Failure,
+  type NodeLimits,
+  type Statement,
+} from '@quorumlite/wire'
+import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
+import { RequestTimer } from '../../execution/request-timer.ts'
+import { ResultBudget, transferable } from '../../execution/result-encoding.ts'
+import { RunningRequest } from '../../execution/running-request.ts'
+import { reportSlowStatements } from '../../execution/slow-statements.ts'
+import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
+import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
+import { transactionTooLarge } from '../growth-limits.ts'
+import { TransactionStatements } from '../transaction-statements.ts'
+import { scratchError } from './scratch-files.ts'
+import type {
+  Concluded,
+  LongWriteSetup,
+  WriteThreadAnswer,
+  WriteThreadCommand,
+  WriteThreadReport,
+} from '../write-thread-messages.ts'
+
+export interface WriteThreadServiceOptions {
+  readonly port: Port<WriteThreadReport, WriteThreadCommand>
+  /** With scratch files. */
+  readonly engine: ReaderEngine
+  readonly clock: Clock
+  readonly limits: NodeLimits
+  /** The number that `attachReader` returned. */
+  readonly reader: number
+  /** The buffer of the `ThreadSignals` of the node. */
+  readonly signals: SharedArrayBuffer
+}
+
+/** Temporary tables are in scratch files, so only the disk limits them. */
+const TEMPORARY_BYTES_MAX = 2 ** 31 * PAGE_BYTES
+/** The memory of WebAssembly never shrinks. This is enough for the caches and a sort. */
+const KEPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024
+
+/** Runs one write at a time in a write thread, with the code of the SQL worker, on an overlay of its database. */
+export class WriteThreadService implements CapacityErrors {
+  readonly #options: WriteThreadServiceOptions
+  readonly #running: RunningRequest
+  #setup: LongWriteSetup | undefined
+  #store: ReaderStore | undefined
+  #overlay: Overlay | undefined
+  /** Unset when a statement has ended the transaction: commands that were sent meanwhile must not run. */
+  #transaction: TransactionStatements | undefined
+
+  constructor(options: WriteThreadServiceOptions) {
+    const { port, engine, clock, limits, reader, signals } = options
+    const report = (message: WriteThreadReport): void => port.post(message)
+    const thread = threadOfReader(reader)
+    const running = new RunningRequest({
+      signals: new ThreadSignals(signals),
+      thread,
+      clock,
+      report,
+    })
+    this.#options = options
+    this.#running = running
+    engine.setOnPoll(() => running.isCancelled)
+    engine.setMemoryLimit(limits.readerMemoryBytesMax)
+    reportSlowStatements(engine, limits.slowStatementMs, report)
+    port.onBatch((batch) => {
+      for (const command of batch) {
+        const answer = this.#handle(command)
+        running.end()
+        running.reportTimes()
+        port.post({ kind: 'answer', answer }, transferOf(answer))
+      }
+    })
+  }
+
+  fullError(): QuorumliteError {
+    const { name, pagesMax, writtenMax } = this.#setup!
+    const { scratchFailure, exceeded, changes } = this.#overlay!
+    if (scratchFailure !== undefined) return scratchError(scratchFailure)
+    if (exceeded === 'writtenMax') return transactionTooLarge(writtenMax)
+    return databaseFull(name, changes.pageCount, pagesMax)
+  }
+
+  noMemoryError(): undefined {
+    return undefined
+  }
+
+  #handle(command: WriteThreadCommand): WriteThreadAnswer {
+    if (command.kind === 'end') return this.#end()
+    const { limits } = this.#options
+    if ('setup' in command) this.#setup = command.setup
+    const { owner, timeLimit } = this.#setup!
+    this.#running.begin(command.requestId, owner.database, owner.principal)
+    const timer = new RequestTimer(this.#options.clock, this.#running, timeLimit)
+    const budgetFor = (first: Statement | undefined): ResultBudget => {
+      const refusal = command.refusal && failureToError(command.refusal)
+      return new ResultBudget(limits.resultBytesMax, first?.rowsBytesMax, refusal)
+    }
+    switch (command.kind) {
+      case 'execute': {
+        const { batch } = command
+        // VACUUM is not rolled back in parts, and its journal would be as large as the database.
+        const failure = this.#attempt(() => this.#open(command.setup, !isVacuum(batch)))
+        if (failure) return { outcome: failedOutcome(failure) }
+        const outcome = executeBatch(this.#overlay!.connection, batch, {
+          budget: budgetFor(batch.statements[0]),
+          temporaryBytesMax: TEMPORARY_BYTES_MAX,
+          timer,
+          connectReader: () => this.#store!.connect({ profile: 'reader' }),
+          running: this.#running,
+          capacity: this,
+        })
+        return this.#conclude(outcome)
+      }
+      case 'begin': {
+        const failure = this.#attempt(() => {
+          const { connection } = this.#open(command.setup, true)
+          const rules = { temporaryBytesMax: TEMPORARY_BYTES_MAX, capacity: this }
+          this.#transaction = new TransactionStatements(connection, this.#running, rules)
+        })
+        return failure ? { failure } : {}
+      }
+      case 'step': {
+        const { statement } = command
+        const outcome = this.#transaction?.step(statement, budgetFor(statement), timer)
+        if (!outcome || ('failure' in outcome && outcome.endsTransaction))
+          this.#transaction = undefined
+        return outcome ?? { failure: ENDED, endsTransaction: true }
+      }
+      case 'commit':
+        return this.#conclude(this.#transaction?.commit() ?? failedOutcome(ENDED))
+      case 'encode': {
+        let pages: Uint8Array | undefined
+        const failure = this.#attempt(() => {
+          pages = this.#overlay!.encodeNext(limits.fragmentBytesMax, command.onBlank)
+        })
+        return failure ? { failure } : { pages }
+      }
+    }
+  }
+
+  #open({ store, pagesMax, writtenMax, timeLimit }: LongWriteSetup, hasJournal: boolean): Overlay {
+    const { engine } = this.#options
+    engine.setTimeLimit(timeLimit.ms, timeLimit.name)
+    this.#store = engine.open(store)
+    return (this.#overlay = this.#store.beginOverlay({ pagesMax, writtenMax, hasJournal }))
+  }
+
+  /** For work that runs no statement of the client. The database may have been dropped meanwhile. */
+  #attempt(work: () => unknown): Failure | undefined {
+    try {
+      work()
+      return undefined
+    } catch (cause) {
+      if (cause instanceof ScratchError) return errorToFailure(scratchError(cause.cause))
+      const isGone = cause instanceof ClosedError && cause.reason === 'disposed'
+      if (isGone || cause instanceof PageStoreError) return failure('UNAVAILABLE', cause.message)
+      return toStatementFailure(cause, { capacity: this })
+    }
+  }
+
+  #conclude(outcome: WriteOutcome): Concluded {
+    if (outcome.failed) return { outcome }
+    const { changes, scratchFailure, exceeded } = this.#overlay!
+    // SQLite ignores some errors of files.
+    if (scratchFailure !== undefined || exceeded)
+      return { outcome: failedOutcome(errorToFailure(this.fullError())) }
+    return { outcome, changes: changes.pages > 0 ? changes : undefined }
+  }
+
+  #end(): WriteThreadAnswer {
+    const { engine } = this.#options
+    this.#overlay?.[Symbol.dispose]()
+    this.#store?.[Symbol.dispose]()
+    this.#overlay = this.#store = this.#transaction = undefined
+    const isSound = !engine.closed && engine.traps === 0
+    return { isReusable: isSound && engine.memoryUsage().memoryBytes <= KEPT_MEMORY_BYTES_MAX }
+  }
+}
+
+const ENDED = failure('TRANSACTION_LOST', 'the transaction has ended')
+
+function transferOf(answer: WriteThreadAnswer): ArrayBuffer[] {
+  if ('outcome' in answer) return transferable(answer.outcome.result)
+  if ('result' in answer) return transferable(answer.result)
+  return 'pages' in answer && answer.pages ? transferable(answer.pages) : []
+}

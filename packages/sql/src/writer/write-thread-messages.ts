@@ -1,0 +1,63 @@
+import type { OverlayChanges, StoreAddress } from '@quorumlite/sqlite'
+import type { Failure, Statement, StatementBatch } from '@quorumlite/wire'
+import type { TimeLimit } from '../execution/request-timer.ts'
+import type {
+  RequestOwner,
+  SlowStatementReport,
+  SqlTimeReport,
+} from '../protocol/request-messages.ts'
+import type { WriteOutcome } from './batch-execution.ts'
+import type { StepOutcome } from './transaction-statements.ts'
+
+/** What a write thread needs to know of a write. */
+export interface LongWriteSetup {
+  readonly store: StoreAddress
+  /** Of the database. */
+  readonly name: string
+  readonly owner: RequestOwner
+  /** The size to which the database may grow. */
+  readonly pagesMax: number
+  /** Pages that may be written. */
+  readonly writtenMax: number
+  readonly timeLimit: TimeLimit
+}
+
+interface Request {
+  readonly requestId: number
+  /** See `UnsentResults.refusalFor`. */
+  readonly refusal?: Failure | undefined
+}
+
+/** Commands of the SQL worker to a write thread. `execute` or `begin` starts a write, and `end` follows it. */
+export type WriteThreadCommand =
+  | (Request & { kind: 'execute'; setup: LongWriteSetup; batch: StatementBatch })
+  | (Request & { kind: 'begin'; setup: LongWriteSetup })
+  | (Request & { kind: 'step'; statement: Statement })
+  | (Request & { kind: 'commit' })
+  | (Request & { kind: 'encode'; onBlank: boolean })
+  | { kind: 'end' }
+
+/** The written pages stay in the thread. `changes` is undefined if there are none. */
+export interface Concluded {
+  readonly outcome: WriteOutcome
+  readonly changes?: OverlayChanges | undefined
+}
+
+/** The answer to each kind of command. Answers come in the order of their commands. */
+export interface WriteThreadAnswers {
+  readonly execute: Concluded
+  readonly begin: { readonly failure?: Failure }
+  readonly step: StepOutcome
+  readonly commit: Concluded
+  /** See `Overlay.encodeNext`. */
+  readonly encode: { readonly pages?: Uint8Array | undefined; readonly failure?: Failure }
+  /** After a trap, or with much memory, the thread has to be ended. */
+  readonly end: { readonly isReusable: boolean }
+}
+
+export type WriteThreadAnswer = WriteThreadAnswers[keyof WriteThreadAnswers]
+
+export type WriteThreadReport =
+  | { readonly kind: 'answer'; readonly answer: WriteThreadAnswer }
+  | SlowStatementReport
+  | SqlTimeReport

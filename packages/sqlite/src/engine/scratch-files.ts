@@ -1,0 +1,70 @@
+// The files in which a write thread keeps written pages, journals, sorts and temporary tables.
+import type { Pointer } from '../module/abi.ts'
+import type { WebAssemblyMemory } from '../module/web-assembly.ts'
+
+/** A file without a name, which ends with `close` or with its thread. Offsets may exceed 2^32, and leave gaps. */
+export interface ScratchFile {
+  /** Fills `into` from a range below the end of the file. */
+  read(into: Uint8Array, offset: number): void
+  write(bytes: Uint8Array, offset: number): void
+  close(): void
+}
+
+/** Answers the imports of the module for scratch files. */
+export class ScratchHandles {
+  /** What a file has thrown. All later operations fail as well, so that nothing incomplete is committed. */
+  failure: unknown = undefined
+  readonly #create: () => ScratchFile
+  readonly #open = new Map<number, ScratchFile>()
+  #lastHandle = 0
+
+  constructor(create: () => ScratchFile) {
+    this.#create = create
+  }
+
+  /** Also closes the files of a connection that was abandoned. */
+  reset(): void {
+    for (const handle of this.#open.keys()) this.#close(handle)
+    this.failure = undefined
+    this.#lastHandle = 0
+  }
+
+  /** See "Write threads" in wasm/include/quorumlite.h. */
+  importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown> {
+    const transfer =
+      (operation: 'read' | 'write') =>
+      (handle: number, address: Pointer, bytes: number, offset: number): number =>
+        this.#attempt(() => {
+          const view = new Uint8Array(memory.buffer, address >>> 0, bytes)
+          this.#open.get(handle)![operation](view, offset)
+        })
+    return {
+      scratch_open: (): number =>
+        this.#attempt(() => this.#open.set(++this.#lastHandle, this.#create())) && this.#lastHandle,
+      scratch_read: transfer('read'),
+      scratch_write: transfer('write'),
+      scratch_close: (handle: number): void => this.#close(handle),
+    }
+  }
+
+  #close(handle: number): void {
+    try {
+      this.#open.get(handle)?.close()
+    } catch (error) {
+      this.failure ??= error
+    }
+    this.#open.delete(handle)
+  }
+
+  /** An exception must not pass through SQLite. */
+  #attempt(operation: () => unknown): number {
+    if (this.failure !== undefined) return 0
+    try {
+      operation()
+      return 1
+    } catch (error) {
+      this.failure = error
+      return 0
+    }
+  }
+}

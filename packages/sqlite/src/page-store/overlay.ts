@@ -1,0 +1,115 @@
+// Writes on top of a store of another engine, without changing it: see "Write threads" in
+// wasm/include/quorumlite.h.
+import type { Connection } from '../connection/connection.ts'
+import { ScratchError, SqliteError } from '../errors.ts'
+import {
+  ENTRY_HEADER_BYTES,
+  PAGE_BYTES,
+  RECORD_HEADER_BYTES,
+  SQLITE_DONE,
+  SQLITE_OK,
+} from '../module/abi.ts'
+import type { Runtime } from '../module/runtime.ts'
+import type { WasmPageStore } from './wasm-page-store.ts'
+
+export interface OverlayOptions {
+  /** The size to which the database may grow. */
+  readonly pagesMax: number
+  /** Pages that may be written. */
+  readonly writtenMax: number
+  /** Without a journal, nothing can be rolled back, and the overlay has to be discarded after any error. */
+  readonly hasJournal: boolean
+}
+
+export interface OverlayChanges {
+  /** Pages that were written. */
+  readonly pages: number
+  /** The size of the database with them. */
+  readonly pageCount: number
+  /** All pages were written, so they can also be encoded as changes of an empty database. */
+  readonly replaces: boolean
+}
+
+const U32_MAX = 2 ** 32 - 1
+
+/** One transaction on the version that was committed when it began. Its pages are in a scratch file. */
+export class Overlay implements Disposable {
+  /** Has the profile `writer`. Running out of any space is a SqliteError with `isSizeLimit`. */
+  readonly connection: Connection
+  readonly #runtime: Runtime
+
+  /** Throws SqliteError, PageStoreError, ScratchError. */
+  constructor(store: WasmPageStore, { pagesMax, writtenMax, hasJournal }: OverlayOptions) {
+    const connection = store.connect({ view: 'committed', profile: 'writer' })
+    this.connection = connection
+    this.#runtime = store.runtime
+    store.runtime.interrupts.begin()
+    try {
+      const code = store.runtime.exports.ql_overlay_attach(
+        connection.usePointer(),
+        Math.min(pagesMax, U32_MAX),
+        Math.min(writtenMax, U32_MAX),
+        Number(hasJournal),
+      )
+      if (code !== SQLITE_OK) throw this.#error(code, 'begin to write')
+    } catch (error) {
+      this[Symbol.dispose]()
+      throw error
+    }
+  }
+
+  get changes(): OverlayChanges {
+    return { pages: this.#info(0), pageCount: this.#info(1), replaces: this.#info(2) !== 0 }
+  }
+
+  /** The option whose limit has ended the transaction. */
+  get exceeded(): 'pagesMax' | 'writtenMax' | undefined {
+    return ([undefined, 'pagesMax', 'writtenMax'] as const)[this.#info(3)]
+  }
+
+  /** The error of a scratch file that has ended the transaction. */
+  get scratchFailure(): unknown {
+    return this.#runtime.scratch.failure
+  }
+
+  /**
+   * After the commit: the next pages as an encoded commit, which follows the previous one. Each has
+   * the final page count. Undefined after the last one. Throws as the constructor.
+   *
+   * @param onBlank the first one is based on an empty database: see `OverlayChanges.replaces`
+   */
+  encodeNext(bytesMax: number, onBlank: boolean): Uint8Array | undefined {
+    const { exports, heap } = this.#runtime
+    const pagesMax = Math.floor(
+      (bytesMax - ENTRY_HEADER_BYTES) / (RECORD_HEADER_BYTES + PAGE_BYTES),
+    )
+    const entry = heap.scratch(bytesMax)
+    const code = exports.ql_overlay_encode(Number(onBlank), pagesMax, entry)
+    if (code === SQLITE_DONE) return undefined
+    if (code !== SQLITE_OK) throw this.#error(code, 'encode the written pages')
+    heap.refresh()
+    return heap.readBytes(entry, heap.u32(entry + 12))
+  }
+
+  /** Does not roll back, which would read the whole journal. */
+  [Symbol.dispose](): void {
+    const runtime = this.#runtime
+    if (!this.connection.closed && this.connection.autocommit) this.connection[Symbol.dispose]()
+    for (const open of runtime.connections.values()) open.abandon()
+    if (runtime.closedReason === undefined) runtime.exports.ql_overlay_discard()
+    runtime.scratch.reset()
+  }
+
+  #info(field: number): number {
+    const { exports, heap } = this.#runtime
+    exports.ql_overlay_info(heap.out)
+    heap.refresh()
+    return heap.u32(heap.out + 4 * field)
+  }
+
+  #error(code: number, operation: string): Error {
+    const cause = this.scratchFailure
+    if (cause !== undefined) return new ScratchError(cause)
+    return new SqliteError(`cannot ${operation}`, { code })
+  }
+}

@@ -1,0 +1,227 @@
+/* The database file of a write thread: see "Write threads" in quorumlite.h. SQLite uses a rollback journal on it, because the index
+** of a WAL grows with each frame. */
+#include <string.h>
+
+#include "base/bytes.h"
+#include "entry/entry.h"
+#include "memory/heap.h"
+#include "sql/connection.h"
+#include "store/page-hash.h"
+
+/* Offsets in page 1 (https://sqlite.org/fileformat2.html#the_database_header). */
+#define FORMATS_AT 18
+#define PAGE_COUNT_AT 28
+#define JOURNAL_FORMAT 1
+#define WAL_FORMAT 2
+
+/* The page at 1 GiB, which SQLite never writes. */
+#define LOCK_PAGE (0x40000000u / QL_PAGE_SIZE + 1)
+
+static struct {
+  ql_pin *pin;           /* the version below it; 0: there is no overlay */
+  ql_scratch_file pages; /* each written page at its own offset */
+  ql_buffer written;     /* one bit for each page number */
+  uint32_t written_count;
+  uint32_t page_count;
+  uint32_t pages_max;
+  uint32_t written_max;
+  uint32_t exceeded; /* QL_OVERLAY_FULL or QL_OVERLAY_TOO_LARGE. It stays set, because SQLite may be unable to roll back */
+  int is_attached;
+  uint32_t encoded_through; /* the highest page number that ql_overlay_encode has passed */
+  uint64_t checksum;        /* after the last part */
+} overlay;
+
+static int is_written(uint64_t pgno) {
+  return pgno / 8 < overlay.written.used && overlay.written.bytes[pgno / 8] >> pgno % 8 & 1;
+}
+
+static int mark_written(uint32_t pgno) {
+  ql_buffer *bits = &overlay.written;
+  if (pgno / 8 >= bits->used) {
+    QL_CRITICAL_SECTION();
+    uint32_t extra = pgno / 8 + 1 - bits->used;
+    if (ql_buffer_reserve(bits, extra) != SQLITE_OK) return SQLITE_IOERR_NOMEM;
+    memset(bits->bytes + bits->used, 0, extra);
+    bits->used += extra;
+  }
+  bits->bytes[pgno / 8] |= (uint8_t)(1u << pgno % 8);
+  overlay.written_count++;
+  return SQLITE_OK;
+}
+
+/* QL_HOLE and zeros for a page that the pinned version does not have. */
+static int read_pinned(uint64_t pgno, uint32_t within, void *out, uint32_t bytes) {
+  QL_CRITICAL_SECTION();
+  if (pgno <= overlay.pin->mark.page_count) return ql_remote_read(overlay.pin, (uint32_t)pgno, within, out, bytes);
+  memset(out, 0, bytes);
+  return QL_HOLE;
+}
+
+static int overlay_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offset) {
+  if (++((ql_file *)base)->reads % QL_READS_PER_POLL == 0 && ql_read_is_overdue()) return ql_read_result(SQLITE_INTERRUPT);
+  uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
+  if (is_written(pgno)) return ql_scratch_methods.xRead(&overlay.pages.base, out, bytes, offset);
+  int code = read_pinned(pgno, (uint32_t)((uint64_t)offset % QL_PAGE_SIZE), out, (uint32_t)bytes);
+  if (code == QL_HOLE) return pgno <= overlay.page_count ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
+  if (offset == 0 && bytes == QL_PAGE_SIZE) memset((uint8_t *)out + FORMATS_AT, JOURNAL_FORMAT, 2);
+  return ql_read_result(code);
+}
+
+/* SQLite writes whole pages. */
+static int overlay_write(sqlite3_file *base, const void *in, int bytes, sqlite3_int64 offset) {
+  uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
+  if (bytes != QL_PAGE_SIZE) return SQLITE_IOERR_WRITE;
+  int is_new = !is_written(pgno);
+  if (pgno > overlay.pages_max) overlay.exceeded = QL_OVERLAY_FULL;
+  else if (is_new && overlay.written_count >= overlay.written_max) overlay.exceeded = QL_OVERLAY_TOO_LARGE;
+  if (overlay.exceeded) {
+    ((ql_file *)base)->store->limit_reached = 1;
+    return SQLITE_FULL;
+  }
+  int code = ql_scratch_methods.xWrite(&overlay.pages.base, in, bytes, offset);
+  if (code == SQLITE_OK && is_new) code = mark_written((uint32_t)pgno);
+  if (code == SQLITE_OK && pgno > overlay.page_count) overlay.page_count = (uint32_t)pgno;
+  return code;
+}
+
+static int overlay_truncate(sqlite3_file *base, sqlite3_int64 size) {
+  (void)base;
+  for (; overlay.page_count > size / QL_PAGE_SIZE; overlay.page_count--) {
+    if (!is_written(overlay.page_count)) continue;
+    overlay.written.bytes[overlay.page_count / 8] &= (uint8_t)~(1u << overlay.page_count % 8);
+    overlay.written_count--;
+  }
+  return SQLITE_OK;
+}
+
+static int overlay_file_size(sqlite3_file *base, sqlite3_int64 *out) {
+  (void)base;
+  *out = (sqlite3_int64)overlay.page_count * QL_PAGE_SIZE;
+  return SQLITE_OK;
+}
+
+/* SQL must see the same journal mode in every thread, and must not change it. */
+static int overlay_file_control(sqlite3_file *base, int op, void *arg) {
+  (void)base;
+  char **pragma = arg;
+  if (op != SQLITE_FCNTL_PRAGMA || !overlay.is_attached || sqlite3_stricmp(pragma[1], "journal_mode") != 0) return SQLITE_NOTFOUND;
+  pragma[0] = sqlite3_mprintf("wal");
+  return SQLITE_OK;
+}
+
+sqlite3_io_methods ql_overlay_methods;
+
+int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, uint32_t written_max, int has_journal) {
+  ql_conn *conn = ql_conn_of(db);
+  if (!conn || !conn->file->store->remote || overlay.pin) return SQLITE_MISUSE;
+  int code = ql_remote_pin(conn->file->store, &overlay.pin);
+  if (code != SQLITE_OK) return code;
+  overlay.page_count = overlay.pin->mark.page_count;
+  overlay.pages_max = pages_max > overlay.page_count ? pages_max : overlay.page_count;
+  overlay.written_max = written_max;
+  ql_overlay_methods = ql_scratch_methods;
+  ql_overlay_methods.xClose = ql_main_methods.xClose;
+  ql_overlay_methods.xRead = overlay_read;
+  ql_overlay_methods.xWrite = overlay_write;
+  ql_overlay_methods.xTruncate = overlay_truncate;
+  ql_overlay_methods.xFileSize = overlay_file_size;
+  ql_overlay_methods.xFileControl = overlay_file_control;
+  conn->file->base.pMethods = &ql_overlay_methods;
+  code = ql_scratch_open(&overlay.pages);
+  QL_RUN(&conn->allocations);
+  if (code == SQLITE_OK) code = ql_conn_exec(conn, "PRAGMA temp_store=FILE");
+  /* A defensive connection ignores the second one. */
+  sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 0, (int *)0);
+  if (code == SQLITE_OK && !has_journal) code = ql_conn_exec(conn, "PRAGMA main.journal_mode=OFF");
+  sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, conn->profile != QL_PROFILE_INTERNAL, (int *)0);
+  overlay.is_attached = 1;
+  return code;
+}
+
+void ql_overlay_discard(void) {
+  if (overlay.pin) ql_pin_release(overlay.pin);
+  ql_buffer_clear(&overlay.written, 0);
+  memset(&overlay, 0, sizeof overlay);
+}
+
+void ql_overlay_info(uint8_t *out) {
+  uint32_t skipped = overlay.page_count >= LOCK_PAGE && !is_written(LOCK_PAGE);
+  ql_put_u32(out, overlay.written_count);
+  ql_put_u32(out + 4, overlay.page_count);
+  ql_put_u32(out + 8, overlay.written_count + skipped == overlay.page_count);
+  ql_put_u32(out + 12, overlay.exceeded);
+}
+
+/* ---- Encoding */
+
+static uint8_t page[QL_PAGE_SIZE] __attribute__((aligned(16)));
+static uint8_t before[QL_PAGE_SIZE] __attribute__((aligned(16)));
+
+/* Reads the page that the parts replace into `before`, and takes it out of the checksum. QL_HOLE if there is none. */
+static int replace_page(uint32_t pgno, int on_blank) {
+  int code = pgno == 1 ? SQLITE_OK : QL_HOLE;
+  if (!on_blank) code = read_pinned(pgno, 0, before, QL_PAGE_SIZE);
+  else if (pgno == 1) ql_blank_page1(before);
+  else memset(before, 0, QL_PAGE_SIZE);
+  if (code == SQLITE_OK) overlay.checksum ^= ql_hash_page(pgno, before);
+  return code;
+}
+
+/* Appends the record of a written page at *end, unless its content has not changed. */
+static int encode_page(uint32_t pgno, int on_blank, uint8_t **end) {
+  int code = ql_scratch_methods.xRead(&overlay.pages.base, page, QL_PAGE_SIZE, (sqlite3_int64)(pgno - 1) * QL_PAGE_SIZE);
+  if (code != SQLITE_OK) return code;
+  if (pgno == 1) {
+    /* Every node would refuse the commit. */
+    if (ql_get_be32(page + PAGE_COUNT_AT) != overlay.page_count) return SQLITE_CORRUPT;
+    memset(page + FORMATS_AT, WAL_FORMAT, 2);
+  }
+  code = replace_page(pgno, on_blank);
+  if (code != SQLITE_OK && code != QL_HOLE) return code;
+  overlay.checksum ^= ql_hash_page(pgno, page);
+  uint8_t *record = *end;
+  uint32_t length = ql_delta_make(before, page, record + QL_RECORD_HEADER), kind = QL_RECORD_DELTA;
+  if (length == 0 && code != QL_HOLE) return SQLITE_OK;
+  if (length == QL_DELTA_TOO_LARGE) {
+    kind = QL_RECORD_RAW;
+    length = QL_PAGE_SIZE;
+    memcpy(record + QL_RECORD_HEADER, page, QL_PAGE_SIZE);
+  }
+  ql_put_u32(record, pgno);
+  ql_put_u16(record + 4, (uint16_t)kind);
+  ql_put_u16(record + 6, (uint16_t)length);
+  *end += QL_RECORD_HEADER + length;
+  return SQLITE_OK;
+}
+
+int ql_overlay_encode(int on_blank, uint32_t pages_max, uint8_t *entry) {
+  if (!overlay.pin || overlay.exceeded || !is_written(1)) return SQLITE_MISUSE;
+  if (overlay.encoded_through == overlay.page_count) return SQLITE_DONE;
+  int is_first = overlay.encoded_through == 0;
+  if (is_first) {
+    ql_blank_page1(before);
+    overlay.checksum = on_blank ? ql_hash_page(1, before) : overlay.pin->mark.checksum;
+  }
+  ql_put_u64(entry + 16, overlay.checksum);
+  /* The first part has the final page count, so it removes the pages above. */
+  for (uint32_t pgno = overlay.pin->mark.page_count; is_first && !on_blank && pgno > overlay.page_count; pgno--) {
+    int code = replace_page(pgno, 0);
+    if (code != SQLITE_OK && code != QL_HOLE) return code;
+  }
+  uint8_t *end = entry + QL_ENTRY_HEADER;
+  uint32_t records = 0;
+  while (records < pages_max && overlay.encoded_through < overlay.page_count) {
+    if (!is_written(++overlay.encoded_through)) continue;
+    const uint8_t *record = end;
+    int code = encode_page(overlay.encoded_through, on_blank, &end);
+    if (code != SQLITE_OK) return code;
+    records += end > record;
+  }
+  if (records == 0 && !is_first) return SQLITE_DONE;
+  ql_put_u32(entry, QL_ENTRY_FORMAT);
+  ql_put_u32(entry + 4, overlay.page_count);
+  ql_put_u32(entry + 8, records);
+  ql_put_u32(entry + 12, (uint32_t)(end - entry));
+  ql_put_u64(entry + 24, overlay.checksum);
+  return SQLITE_OK;
+}
