@@ -31,7 +31,7 @@ static uint32_t below(reader *self, uint32_t n) {
 
 /* A race needs whole steps of the writer between two loads of a reader. */
 static void pause_sometimes(void) {
-  if (below(this_reader, 60) == 0) usleep(below(this_reader, 1500));
+  if (below(this_reader, 20) == 0) usleep(below(this_reader, 500));
 }
 
 /* Reads all pages of the pinned version. Returns 0 if the thread should exit while it reads a page and has a pin. */
@@ -155,10 +155,13 @@ void test_threads(uint32_t rounds) {
     }
     if (random_below(30) == 0) ql_evict_readers(current, (double)current->committed.version - random_below(5));
     if (random_below(2)) step_checkpoint(&written);
+    /* Readers pin the committed version before it gets its root. */
+    if (written && random_below(4) == 0) usleep(200);
     if (random_below(50) == 0) adopt_a_fork();
     if (random_below(3) == 0) ql_evict_pages(1e12);
     CHECK(ql_maintain_pages() >= 0);
-    disk_collect();
+    /* At times old roots stay on disk, so that a reader which takes one gets a wrong page, and no second attempt. */
+    if (i / 100 % 2) disk_collect();
     if (random_below(400) == 0) {
       ql_store *old = current;
       if (written) step_checkpoint(&written);
