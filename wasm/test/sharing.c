@@ -101,6 +101,36 @@ static void gives_snapshots_up(void) {
   ql_store_drop(newer);
 }
 
+static uint32_t loads_left;
+
+static void replace_main_store(void) {
+  if (loads_left-- != 0) return;
+  ql_store_drop(ql_store_find("main"));
+  store_new_blank("main");
+}
+
+/* The next store at the same address has evicted no snapshot. It may be created between any two loads of the reader. */
+static void an_evicted_snapshot_stays_unreadable(void) {
+  for (uint32_t loads = 0; loads < 12; loads++) {
+    ql_store *store = store_new_blank("main");
+    uint32_t id = ql_store_id(store);
+    int pin = ql_reader_pin(sharing, 0, store, id);
+    sqlite3 *writer = conn_open(store, WRITER);
+    SQL(writer, "CREATE TABLE t(a)");
+    conn_close(writer);
+    ql_publish(store, 1);
+    ql_evict_readers(store, 1e9);
+    uint8_t page[QL_PAGE_SIZE];
+    loads_left = loads;
+    interleave = replace_main_store;
+    int code = remote_read(store, id, pin, 1, page);
+    interleave = 0;
+    CHECK(code == SQLITE_ERROR_SNAPSHOT || code == QL_FILE_DOOMED);
+    ql_reader_unpin(store, (uint32_t)pin);
+    ql_store_drop(ql_store_find("main"));
+  }
+}
+
 static void bounds_pins(void) {
   ql_store *store = store_new_blank("main");
   sqlite3 *writer = conn_open(store, WRITER);
@@ -203,6 +233,7 @@ void test_sharing(void) {
   CHECK_EQUAL(ql_reader_attach(0), SQLITE_OK);
   sees_what_is_published();
   gives_snapshots_up();
+  an_evicted_snapshot_stays_unreadable();
   bounds_pins();
   publishes_without_memory();
   agrees_with_local_snapshots();

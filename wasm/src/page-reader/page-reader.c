@@ -56,8 +56,10 @@ const uint8_t *ql_reader_find(ql_sharing *sharing, uint32_t reader, const ql_sto
   } else if (root && !root->is_empty) {
     data = root->bytes + 1;
   }
+  /* The id is read last, because the next store at this address resets `evicted_through`. */
+  int is_evicted = version <= QL_LOAD(store->shown.evicted_through);
   if (QL_LOAD(store->shown.id) != id) data = (const uint8_t *)(intptr_t)QL_READER_GONE;
-  else if (version <= QL_LOAD(store->shown.evicted_through)) data = (const uint8_t *)(intptr_t)QL_READER_EVICTED;
+  else if (is_evicted) data = (const uint8_t *)(intptr_t)QL_READER_EVICTED;
   return data;
 }
 
