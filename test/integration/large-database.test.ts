@@ -5,16 +5,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ProcessCluster } from '../../bench/src/cluster/process-cluster.ts'
 
 // On three processes, a database grows to its limit, is reduced by VACUUM, and is loaded after a
-// restart. QUORUMLITE_DATABASE_MIB sets its size: 200 is the largest that one VACUUM can handle,
-// 2048 the default limit of a database.
+// restart. QUORUMLITE_DATABASE_MIB sets its size: above 256, VACUUM needs a draft.
 
 const MIB = 2 ** 20
 const SIZE_MIB = Number(process.env['QUORUMLITE_DATABASE_MIB'] ?? 40)
 /** A few MiB, so that a statement takes less than a second on a busy machine. */
 const ROWS_PER_WRITE = Math.min(1_024, SIZE_MIB * 16)
 const ROW_BYTES = 4_000
-/** One commit holds 256 MiB, and VACUUM writes all remaining pages in one commit. */
-const VACUUM_MIB_MAX = 240
 const LIMIT_MS = 20 * 60_000
 /** A follower with a slow disk may need a snapshot of the whole database after the writes. */
 const TIMEOUT_MS = 10 * 60_000
@@ -81,29 +78,17 @@ test('a follower loads the database after a restart', { timeout: LIMIT_MS }, asy
   expect(new Set(await cluster.checksums(client, 'main', TIMEOUT_MS)).size).toBe(1)
 })
 
-test(
-  'VACUUM shrinks the database, or fails with a clear error if it is too large',
-  { timeout: LIMIT_MS },
-  async () => {
-    const before = await terms()
-    const full = await pages()
-    const options = { timeoutMs: 120_000 }
-    if (SIZE_MIB > VACUUM_MIB_MAX) {
-      const refused = await refusal(client.execute('vacuum', [], options))
-      expect(refused).toMatchObject({ code: 'TRANSACTION_TOO_LARGE' })
-      expect(refused?.message).toContain('VACUUM')
-      expect(await pages()).toBe(full)
-      await client.execute('insert into big (data) select null from big limit 1')
-    } else {
-      // First the whole database, then half of it.
-      expect(await refusal(client.execute('vacuum', [], options))).toBeUndefined()
-      expect(await pages()).toBeLessThanOrEqual(full)
-      await client.execute('delete from big where id % 2 = 0', [], options)
-      await client.execute('vacuum', [], options)
-      expect(await pages()).toBeLessThan(0.6 * full)
-      await client.execute(insert)
-    }
-    expect(await terms()).toEqual(before)
-    expect(new Set(await cluster.checksums(client, 'main', TIMEOUT_MS)).size).toBe(1)
-  },
-)
+test('VACUUM shrinks the database', { timeout: LIMIT_MS }, async () => {
+  const before = await terms()
+  const full = await pages()
+  const options = { timeoutMs: 120_000 }
+  // First the whole database, then half of it.
+  expect(await refusal(client.execute('vacuum', [], options))).toBeUndefined()
+  expect(await pages()).toBeLessThanOrEqual(full)
+  await client.execute('delete from big where id % 2 = 0', [], options)
+  await client.execute('vacuum', [], options)
+  expect(await pages()).toBeLessThan(0.6 * full)
+  await client.execute(insert)
+  expect(await terms()).toEqual(before)
+  expect(new Set(await cluster.checksums(client, 'main', TIMEOUT_MS)).size).toBe(1)
+})

@@ -50,15 +50,15 @@ test('the version rises only while all members are connected and accept it, and 
   await expectHeldBy(3, 'its limit clusterVersionMax is 1')
 
   await restart(3, FREE)
-  await wait({ cluster }, LONG_MS)
-  expect(versions()).toEqual([2, 2, 2, 2])
+  await wait({ cluster }, 2 * LONG_MS)
+  expect(versions()).toEqual([3, 3, 3, 3])
   expect(cluster.events.filter(({ event }) => event.kind === 'clusterVersionRaised')).toHaveLength(
-    1,
+    2,
   )
 
   await cluster.run(cluster.node(1).server.replica.checkpoint())
   await restart(1, HELD)
-  expect(versions()).toEqual([2, 2, 2, 2])
+  expect(versions()).toEqual([3, 3, 3, 3])
 })
 
 test.each([0, 1, 2, undefined])(
@@ -68,6 +68,6 @@ test.each([0, 1, 2, undefined])(
     cluster = listed.inline
     if (held !== undefined) await listed.start(listed.servers[held]!, HELD)
     await listed.startAll()
-    expect(versions()).toEqual(held === undefined ? [2, 2, 2] : [1, 1, 1])
+    expect(versions()).toEqual(held === undefined ? [3, 3, 3] : [1, 1, 1])
   },
 )

@@ -50,6 +50,7 @@ const CONVERTS = !existsSync(join(PREVIOUS, 'pages'))
 /** For each cluster version, a call that needs it. */
 const FEATURES: Record<number, () => Promise<unknown>> = {
   2: () => clusterOf(client).access.grant('shop', 'read', 'main'),
+  3: () => client.setSizeLimit(20 * 2 ** 30),
 }
 
 let cluster: ProcessCluster

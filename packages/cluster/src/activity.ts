@@ -33,6 +33,8 @@ export interface Activity {
   readonly ageMs: number
   /** With `?` for each literal, and shortened. Of a transaction: its last statement. */
   readonly sql?: string
+  /** While a large commit is replicated: the pages of 4 KiB that a majority has stored, and all of them. */
+  readonly progress?: { readonly pagesDone: number; readonly pagesTotal: number }
 }
 
 export interface ClusterActivity {
@@ -96,7 +98,11 @@ export function nodeOfActivity(id: string): number {
 }
 
 /** Empty texts are left out. */
-function toActivity(nodeId: number, { id, ...record }: ActivityRecord): Activity {
+function toActivity(
+  nodeId: number,
+  { id, pagesDone = 0, pagesTotal, ...record }: ActivityRecord,
+): Activity {
   const fields = Object.entries(record).filter(([, value]) => value !== '')
-  return { id, nodeId, ...Object.fromEntries(fields) } as Activity
+  const progress = pagesTotal && { progress: { pagesDone, pagesTotal } }
+  return { id, nodeId, ...Object.fromEntries(fields), ...progress } as Activity
 }

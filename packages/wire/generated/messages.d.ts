@@ -178,6 +178,9 @@ export interface ActivityRecord {
   readonly ageMs: number
   /** As in a SlowStatement. */
   readonly sql: string
+  /** Of a large commit that is being replicated. */
+  readonly pagesDone?: number | undefined
+  readonly pagesTotal?: number | undefined
 }
 
 export declare const ActivityRecord: MessageCodec<ActivityRecord>
@@ -1403,6 +1406,9 @@ export interface EntryPayloadAlternatives {
   readonly changeAccess: ChangeAccess
   readonly groupCommit: GroupCommit
   readonly raiseClusterVersion: RaiseClusterVersion
+  readonly beginDraft: BeginDraft
+  readonly adoptDraft: AdoptDraft
+  readonly dropDraft: DropDraft
 }
 
 export declare const EntryPayload: MessageCodec<EntryPayload>
@@ -1491,6 +1497,41 @@ export interface Fragment {
 }
 
 export declare const Fragment: MessageCodec<Fragment>
+
+/**
+ * Creates a draft: a database without a name, in which a commit of any size is built. Commit entries
+ * of session 0 fill it. The first entry of a later term drops it. From cluster version 3 on.
+ */
+export interface BeginDraft {
+  /** The database that will adopt it. */
+  readonly target: number
+  /** As in Commit. */
+  readonly baseSequence: number
+  /** As in CreateDatabase. Both are empty if the draft begins as a copy of its target. */
+  readonly page1: Uint8Array
+  readonly checksum: Uint8Array
+}
+
+export declare const BeginDraft: MessageCodec<BeginDraft>
+
+/** One commit that gives the target the content of the draft. It ends the draft, also if it is rejected. */
+export interface AdoptDraft {
+  readonly draft: number
+  /** As in Commit. */
+  readonly request: RequestKey
+  readonly result: Uint8Array
+  readonly baseSequence: number
+  /** Of the complete draft: 8 bytes, little-endian. */
+  readonly checksum: Uint8Array
+}
+
+export declare const AdoptDraft: MessageCodec<AdoptDraft>
+
+export interface DropDraft {
+  readonly draft: number
+}
+
+export declare const DropDraft: MessageCodec<DropDraft>
 
 /** Later entries and states may use the formats of this version. A node that does not know it stops. */
 export interface RaiseClusterVersion {
@@ -1645,6 +1686,23 @@ export interface DatabaseState {
 
 export declare const DatabaseState: MessageCodec<DatabaseState>
 
+export interface DraftState {
+  /** Its name is empty. `createdIndex` is that of its BeginDraft. */
+  readonly content: DatabaseState
+  readonly target: number
+}
+
+export declare const DraftState: MessageCodec<DraftState>
+
+/** Between these entries a draft had pages that the database has had only since the second one. */
+export interface Adoption {
+  readonly database: number
+  readonly beginIndex: number
+  readonly adoptIndex: number
+}
+
+export declare const Adoption: MessageCodec<Adoption>
+
 export interface SessionState {
   readonly id: number
   readonly ttlMs: number
@@ -1674,7 +1732,7 @@ export declare const SessionRecord: MessageCodec<SessionRecord>
  * snapshots.
  */
 export interface ReplicatedState {
-  /** 3 at cluster version 1, 4 at cluster version 2. */
+  /** The cluster version plus 2. */
   readonly format: number
   readonly appliedIndex: number
   readonly appliedTerm: number
@@ -1697,6 +1755,9 @@ export interface ReplicatedState {
   readonly voterTarget: number
   readonly roleSettings?: RoleSettings | undefined
   readonly roleChanges?: readonly RoleChange[] | undefined
+  readonly drafts?: readonly DraftState[] | undefined
+  /** Those of each database in the order of the log. */
+  readonly adoptions?: readonly Adoption[] | undefined
 }
 
 export declare const ReplicatedState: MessageCodec<ReplicatedState>

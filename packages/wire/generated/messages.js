@@ -1206,6 +1206,18 @@ export const ActivityRecord = {
     )
       w.uint32(96).uint64(m.ageMs)
     if (m.sql != null && m.sql !== '') w.uint32(106).string(m.sql)
+    if (
+      m.pagesDone != null &&
+      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
+    )
+      w.uint32(1760).uint64(m.pagesDone)
+    if (
+      m.pagesTotal != null &&
+      (typeof m.pagesTotal === 'object'
+        ? m.pagesTotal.low || m.pagesTotal.high
+        : m.pagesTotal !== 0)
+    )
+      w.uint32(1768).uint64(m.pagesTotal)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -1307,6 +1319,18 @@ export const ActivityRecord = {
           if (u !== 2) break
           if ((v = r.stringVerify()).length) m.sql = v
           else m.sql = ''
+          continue
+        }
+        case 220: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
+          else delete m.pagesDone
+          continue
+        }
+        case 221: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          else delete m.pagesTotal
           continue
         }
       }
@@ -10034,6 +10058,12 @@ export const EntryPayload = {
       ChangeAccess.encode(m.body.value, w.uint32(402).fork(), q + 1).ldelim()
     if (m.body.kind === 'raiseClusterVersion')
       RaiseClusterVersion.encode(m.body.value, w.uint32(802).fork(), q + 1).ldelim()
+    if (m.body.kind === 'beginDraft')
+      BeginDraft.encode(m.body.value, w.uint32(1762).fork(), q + 1).ldelim()
+    if (m.body.kind === 'adoptDraft')
+      AdoptDraft.encode(m.body.value, w.uint32(1770).fork(), q + 1).ldelim()
+    if (m.body.kind === 'dropDraft')
+      DropDraft.encode(m.body.value, w.uint32(1778).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -10219,6 +10249,42 @@ export const EntryPayload = {
             m.body?.kind === 'raiseClusterVersion' ? m.body.value : undefined,
           )
           m.body = { kind: 'raiseClusterVersion', value }
+          continue
+        }
+        case 220: {
+          if (u !== 2) break
+          const value = BeginDraft.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'beginDraft' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'beginDraft', value }
+          continue
+        }
+        case 221: {
+          if (u !== 2) break
+          const value = AdoptDraft.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'adoptDraft' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'adoptDraft', value }
+          continue
+        }
+        case 222: {
+          if (u !== 2) break
+          const value = DropDraft.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'dropDraft' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'dropDraft', value }
           continue
         }
       }
@@ -10658,6 +10724,246 @@ export const Fragment = {
           if (u !== 2) break
           if ((v = r.bytes()).length) m.pages = v
           else m.pages = EMPTY_BYTES
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const BeginDraft = {
+  create: () => ({ target: 0, baseSequence: 0, page1: EMPTY_BYTES, checksum: EMPTY_BYTES }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.target != null &&
+      (typeof m.target === 'object' ? m.target.low || m.target.high : m.target !== 0)
+    )
+      w.uint32(8).uint64(m.target)
+    if (
+      m.baseSequence != null &&
+      (typeof m.baseSequence === 'object'
+        ? m.baseSequence.low || m.baseSequence.high
+        : m.baseSequence !== 0)
+    )
+      w.uint32(16).uint64(m.baseSequence)
+    if (m.page1 != null && m.page1.length) w.uint32(26).bytes(m.page1)
+    if (m.checksum != null && m.checksum.length) w.uint32(34).bytes(m.checksum)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || BeginDraft.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.target = v
+          else m.target = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.baseSequence = v
+          else m.baseSequence = 0
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.page1 = v
+          else m.page1 = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.checksum = v
+          else m.checksum = EMPTY_BYTES
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const AdoptDraft = {
+  create: () => ({
+    draft: 0,
+    request: RequestKey.create(),
+    result: EMPTY_BYTES,
+    baseSequence: 0,
+    checksum: EMPTY_BYTES,
+  }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.draft != null &&
+      (typeof m.draft === 'object' ? m.draft.low || m.draft.high : m.draft !== 0)
+    )
+      w.uint32(8).uint64(m.draft)
+    if (m.request != null) RequestKey.encode(m.request, w.uint32(18).fork(), q + 1).ldelim()
+    if (m.result != null && m.result.length) w.uint32(26).bytes(m.result)
+    if (
+      m.baseSequence != null &&
+      (typeof m.baseSequence === 'object'
+        ? m.baseSequence.low || m.baseSequence.high
+        : m.baseSequence !== 0)
+    )
+      w.uint32(32).uint64(m.baseSequence)
+    if (m.checksum != null && m.checksum.length) w.uint32(42).bytes(m.checksum)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || AdoptDraft.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draft = v
+          else m.draft = 0
+          continue
+        }
+        case 2: {
+          if (u !== 2) break
+          m.request = RequestKey.decode(r, r.size(), undefined, q + 1, m.request)
+          continue
+        }
+        case 3: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.result = v
+          else m.result = EMPTY_BYTES
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.baseSequence = v
+          else m.baseSequence = 0
+          continue
+        }
+        case 5: {
+          if (u !== 2) break
+          if ((v = r.bytes()).length) m.checksum = v
+          else m.checksum = EMPTY_BYTES
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const DropDraft = {
+  create: () => ({ draft: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.draft != null &&
+      (typeof m.draft === 'object' ? m.draft.low || m.draft.high : m.draft !== 0)
+    )
+      w.uint32(8).uint64(m.draft)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || DropDraft.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.draft = v
+          else m.draft = 0
           continue
         }
       }
@@ -11710,6 +12016,155 @@ export const DatabaseState = {
   },
 }
 
+export const DraftState = {
+  create: () => ({ content: undefined, target: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.content != null) DatabaseState.encode(m.content, w.uint32(10).fork(), q + 1).ldelim()
+    if (
+      m.target != null &&
+      (typeof m.target === 'object' ? m.target.low || m.target.high : m.target !== 0)
+    )
+      w.uint32(16).uint64(m.target)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || DraftState.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 2) break
+          m.content = DatabaseState.decode(r, r.size(), undefined, q + 1, m.content)
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.target = v
+          else m.target = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    if (!m.content) throw Error('DraftState.content is missing')
+    return m
+  },
+}
+
+export const Adoption = {
+  create: () => ({ database: 0, beginIndex: 0, adoptIndex: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (
+      m.database != null &&
+      (typeof m.database === 'object' ? m.database.low || m.database.high : m.database !== 0)
+    )
+      w.uint32(8).uint64(m.database)
+    if (
+      m.beginIndex != null &&
+      (typeof m.beginIndex === 'object'
+        ? m.beginIndex.low || m.beginIndex.high
+        : m.beginIndex !== 0)
+    )
+      w.uint32(16).uint64(m.beginIndex)
+    if (
+      m.adoptIndex != null &&
+      (typeof m.adoptIndex === 'object'
+        ? m.adoptIndex.low || m.adoptIndex.high
+        : m.adoptIndex !== 0)
+    )
+      w.uint32(24).uint64(m.adoptIndex)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || Adoption.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.database = v
+          else m.database = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.beginIndex = v
+          else m.beginIndex = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.adoptIndex = v
+          else m.adoptIndex = 0
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
 export const SessionState = {
   create: () => ({ id: 0, ttlMs: 0, lastActiveMs: 0, lowWatermark: 0, records: [], peer: '' }),
   encode: function (m, w, q) {
@@ -12008,6 +12463,14 @@ export const ReplicatedState = {
       for (var i = 0; i < m.roleChanges.length; ++i)
         RoleChange.encode(m.roleChanges[i], w.uint32(570).fork(), q + 1).ldelim()
     }
+    if (m.drafts != null && m.drafts.length) {
+      for (var i = 0; i < m.drafts.length; ++i)
+        DraftState.encode(m.drafts[i], w.uint32(1762).fork(), q + 1).ldelim()
+    }
+    if (m.adoptions != null && m.adoptions.length) {
+      for (var i = 0; i < m.adoptions.length; ++i)
+        Adoption.encode(m.adoptions[i], w.uint32(1770).fork(), q + 1).ldelim()
+    }
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12150,6 +12613,18 @@ export const ReplicatedState = {
           if (u !== 2) break
           if (!(m.roleChanges && m.roleChanges.length)) m.roleChanges = []
           m.roleChanges.push(RoleChange.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 220: {
+          if (u !== 2) break
+          if (!(m.drafts && m.drafts.length)) m.drafts = []
+          m.drafts.push(DraftState.decode(r, r.size(), undefined, q + 1))
+          continue
+        }
+        case 221: {
+          if (u !== 2) break
+          if (!(m.adoptions && m.adoptions.length)) m.adoptions = []
+          m.adoptions.push(Adoption.decode(r, r.size(), undefined, q + 1))
           continue
         }
       }

@@ -56,6 +56,7 @@ export {
   decodeReplicatedState,
   encodeMemberChange,
   encodeReplicatedState,
+  storedDatabases,
 } from './codecs/state-codec.ts'
 export {
   canCoalesce,

@@ -95,10 +95,12 @@ export const DATABASES_MAX = 10_000
 
 /** Principals, grants and tokens together. The list of all of them fits into one frame. */
 export const ACCESS_RECORDS_MAX = 100_000
-/** Default size limit of a database. */
+/** Default size limit of a database before cluster version 3. From then on it is the highest one. */
 export const DATABASE_PAGES_DEFAULT: number = (2048 * MIB) / PAGE_BYTES
-/** The highest size limit: a node has this much memory for all databases. */
-export const DATABASE_PAGES_MAX: number = (4096 * MIB) / PAGE_BYTES - 1
+/** The highest size limit before cluster version 3: older nodes have this much memory for all databases. */
+export const DATABASE_PAGES_IN_MEMORY_MAX: number = (4096 * MIB) / PAGE_BYTES - 1
+/** The highest size limit: 1 TiB, which four levels of a page map reach. */
+export const DATABASE_PAGES_MAX: number = 2 ** 28 - 1
 /** Members of one cluster. */
 export const MEMBERS_MAX = 64
 

@@ -20,12 +20,16 @@ export interface ClusterFormats {
 const CLUSTER_FORMATS: readonly ClusterFormats[] = [
   { protocol: 2, stateFormat: 3 },
   { protocol: 3, stateFormat: 4 },
+  { protocol: 4, stateFormat: 5 },
 ]
 
 /** The highest cluster version of this code. */
 export const CLUSTER_VERSION: number = CLUSTER_FORMATS.length
 /** The version of nodes and directories that state none. */
 export const FIRST_CLUSTER_VERSION = 1
+
+/** From this version on, only the disk limits the size of a commit and of a database. */
+export const DRAFTS_CLUSTER_VERSION = 3
 
 export interface VersionRange {
   readonly version: number

@@ -1,7 +1,7 @@
 import type { Client } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import {
-  DATABASE_PAGES_DEFAULT,
+  DATABASE_PAGES_MAX,
   PAGE_BYTES,
   TRANSACTIONS_PER_STREAM_MAX,
   TRANSACTION_BYTES_MAX,
@@ -142,7 +142,7 @@ export const WRITE_LIMITS: LimitCases = {
     exceed: (scene) => insertMib(scene, 48),
   },
   databaseBytesMax: {
-    value: DATABASE_PAGES_DEFAULT * PAGE_BYTES,
+    value: DATABASE_PAGES_MAX * PAGE_BYTES,
     async exceed(scene) {
       await scene.cluster.run(clusterOf(scene.client).setSizeLimit(1 << 20))
       await insertMib(scene, 1)

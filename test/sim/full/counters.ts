@@ -8,6 +8,7 @@ import { REPLAY_COUNTERS } from './faults/message-replay.ts'
 const FAULT_COUNTERS: readonly string[] = [
   'bit flip',
   'bit flip refused',
+  'checkpoint of an open draft',
   'checkpoint requested',
   'clock jump',
   'crash',
@@ -44,6 +45,7 @@ const FAULT_COUNTERS: readonly string[] = [
   'machine started',
   'node stopped after a disk error',
   'one way',
+  'open draft',
   'pause',
   'power loss',
   'promote',

@@ -33,6 +33,7 @@ export const FAULTS = [
   'repeat frames',
   'repeat requests',
   'one way',
+  'open draft',
   'pause',
   'power loss',
   'promote',
@@ -136,6 +137,7 @@ export function drawPlan(random: SeededRandom): FullPlan {
           're-elect leader',
           'isolate leader',
           'split record',
+          'open draft',
         ] as const,
         0.45,
       ),
@@ -165,6 +167,8 @@ export function drawPlan(random: SeededRandom): FullPlan {
         requestTimeoutMs: 2_000,
         // SQLite counts steps across the runs of a statement, so some short writes reach it, too.
         shortWriteSteps: random.pick([1_000, 1_000, Infinity]),
+        // Bulk writes and VACUUM exceed the lower one, and become drafts.
+        ...(random.chance(0.6) && { transactionPagesMax: 8 }),
         writeThreads: random.pick([1, 2]),
         pageMemoryBytes: random.pick(PAGE_MEMORIES),
         // With the default, scrubbing these few pages takes a second.

@@ -3,6 +3,7 @@
 import { SeededRandom } from '../random.ts'
 import { BLOCK_MUTANTS } from './blocks.ts'
 import { CORE_MUTANTS } from './core.ts'
+import { DRAFT_MUTANTS } from './drafts.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
 import type { Mutant } from './mutant.ts'
@@ -16,6 +17,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FULL_MUTANTS,
   ...BLOCK_MUTANTS,
   ...PAGE_MEMORY_MUTANTS,
+  ...DRAFT_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
 ]

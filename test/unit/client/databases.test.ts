@@ -66,7 +66,7 @@ describe('databases', () => {
       'setSizeLimit 0 orders',
       'setSizeLimit 262144 ',
     ])
-    for (const bytes of [0, 4095, 2 ** 32, Number.NaN, -4096]) {
+    for (const bytes of [0, 4095, 2 ** 40, Number.NaN, -4096]) {
       await expect(client.setSizeLimit(bytes)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
     }
     await expect(client.setSizeLimit(2 ** 20, { database: '' })).rejects.toMatchObject({

@@ -13,7 +13,14 @@ function range(first: number, last: number): number[] {
 function change(history: History, random: Random): void {
   const between = (min: number, max: number): number => randomInteger(random, min, max)
   const { databases } = history
-  const database = databases[between(0, Math.max(0, databases.length - 1))]
+  const drawn = databases[between(0, Math.max(0, databases.length - 1))]
+  // A database does not change while it has a draft.
+  const database = databases.find(({ target }) => drawn && target === drawn.id) ?? drawn
+  if (database && random.next() < 0.15) {
+    if (database.target) return history.adopt(database)
+    if (random.next() < 0.7) return void history.create(database, database.id)
+    return history.commit(history.create(undefined, database.id), 1, [1])
+  }
   const choice = random.next()
   if (!database || choice < 0.03) return history.commit(history.create(), 1, [1])
   const { id, pageCount } = database
@@ -84,3 +91,35 @@ test('the sender reads only the changed pages and the map blocks above them', as
   const [found, expected] = await receiver.compare()
   expect(found).toBe(expected)
 })
+
+test.each([
+  ['before the draft', 0, 3],
+  ['while the draft was open', 1, 3],
+  ['after the adoption', 2, 0],
+])(
+  'a peer with a checkpoint from %s gets the adopted pages, and no others',
+  async (_, at, sent) => {
+    const history = new History()
+    const sender = await new PagePeer(history, 4).open()
+    const receiver = await new PagePeer(history, 4).open()
+    const [target, other] = [history.create(), history.create()]
+    const steps = [
+      () => [target, other].forEach((id) => history.commit(id, 64, range(1, 64))),
+      () => {
+        history.commit(history.create(history.databases[0], target), 65, [1, 30, 65])
+        history.commit(other, 64, at === 0 ? [] : [5])
+      },
+      () => history.adopt(history.databases[2]!),
+      () => history.commit(other, 64, []),
+    ]
+    for (const [i, step] of steps.entries()) {
+      step()
+      await sender.checkpoint()
+      if (i <= at) await receiver.checkpoint()
+    }
+    await receiver.receive(sender)
+    const [found, expected] = await receiver.compare()
+    expect(found).toBe(expected)
+    expect(receiver.pagesReceived).toBe(sent)
+  },
+)

@@ -57,15 +57,15 @@ describe('results', () => {
 })
 
 describe('sizes', () => {
-  test('a transaction that writes too many pages is rolled back', async () => {
+  test('without drafts, a transaction that writes too many pages is rolled back', async () => {
     await open({ limits: { transactionPagesMax: 50 } })
     const error = await worker.error(
       `${numbers(200)} INSERT INTO t SELECT i, zeroblob(4000) FROM n`,
     )
-    expect(error).toMatchObject({ code: 'TRANSACTION_TOO_LARGE', details: { sqliteCode: 13 } })
+    expect(error).toMatchObject({ code: 'UPGRADE_REQUIRED' })
     expect(await count()).toBe(0)
     const insert = sql(`${numbers(20)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`)
-    expect((await worker.error([insert, insert, insert])).code).toBe('TRANSACTION_TOO_LARGE')
+    expect((await worker.error([insert, insert, insert])).code).toBe('UPGRADE_REQUIRED')
     expect(await count()).toBe(0)
     for (let i = 0; i < 3; i++) expect((await worker.run([insert])).error).toBeUndefined()
     expect(await count()).toBe(60)
@@ -166,7 +166,7 @@ describe('sizes', () => {
     const insert = `${numbers(25)} INSERT INTO t (v) SELECT zeroblob(4000) FROM n`
     for (let i = 0; i < 3; i++) expect((await worker.run(insert)).error).toBeUndefined()
     const refused = await worker.error('VACUUM')
-    expect(refused).toMatchObject({ code: 'TRANSACTION_TOO_LARGE' })
+    expect(refused).toMatchObject({ code: 'UPGRADE_REQUIRED' })
     // Only pages in use count, not the size of the file.
     await worker.run('DELETE FROM t WHERE id > 50')
     expect((await worker.run('vacuum')).error).toBeUndefined()

@@ -351,7 +351,15 @@ describe('an outcome above the size of a commit', () => {
 
   test('is refused until drafts are allowed', async () => {
     await open(LIMITS)
-    expect((await run(LONG)).error?.code).toBe('TRANSACTION_TOO_LARGE')
+    expect((await run(LONG)).error?.code).toBe('UPGRADE_REQUIRED')
+  })
+
+  test('includes one above a quarter of the page memory, once drafts are allowed', async () => {
+    await open({ pageMemoryBytes: 8 << 20, shortWriteSteps: Infinity })
+    expect((await worker.run(fill(520, 4_000))).error).toBeUndefined()
+    worker.post({ kind: 'allowDrafts' })
+    expect(moves()).toBe(0)
+    expect((await settle(write(fill(520, 4_000)))).draft).toBeDefined()
   })
 
   test('is handed out as commits of a draft, and holds the writer until that ends', async () => {

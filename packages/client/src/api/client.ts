@@ -60,9 +60,9 @@ export interface Client extends Database, AsyncDisposable {
    * the limit of its source.
    *
    * @param bytes rounded down to pages of 4096 bytes; null removes the limit. Without any limit a
-   * database can have 2 GiB.
-   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, and the errors of
-   * any write
+   * database can have 1 TiB, or 2 GiB before cluster version 3.
+   * @throws QuorumliteError DATABASE_NOT_FOUND, INVALID_ARGUMENT, INVALID_NAME, UPGRADE_REQUIRED
+   * (4 GiB or more before cluster version 3), and the errors of any write
    * @example
    * await client.setSizeLimit(64 * 2 ** 20, { database: 'tenant-17' })
    */

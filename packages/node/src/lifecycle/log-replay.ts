@@ -41,7 +41,8 @@ export class LogReplay {
     assert(storage.checkpoint, 'the node has the state of a cluster')
     this.#storage = storage
     this.state = StateMachine.decode(storage.checkpoint.state)
-    for (const { id, pageCount } of this.state.databases.all()) this.#pageCounts.set(id, pageCount)
+    for (const { id, pageCount } of this.state.databases.stored())
+      this.#pageCounts.set(id, pageCount)
     const end = (throughIndex ?? storage.lastIndex()) + 1
     const configure = throughIndex === undefined ? changeVoters : changeExactly
     while (this.state.appliedIndex + 1 < end) {
@@ -95,6 +96,9 @@ export class LogReplay {
     } else if (result.kind === 'created') {
       const { id: database, name } = result.database
       this.#steps.push({ kind: 'create', database, name, page1: result.page1 })
+    } else if (result.kind === 'adopted') {
+      const { id: database, name } = result.database
+      this.#steps.push({ kind: 'copy', database, name, source: result.draft.id })
     } else if (result.kind === 'copied') {
       const { id: database, name, pageCount } = result.database
       // An interrupted checkpoint has written the whole copy, and may have overwritten pages of its

@@ -109,7 +109,8 @@ async function verifyDatabases(
 ): Promise<void> {
   const { checkpoint, interruptedCheckpoint } = group
   if (!checkpoint) return
-  const all = [...StateMachine.decode(checkpoint.state).databases.all()]
+  // The log may adopt a draft, so its pages count.
+  const all = StateMachine.decode(checkpoint.state).databases.stored()
   const total = all.reduce((pages, { pageCount }) => pages + pageCount, 0)
   using engine = await createEngine()
   using pinned = group.pinCheckpoint()!
@@ -122,7 +123,7 @@ async function verifyDatabases(
     const mismatch = exact ? checksumMismatch(map, database) : undefined
     if (mismatch) report(mismatch)
     let isSound = !mismatch
-    for await (const found of verifyPages(map, name, engine, intact)) {
+    for await (const found of verifyPages(map, name || `#${id}`, engine, intact)) {
       if (typeof found === 'number') {
         onProgress?.({ phase: 'databases', done: done + Math.min(found, pageCount), total })
       } else {
@@ -134,6 +135,7 @@ async function verifyDatabases(
     onProgress?.({ phase: 'databases', done, total })
     const pages = map.root?.pages ?? 0
     content.pages += pages
+    if (name === '') continue
     const found = exact ? 'matches' : 'replay'
     content.databases.push({ name, pages, checksum, content: isSound ? found : 'differs' })
   }

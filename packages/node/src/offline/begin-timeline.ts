@@ -107,6 +107,7 @@ function toTimeline(
       nextDatabaseId: old.nextDatabaseId > 1 ? old.nextDatabaseId + gap : 1,
       nextNodeId: old.nextNodeId + gap,
       sessions: [],
+      drafts: [],
       // A join token works once, and its use may be among the lost writes.
       tokens: keepTokens ? old.tokens.filter((token) => !isJoinToken(token)) : [],
       members: [],

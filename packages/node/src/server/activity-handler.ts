@@ -101,6 +101,7 @@ export class ActivityHandler {
         address,
         ageMs: Math.max(0, Math.floor(nowMs - startOf(entry))),
         sql: task ? redact(task.readSql()) : '',
+        ...(task?.draft && { pagesDone: task.draft.pagesDone, pagesTotal: task.draft.pagesTotal }),
       }
     })
     return { records, omitted: visible.length - records.length }
@@ -161,6 +162,7 @@ function describeStates(
 ): (entry: Entry) => State {
   const holders = new Map<string, string>()
   for (const { id, task } of all) {
+    if (task?.draft) holders.set(task.database, id)
     if (!task?.needsWriter) continue
     const { kind, progress, database } = task
     const holds =

@@ -6,6 +6,7 @@ import {
   type WriteOperation,
 } from '@quorumlite/wire'
 import type { Replica } from '../replica/replica.ts'
+import type { DraftProgress } from '../replica/writes/pending-writes.ts'
 import { peekBatch, peekCoalesced, peekStatement } from './activity-sql.ts'
 import type { ReadHandler } from './read-handler.ts'
 import type { Responder, ResponseStream } from './responder.ts'
@@ -27,6 +28,10 @@ export interface ClientTask {
   readonly transaction?: string
   /** Its id on the stream, unless it is a transaction. */
   readonly requestId?: number
+  /** Set while a large commit is being replicated. */
+  readonly draft?: DraftProgress | undefined
+  /** Of a write that is no part of a transaction. */
+  readonly key?: RequestKey
   /** Not redacted. */
   readSql(): readonly string[]
   /** Fails it with CANCELLED, unless it is too late. */
@@ -66,7 +71,7 @@ export class ClientActivity {
   stopAll(): void {
     for (const task of this.tasks()) {
       if (task.transaction || !task.needsWriter || task.kind === 'transaction') task.cancel()
-      else if (typeof task.progress === 'number') this.#replica.sql.interrupt(task.progress)
+      else if (task.key) this.#replica.writes.interrupt(task.key)
     }
   }
 
@@ -123,7 +128,10 @@ export class ClientActivity {
         const progress = this.#progressOfWrite(value.request)
         if (progress === undefined || database === '') return undefined
         const readSql = (): string[] => ['COMMIT']
-        return { ...common, kind: 'write', progress, needsWriter: false, readSql, cancel: ignore }
+        const draft = this.#replica.writes.draftOf(value.request)
+        // Only a draft can still be stopped.
+        const cancel = (): void => draft && this.#replica.writes.cancel(value.request)
+        return { ...common, kind: 'write', progress, draft, needsWriter: false, readSql, cancel }
       }
       case 'write': {
         const position = requestId - responder.id
@@ -134,6 +142,8 @@ export class ClientActivity {
           ...common,
           kind: value.operation.kind === 'import' ? 'import' : 'write',
           progress,
+          key,
+          draft: this.#replica.writes.draftOf(key),
           needsWriter: true,
           readSql: () => sqlOfWrite(responder, value.operation, position, coalesced),
           cancel: () => this.#replica.writes.cancel(key),
@@ -177,5 +187,3 @@ function sqlOfWrite(
 function cancelled(what: string): QuorumliteError {
   return new QuorumliteError('CANCELLED', `the ${what} was cancelled`)
 }
-
-function ignore(): void {}

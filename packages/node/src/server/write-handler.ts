@@ -1,4 +1,6 @@
 import {
+  DATABASE_PAGES_IN_MEMORY_MAX,
+  DRAFTS_CLUSTER_VERSION,
   QuorumliteError,
   checkDatabaseName,
   decodeBatch,
@@ -111,18 +113,16 @@ export class WriteHandler {
         checkDatabaseName(operation.value.name)
         return { kind: 'copyDatabase', ...operation.value, origin }
       case 'setSizeLimit':
-        return { kind: 'setSizeLimit', ...checkedSizeLimit(operation.value), origin }
-      case 'changeAccess': {
-        const { raft, state, writes, clock } = this.#replica
-        // The cluster version of any other node may be outdated.
-        if (writes.term === 0) throw notLeader(raft, state)
-        requireClusterVersion(state, 2, 'principals and tokens')
+        if (checkedSizeLimit(operation.value).pagesMax > DATABASE_PAGES_IN_MEMORY_MAX)
+          this.#requireVersion(DRAFTS_CLUSTER_VERSION, 'a size limit of 4 GiB or more')
+        return { kind: 'setSizeLimit', ...operation.value, origin }
+      case 'changeAccess':
+        this.#requireVersion(2, 'principals and tokens')
         return {
           kind: 'changeAccess',
-          change: checkedAccessChange(operation.value, clock.wallMs()),
+          change: checkedAccessChange(operation.value, this.#replica.clock.wallMs()),
           origin,
         }
-      }
       case 'dropDatabase':
         checkDatabaseName(operation.value.name)
         return { kind: 'dropDatabase', ...operation.value, origin }
@@ -133,6 +133,13 @@ export class WriteHandler {
         return { kind: 'import', database, file, origin, upload: file.buffer }
       }
     }
+  }
+
+  #requireVersion(version: number, feature: string): void {
+    const { raft, state, writes } = this.#replica
+    // The cluster version of any other node may be outdated.
+    if (writes.term === 0) throw notLeader(raft, state)
+    requireClusterVersion(state, version, feature)
   }
 
   #submit(request: RequestKey, operation: WriteOperation, responder: Responder): void {

@@ -12,6 +12,9 @@ export interface StoreListener {
   onStore(database: number, name: string, store: StoreState): void
 }
 
+/** The name of a draft, which nothing reads. */
+const DRAFT = ''
+
 /** Tells the replica and the host thread where the pages of databases are. */
 export class PageAddresses {
   readonly #engine: Engine
@@ -36,13 +39,15 @@ export class PageAddresses {
   ): void {
     if (this.#engine.sharing) {
       this.#isReplicaAttached = true
-      for (const [id, { name, store }] of databases) this.#report(addressOf(id, name, store))
+      for (const [id, { name, store }] of databases)
+        if (name !== DRAFT) this.#report(addressOf(id, name, store))
     }
     this.#report(attachReader(this.#engine, requestId))
   }
 
   /** The database has content. */
   onOpened(database: number, name: string, store: PageStore): void {
+    if (name === DRAFT) return
     if (this.#isReplicaAttached) this.#report(addressOf(database, name, store))
     if ((this.#newest.get(name)?.database ?? 0) > database) return
     this.#newest.set(name, { database, store })
@@ -51,6 +56,7 @@ export class PageAddresses {
 
   /** Called before the pages are freed. */
   onClosing(database: number, name: string): void {
+    if (name === DRAFT) return
     if (this.#isReplicaAttached) this.#report(addressOf(database, name, undefined))
     if (this.#newest.get(name)?.database !== database) return
     this.#newest.delete(name)

@@ -25,6 +25,8 @@ export interface HeapCapacity {
 
 /** Frees memory by evicting pages and by waiting for checkpoints. */
 export interface MemoryReclaimer {
+  /** The memory for pages. */
+  readonly bytes: number
   /** True while a checkpoint that allows evictions is awaited: writes wait, too. */
   readonly isAwaitingCheckpoint: boolean
   /** Frees all that it can for a write that has lacked memory. Returns true if that is worth another attempt. */

@@ -161,7 +161,7 @@ export class DatabaseWriter implements LongWriteHost {
       if (!task || !this.#mayRun(task)) return
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
       // After the awaited checkpoint the queue runs again.
-      if (!this.growth.apply()) return
+      if (!this.growth.apply(task.kind === 'execute')) return
       this.#isRunning = true
       if (!this.#connectFor(task)) this.#queue.shift()
       else if (!this.#runTogether()) this.#runFirst()

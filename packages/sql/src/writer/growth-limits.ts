@@ -1,5 +1,6 @@
 import type { OverlayChanges, PageStore } from '@quorumlite/sqlite'
 import {
+  ENTRY_PAGES_BYTES_MAX,
   PAGE_BYTES,
   databaseFull,
   memoryLow,
@@ -13,6 +14,10 @@ import type { WriterServices } from './writer-services.ts'
 
 /** With less room, the caches of SQLite can exhaust the memory before a transaction reaches its limit. */
 const CACHE_PAGES = 6_144
+/** Of the page memory. A larger commit would keep other databases waiting for a checkpoint. */
+const COMMIT_RATIO = 1 / 4
+/** One part of a draft is as large. */
+const COMMIT_PAGES_MIN = ENTRY_PAGES_BYTES_MAX / PAGE_BYTES
 
 /**
  * Limits how far one database may grow, by its size limit, and how much one transaction may write,
@@ -26,6 +31,8 @@ export class GrowthLimits implements CapacityErrors {
   /** The limits that the store has at the moment. */
   #pagesMax = 0
   #transactionPagesMax = 0
+  /** The limit of the running transaction, if memory were free. */
+  #commitPagesMax = 0
   /** Pages that fit into the memory, and whether memory is low, as of the last refresh. */
   #growthPages = Infinity
   #isLow = false
@@ -37,13 +44,14 @@ export class GrowthLimits implements CapacityErrors {
     this.#name = name
   }
 
-  /** Sets the limits before a write. Returns false if the write has to wait for a checkpoint. */
-  apply(): boolean {
+  /** Sets the limits before a write, which `canMove` to a thread. Returns false if it has to wait for a checkpoint. */
+  apply(canMove: boolean): boolean {
     const { limits, sizeLimits, memory } = this.#services
     if (memory.isAwaitingCheckpoint) return false
     const { transactionPages } = this.refresh()
     this.#setPagesMax(sizeLimits.of(this.#database))
-    const transactionPagesMax = Math.min(limits.transactionPagesMax, transactionPages)
+    this.#commitPagesMax = canMove ? this.#pagesWithoutDraft : limits.transactionPagesMax
+    const transactionPagesMax = Math.min(this.#commitPagesMax, transactionPages)
     if (transactionPagesMax !== this.#transactionPagesMax) {
       this.#transactionPagesMax = transactionPagesMax
       this.#store.setMaxTransactionBytes(transactionPagesMax * PAGE_BYTES)
@@ -64,13 +72,11 @@ export class GrowthLimits implements CapacityErrors {
    * if the database could have grown by more, the transaction itself was too large.
    */
   fullError(): QuorumliteError {
-    const { limits, sizeLimits } = this.#services
-    const limit = sizeLimits.of(this.#database)
+    const limit = this.#services.sizeLimits.of(this.#database)
     const pages = this.#store.info().speculativePageCount
     if (this.#pagesMax - pages >= this.#transactionPagesMax) {
-      const { transactionPagesMax } = limits
-      const isMemory = this.#transactionPagesMax < transactionPagesMax
-      return isMemory ? this.#memoryLow() : transactionTooLarge(transactionPagesMax)
+      const isMemory = this.#transactionPagesMax < this.#commitPagesMax
+      return isMemory ? this.#memoryLow() : transactionTooLarge(this.#commitPagesMax)
     }
     return databaseFull(this.#name, pages, limit)
   }
@@ -82,9 +88,16 @@ export class GrowthLimits implements CapacityErrors {
 
   /** Why the pages of a write thread cannot become a commit in memory; undefined if they can. */
   refusalOf({ pages }: OverlayChanges): QuorumliteError | undefined {
-    const { transactionPagesMax } = this.#services.limits
-    if (pages > transactionPagesMax) return transactionTooLarge(transactionPagesMax)
+    if (pages > this.#pagesWithoutDraft) return transactionTooLarge(this.#pagesWithoutDraft)
     return pages > this.refresh().transactionPages ? this.#memoryLow() : undefined
+  }
+
+  /** The largest commit in memory, for a write that can become a draft instead. */
+  get #pagesWithoutDraft(): number {
+    const { limits, leadership, memory } = this.#services
+    if (!leadership.allowsDrafts) return limits.transactionPagesMax
+    const share = Math.floor((memory.bytes * COMMIT_RATIO) / PAGE_BYTES)
+    return Math.min(limits.transactionPagesMax, Math.max(share, COMMIT_PAGES_MIN))
   }
 
   /** A database that is already above its limit keeps its size. */
@@ -104,7 +117,7 @@ export class GrowthLimits implements CapacityErrors {
   }
 }
 
-export function transactionTooLarge(pagesMax: number): QuorumliteError {
+function transactionTooLarge(pagesMax: number): QuorumliteError {
   const mib = Math.floor((pagesMax * PAGE_BYTES) / (1024 * 1024))
   return limitExceeded(
     'TRANSACTION_TOO_LARGE',

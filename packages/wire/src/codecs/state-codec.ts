@@ -16,6 +16,10 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
     ...state,
     format: formatsOf(state.clusterVersion).stateFormat,
     databases: state.databases.map(writeDatabaseState),
+    drafts: (state.drafts ?? []).map((draft) => ({
+      content: writeDatabaseState(draft),
+      target: draft.target,
+    })),
   })
 }
 
@@ -24,7 +28,7 @@ export function encodeReplicatedState(state: ReplicatedState): Uint8Array {
  * FORMAT_VERSION for an unknown format.
  */
 export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
-  const { format, confState, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)
+  const { format, confState, drafts, ...state } = decodeMessage(pb.ReplicatedState, bytes, Infinity)
   if (format === 0) throw malformed('a replicated state without a format')
   // The format is checked first, because a state of another one may break the other rules.
   const clusterVersion = clusterVersionOfState(format)
@@ -35,9 +39,17 @@ export function decodeReplicatedState(bytes: Uint8Array): ReplicatedState {
     clusterVersion,
     confState,
     databases: state.databases.map(readDatabaseState),
+    ...(drafts && {
+      drafts: drafts.map(({ content, target }) => ({ ...readDatabaseState(content), target })),
+    }),
     principals: state.principals.map(readPrincipalState),
     tokens: state.tokens.map(readTokenState),
   }
+}
+
+/** All that have pages: databases and drafts, in the order of their ids. */
+export function storedDatabases({ databases, drafts = [] }: ReplicatedState): DatabaseState[] {
+  return [...databases, ...drafts].sort((a, b) => a.id - b.id)
 }
 
 export function encodeMemberChange(change: MemberChange): Uint8Array {

@@ -27,6 +27,6 @@ export type ActivityWait = 'writer' | 'thread' | 'leader' | 'majority' | 'client
 /**
  * - `cancelled`: it has ended, and changed nothing.
  * - `finished`: it has ended by itself before it could be stopped. A write may have been committed.
- * - `pending`: it has not ended within a second. A write that waits for a `thread` ends when that is free. One that waits for the `majority` cannot be stopped.
+ * - `pending`: it has not ended within a second. A write that waits for a `thread` ends when that is free. One that waits for the `majority` cannot be stopped, unless it is large and still has pages to replicate.
  */
 export type CancelOutcome = 'cancelled' | 'finished' | 'pending'

@@ -4,6 +4,8 @@ import type * as pb from '../../generated/messages.js'
 import type { AccessChange } from './access.ts'
 
 export type {
+  AdoptDraft,
+  BeginDraft,
   CloseSession,
   Commit,
   CopyDatabase,

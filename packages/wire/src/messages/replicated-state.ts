@@ -4,21 +4,29 @@ import type * as pb from '../../generated/messages.js'
 import type { PrincipalState } from './access.ts'
 import type { RoleRecords } from './roles.ts'
 
-export type { Member, SessionRecord, SessionState } from '../../generated/messages.js'
+export type { Adoption, Member, SessionRecord, SessionState } from '../../generated/messages.js'
 
 /** The state that results from applying the log, without the pages. */
 export interface ReplicatedState
-  extends Omit<pb.ReplicatedState, 'format' | 'databases' | keyof RoleRecords>, RoleRecords {
+  extends
+    Omit<pb.ReplicatedState, 'format' | 'databases' | 'drafts' | keyof RoleRecords>,
+    RoleRecords {
   /** Determines the format in which the state is encoded. */
   readonly clusterVersion: number
   readonly confState: pb.ConfState
   readonly databases: readonly DatabaseState[]
+  readonly drafts?: readonly DraftState[] | undefined
   readonly principals: readonly PrincipalState[]
 }
 
 export interface DatabaseState extends Omit<pb.DatabaseState, 'checksum'> {
   /** XOR of the hashes of all pages, 16 hex digits. */
   readonly checksum: string
+}
+
+export interface DraftState extends DatabaseState {
+  /** The id of the database that will adopt it. */
+  readonly target: number
 }
 
 /** The context of every configuration change that adds or changes a member. */

@@ -118,6 +118,7 @@ export class NodeObserver implements ClusterObserver {
     this.#observeMessages(raft)
     this.#observeReady(machine, raft)
     this.#observeRequests(replica)
+    this.#observeDrafts(machine, replica)
   }
 
   /** The applied index of this machine has changed. */
@@ -221,6 +222,24 @@ export class NodeObserver implements ClusterObserver {
     }
   }
 
+  /** No draft outlives its term or its target: it would keep its pages for ever. */
+  #observeDrafts(machine: number, { state }: Replica): void {
+    const apply = state.apply.bind(state)
+    state.apply = (entry, ...rest) => {
+      const isLaterTerm = entry.term !== state.appliedTerm
+      if (isLaterTerm && state.databases.stored().length > state.databases.size)
+        this.#coverage.count('draft dropped by a later term')
+      const result = apply(entry, ...rest)
+      if (result.kind === 'adopted') this.#coverage.count('draft adopted')
+      if (!isLaterTerm && result.kind !== 'dropped') return result
+      for (const { id, target } of state.databases.encodeDrafts().drafts) {
+        if (isLaterTerm || !state.databases.get(target))
+          this.#violations.push(`machine ${machine} keeps draft ${id} after entry ${entry.index}`)
+      }
+      return result
+    }
+  }
+
   #observeRequests(replica: Replica): void {
     const { writes } = replica
     const submit = writes.submit.bind(writes)
@@ -287,6 +306,8 @@ export const OBSERVER_COUNTERS: readonly string[] = [
   'checkpoint running',
   'collection deleted blocks',
   'collection met an old root of a read',
+  'draft adopted',
+  'draft dropped by a later term',
   'follower becomes candidate',
   'follower becomes preCandidate',
   'fragmented commit begun',

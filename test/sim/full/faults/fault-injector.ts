@@ -12,6 +12,7 @@ import { isolateLeader } from './isolated-leader.ts'
 import { laggingVoter } from './lagging-voter.ts'
 import { reelectLeader } from './leader-reelection.ts'
 import type { MessageReplay } from './message-replay.ts'
+import { openDraft } from './open-draft.ts'
 import type { ClientLoad, Scenario } from './scenario.ts'
 import { closeSessionDuringWrite } from './session-close.ts'
 import { splitRecord } from './split-record.ts'
@@ -30,6 +31,7 @@ const SCENARIOS = {
   're-elect leader': { scenario: reelectLeader, done: 'leader re-elected' },
   'lagging voter': { scenario: laggingVoter, done: 'lagging voter met an incomplete commit' },
   'isolate leader': { scenario: isolateLeader, done: 'isolated leader returned' },
+  'open draft': { scenario: openDraft, done: 'checkpoint of an open draft' },
   'split record': { scenario: splitRecord, done: 'restart after a split record' },
 } as const satisfies Partial<Record<Fault, { scenario: Scenario; done: string }>>
 export type ScenarioName = keyof typeof SCENARIOS
@@ -115,6 +117,7 @@ export class FaultInjector {
       case 're-elect leader':
       case 'lagging voter':
       case 'isolate leader':
+      case 'open draft':
       case 'split record':
         return void this.startScenario(fault)
       case 'crash at event':

@@ -13,6 +13,7 @@ import {
   type EntryBody,
   type RequestKey,
 } from '@quorumlite/wire'
+import { DEFAULT_TIMING } from '../../../../packages/node/src/api/options.ts'
 import { DEFAULT_NODE_LIMITS } from '../../../../packages/node/src/api/limits.ts'
 import { MetricRegistry } from '../../../../packages/node/src/monitoring/metrics.ts'
 import { ApplyQueue } from '../../../../packages/node/src/replica/apply/apply-queue.ts'
@@ -60,6 +61,10 @@ export let requests: SqlRequest[]
 let pages: PageApplier
 let deliver: (batch: readonly SqlReport[]) => void
 export let session: number
+/** The replication to node 2, as the test sets it. */
+export let follower: { id: number; match: number; state: string; isConnected: boolean }
+export const checkpointer = { metrics: { checkpoints: 0 } }
+export let diskSpace: { isLow: boolean; freeBytes: number | undefined; reserveBytes: number }
 
 /** Starts a leader that accepts writes, with a session and a database. For beforeEach. */
 export function beginLeading(): void {
@@ -72,7 +77,13 @@ export function beginLeading(): void {
   applied = 0
   sent = []
   requests = []
+  follower = { id: 2, match: 0, state: 'replicate', isConnected: false }
+  diskSpace = { isLow: false, freeBytes: undefined, reserveBytes: 0 }
   const raft = {
+    status: () => ({ peers: [follower] }),
+    get lastIndex() {
+      return log.length
+    },
     id: 1,
     leader: 2,
     get term() {
@@ -102,11 +113,27 @@ export function beginLeading(): void {
   const sql = new SqlClient(fakeWorker())
   const storage = { entries: (index: number) => [log[index - 1]!] }
   const small = { fragmentsInFlightMax: 2, pendingWritesMax: 4, pendingBytesMax: 1_000 }
-  const limits = { ...DEFAULT_NODE_LIMITS, ...small }
+  const limits = {
+    ...DEFAULT_NODE_LIMITS,
+    ...small,
+    trailingEntries: 6,
+    pageMemoryBytes: 100 * 4096,
+  }
   const epochs = new WriterEpochs()
   const queue = new ApplyQueue(sql, storage as never, limits)
   pages = new PageApplier({ state, sql, queue, proposals, epochs })
-  const context = { clock, limits, metrics: new MetricRegistry() }
+  const context = {
+    group: 1,
+    clock,
+    limits,
+    timing: DEFAULT_TIMING,
+    metrics: new MetricRegistry(),
+    onFailure,
+  }
+  const network = {
+    isConnected: () => follower.isConnected,
+    openStream: () => Promise.reject(new Error('no answer')),
+  }
   writes = createWrites(context, {
     raft,
     state,
@@ -114,7 +141,9 @@ export function beginLeading(): void {
     published,
     proposals,
     epochs,
-    diskSpace: { isLow: false, freeBytes: undefined, reserveBytes: 0 },
+    diskSpace,
+    network: network as never,
+    checkpointer,
     wake: () => undefined,
     blank: {
       kind: 'started',
@@ -138,6 +167,10 @@ export function beginLeading(): void {
   })
   writes.beginTerm(term)
   sent = []
+}
+
+function onFailure(cause: unknown): never {
+  throw cause
 }
 
 function fakeWorker(): Port<SqlCommand, SqlReport> {

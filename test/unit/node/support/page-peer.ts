@@ -3,7 +3,7 @@
 import type { PageChange } from '@quorumlite/pages'
 import { openStorage, type GroupStorage, type NodeStorage } from '@quorumlite/storage'
 import { createSimulatedDisk } from '@quorumlite/testing'
-import { PAGE_BYTES } from '@quorumlite/wire'
+import { PAGE_BYTES, type Adoption } from '@quorumlite/wire'
 import { inlineCompression } from '../../../../packages/node/src/replica/snapshot/compression.ts'
 import {
   decodeChunk,
@@ -16,6 +16,8 @@ export interface ModelDatabase {
   readonly family: number
   readonly createdIndex: number
   readonly pageCount: number
+  /** Set in a draft. */
+  readonly target?: number | undefined
   /** By page number, without holes: the index of the entry that wrote it. */
   readonly pages: ReadonlyMap<number, number>
 }
@@ -26,6 +28,8 @@ export class History {
     { changes: [], databases: [] },
   ]
 
+  readonly adoptions: Adoption[] = []
+
   get index(): number {
     return this.entries.length - 1
   }
@@ -35,16 +39,34 @@ export class History {
   }
 
   /** Returns the id of a new database, which is empty or a fork. */
-  create(source?: ModelDatabase): number {
+  create(source?: ModelDatabase, target?: number): number {
     const id = this.index + 1
-    const database = { family: id, pageCount: 0, pages: new Map(), ...source, id, createdIndex: id }
+    const database = {
+      family: id,
+      pageCount: 0,
+      pages: new Map(),
+      ...source,
+      id,
+      createdIndex: id,
+      target,
+    }
     const changes = [{ database: id, pgno: 1, throughPgno: Infinity, source: source?.id }]
     this.entries.push({ changes, databases: [...this.databases, database] })
     return id
   }
 
   drop(id: number): void {
-    this.entries.push({ changes: [], databases: this.databases.filter((each) => each.id !== id) })
+    const databases = this.databases.filter((each) => each.id !== id && each.target !== id)
+    this.entries.push({ changes: [], databases })
+  }
+
+  adopt({ id, target, pageCount, pages }: ModelDatabase): void {
+    const changes = [{ database: target!, pgno: 1, throughPgno: Infinity, source: id }]
+    const databases = this.databases
+      .filter((each) => each.id !== id)
+      .map((each) => (each.id === target ? { ...each, pageCount, pages } : each))
+    this.entries.push({ changes, databases })
+    this.adoptions.push({ database: target!, beginIndex: id, adoptIndex: this.index })
   }
 
   commit(id: number, pageCount: number, written: readonly number[]): void {
@@ -157,6 +179,7 @@ export class PagePeer {
     for await (const chunk of diffPages(pinned, {
       coverage,
       databases,
+      adoptions: this.#history.adoptions.filter(({ adoptIndex }) => adoptIndex <= index),
       sharesRanges,
       corrupt: new Map(),
     })) {

@@ -96,6 +96,20 @@ export const entryPayload: Arbitrary<EntryPayload> = fc.record({
     closeSession,
     notExecuted: fc.record({ request }),
     raiseClusterVersion: fc.record({ version: uint32 }),
+    beginDraft: fc.record({
+      target: natural,
+      baseSequence: natural,
+      page1: bytes,
+      checksum: bytes,
+    }),
+    adoptDraft: fc.record({
+      draft: natural,
+      request,
+      result: bytes,
+      baseSequence: natural,
+      checksum: bytesOf(8),
+    }),
+    dropDraft: fc.record({ draft: natural }),
     createDatabase: fc.record({
       name: text,
       page1: bytes,
@@ -145,7 +159,7 @@ export const databaseState: Arbitrary<DatabaseState> = fc.record({
 })
 
 export const replicatedState: Arbitrary<ReplicatedState> = fc.record({
-  clusterVersion: fc.constantFrom(1, 2),
+  clusterVersion: fc.constantFrom(1, 2, 3),
   appliedIndex: natural,
   appliedTerm: natural,
   confState,

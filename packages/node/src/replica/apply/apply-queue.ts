@@ -14,7 +14,7 @@ import { FragmentStaging } from './fragment-staging.ts'
 /** A result that the SQL worker has to follow: changed pages, or a database that came, went or got another limit. */
 export type DatabaseChange = Extract<
   ApplyResult,
-  { kind: 'committed' | 'fragment' | 'created' | 'copied' | 'dropped' | 'limited' }
+  { kind: 'committed' | 'fragment' | 'created' | 'copied' | 'adopted' | 'dropped' | 'limited' }
 >
 
 /** Changes up to a log index that were posted to the SQL worker and are not published yet. */
@@ -99,6 +99,10 @@ export class ApplyQueue {
       case 'fragment':
         this.#unmarkedBytes += change.pages.length
         return this.#staging.add(change.fragmented, change.pages)
+      case 'adopted': {
+        const { id: database, checksum } = change.database
+        return this.#sql.send({ kind: 'adoptDraft', database, draft: change.draft.id, checksum })
+      }
       case 'limited':
         return this.#setSizeLimit(change.database, change.pagesMax)
       case 'copied': {

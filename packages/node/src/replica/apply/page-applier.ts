@@ -25,6 +25,9 @@ export class PageApplier {
   apply(entry: Entry, result: ApplyResult): void {
     const own = this.#options.proposals.take(entry)
     this.#applyPages(result, own?.execution)
+    const { state, queue } = this.#options
+    for (const database of state.databases.takeEndedDrafts())
+      queue.push({ kind: 'dropped', database })
     own?.onApplied(entry, result)
   }
 
@@ -41,9 +44,13 @@ export class PageApplier {
           return sql.send({ kind: 'publishCommit', database, speculation })
         }
         // Speculative commits of this leader are built on another version.
-        if (epochs.term > 0) this.#abort(database)
+        if (epochs.term > 0 && epochs.has(database)) this.#abort(database)
         return queue.push(result)
       }
+      case 'adopted':
+        // The leader adopts as a follower does. The new epoch ends the write that holds the queue.
+        if (epochs.term > 0) this.#abort(result.database.id)
+        return queue.push(result)
       case 'fragment':
         // The SQL worker has the pages of its own commits already.
         if (!isOwn) queue.push(result)
@@ -51,8 +58,12 @@ export class PageApplier {
       case 'created':
       case 'copied':
         queue.push(result)
+        // A draft has no writer.
+        if (result.database.name === '') return
         return epochs.setSequence(result.database.id, result.database.sequence)
       case 'limited':
+        // The cluster version may have risen.
+        if (state.databases.allowsLarge) sql.send({ kind: 'allowDrafts' })
         return queue.push(result)
       case 'dropped':
         queue.push(result)

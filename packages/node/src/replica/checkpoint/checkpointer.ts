@@ -243,7 +243,7 @@ export class Checkpointer {
    */
   #capture(): Capture {
     const { sql, state } = this.#options
-    const databases = [...state.databases.all()]
+    const databases = state.databases.stored()
     const pin = this.#nextPin++
     return {
       checkpoint: {

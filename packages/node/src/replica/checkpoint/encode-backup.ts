@@ -1,6 +1,7 @@
 import type { PinnedCheckpoint } from '@quorumlite/storage'
 import { BACKUP_RECORD_BYTES, EXPORT_CHUNK_BYTES_MAX, PAGE_BYTES } from '@quorumlite/wire'
 import { AccessTable, isJoinToken } from '../state-machine/access-table.ts'
+import { DatabaseCatalog } from '../state-machine/database-catalog.ts'
 import { StateMachine } from '../state-machine/state-machine.ts'
 
 export interface EncodedBackup {
@@ -25,11 +26,12 @@ export function encodeBackup(pinned: PinnedCheckpoint): EncodedBackup {
   }
 }
 
-/** Only the tables that are named here leave the cluster. Recorded results and join tokens do not. */
+/** Only the tables that are named here leave the cluster. Recorded results, join tokens and drafts do not. */
 function encodeHead(state: StateMachine): Uint8Array {
   const shown = new StateMachine(state.clusterId, state.timelineId)
   shown.clusterVersion = state.clusterVersion
-  shown.databases = state.databases
+  const { nextId, pagesMax } = state.databases
+  shown.databases = DatabaseCatalog.decode(state.databases.encode(), nextId, pagesMax)
   shown.members.voterTarget = state.members.voterTarget
   shown.members.roleSettings = state.members.roleSettings
   const { principals, tokens } = state.access.encode()

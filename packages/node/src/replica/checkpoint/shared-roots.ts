@@ -47,7 +47,7 @@ export class SharedRoots {
     this.#retained.push({ asked: this.#asked, roots: pinned })
     sql.send({ kind: 'resetDatabases' })
     sql.send({ kind: 'setSizeLimit', database: 0, pagesMax: databases.defaultPagesMax })
-    for (const { id: database, name, pageCount, checksum, pagesMax } of databases.all()) {
+    for (const { id: database, name, pageCount, checksum, pagesMax } of databases.stored()) {
       const root = pinned!.mapOf(database).encodedRoot
       sql.send({ kind: 'openDatabase', database, name, root, pageCount, checksum })
       if (pagesMax > 0) sql.send({ kind: 'setSizeLimit', database, pagesMax })

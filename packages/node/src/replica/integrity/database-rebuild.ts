@@ -92,6 +92,8 @@ export class DatabaseRebuild {
       const result = replayed.apply(entry, () => confState)
       queue.discardFragments(replayed.fragments.takeDiscarded())
       if (isDatabaseChange(result)) queue.replay(result)
+      for (const database of replayed.databases.takeEndedDrafts())
+        queue.replay({ kind: 'dropped', database })
       checkpointer.onApplied(entry.data.length)
     }
   }

@@ -1,6 +1,6 @@
 import { BlockSet, DamagedBlockError, type PageMap, type RangeWrite } from '@quorumlite/pages'
 import type { GroupStorage, PagePosition } from '@quorumlite/storage'
-import { decodeReplicatedState, type CorruptPages } from '@quorumlite/wire'
+import { decodeReplicatedState, storedDatabases, type CorruptPages } from '@quorumlite/wire'
 
 /** What a peer has to send in place of the damaged blocks of the last checkpoint. */
 export interface LocatedDamage {
@@ -45,7 +45,7 @@ export async function locateDamage(
       let last = map.lastPgno(tree)
       if (depth > 0) {
         lost.push({ database, pgno: firstPgno, throughPgno: last })
-        const stored = decodeReplicatedState(pinned!.checkpoint.state).databases
+        const stored = storedDatabases(decodeReplicatedState(pinned!.checkpoint.state))
         last = Math.min(last, stored.find(({ id }) => id === database)?.pageCount ?? last)
       }
       listed += last - firstPgno + 1

@@ -1,6 +1,11 @@
 import type { PageMap, Subtree } from '@quorumlite/pages'
 import { coveredIndex, type Coverage, type PinnedCheckpoint } from '@quorumlite/storage'
-import { SNAPSHOT_FRAME_PAGES_MAX, type DatabaseState, type SharedRange } from '@quorumlite/wire'
+import {
+  SNAPSHOT_FRAME_PAGES_MAX,
+  type Adoption,
+  type DatabaseState,
+  type SharedRange,
+} from '@quorumlite/wire'
 import type { PageChunk } from './page-chunk-codec.ts'
 
 /** Numbers of absent pages, and shared ranges, in one frame. */
@@ -14,6 +19,8 @@ export interface ChangesRequest {
   readonly corrupt: ReadonlyMap<number, ReadonlySet<number>>
   /** Those of the checkpoint, in the order of their ids. */
   readonly databases: readonly Database[]
+  /** Those of its state. */
+  readonly adoptions?: readonly Adoption[] | undefined
   /** The peer understands shared ranges. */
   readonly sharesRanges: boolean
 }
@@ -51,17 +58,23 @@ class DatabaseDiff {
   readonly #database: Database
   readonly #coverage: Coverage
   readonly #corrupt: ReadonlySet<number> | undefined
+  readonly #adoptions: readonly Adoption[]
   /** The chunk that is being filled describes all pages up to this one. */
   #throughPgno = 0
   #pages: Subtree[] = []
   #shared: SharedRange[] = []
   #absent: number[] = []
 
-  constructor(map: PageMap, database: Database, { coverage, corrupt }: ChangesRequest) {
+  constructor(
+    map: PageMap,
+    database: Database,
+    { coverage, corrupt, adoptions = [] }: ChangesRequest,
+  ) {
     this.#map = map
     this.#database = database
     this.#coverage = coverage
     this.#corrupt = corrupt.get(database.id)
+    this.#adoptions = adoptions.filter((each) => each.database === database.id)
   }
 
   async *chunks(family: readonly PageMap[]): AsyncGenerator<PageChunk> {
@@ -116,7 +129,10 @@ class DatabaseDiff {
       return false
     // A deletion leaves no changed index.
     if (pages !== lastPgno - firstPgno + 1) return false
-    const covered = coveredIndex(this.#coverage, this.#database.id, firstPgno, lastPgno)
+    let covered = coveredIndex(this.#coverage, this.#database.id, firstPgno, lastPgno)
+    // Adopted pages keep their index. A peer that stood before the adoption has them only in the draft.
+    for (const { beginIndex, adoptIndex } of this.#adoptions)
+      if (covered >= beginIndex && covered < adoptIndex) covered = beginIndex - 1
     return this.#changedIndexOf(tree) <= covered
   }
 

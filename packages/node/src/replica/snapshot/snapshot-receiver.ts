@@ -8,6 +8,7 @@ import {
   QuorumliteError,
   decodeReplicatedState,
   malformed,
+  storedDatabases,
   type CorruptPages,
   type DatabaseState,
   type SnapshotResponse,
@@ -351,16 +352,12 @@ async function receiveBegin(stream: SnapshotStream): Promise<Begin> {
   }
   const state = chunks.length === 1 ? first.value.state : new Uint8Array(Buffer.concat(chunks))
   // Throws if this version cannot read the tables, before any page is transferred.
-  const {
-    appliedIndex: index,
-    appliedTerm: term,
-    confState,
-    databases,
-  } = decodeReplicatedState(state)
+  const tables = decodeReplicatedState(state)
+  const { appliedIndex: index, appliedTerm: term, confState } = tables
   if (!isDeepStrictEqual(first.value.metadata, { index, term, confState })) {
     throw malformed('the position or the members of a snapshot differ from those of its tables')
   }
-  return { ...first.value, state, databases }
+  return { ...first.value, state, databases: storedDatabases(tables) }
 }
 
 /** Reads no page: a damaged one is found when it is read or scrubbed, as at any other time. */

@@ -7,6 +7,7 @@ import {
   PAGE_BYTES,
   QuorumliteError,
   decodeReplicatedState,
+  storedDatabases,
   type SnapshotProgress,
   type SnapshotRequest,
 } from '@quorumlite/wire'
@@ -178,7 +179,8 @@ export class SnapshotSender {
     progress: TransferProgress,
   ): Promise<void> {
     const { storage, clock, compression, limits } = this.#options
-    const { databases } = decodeReplicatedState(pinned.checkpoint.state)
+    const state = decodeReplicatedState(pinned.checkpoint.state)
+    const databases = storedDatabases(state)
     const pagesTotal = databases.reduce((sum, { pageCount }) => sum + pageCount, 0)
     progress.pagesTotal = pagesTotal
     progress.resumed = want.ranges.length
@@ -188,7 +190,8 @@ export class SnapshotSender {
       want.corrupt.map(({ database, pageNumbers }) => [database, new Set(pageNumbers)]),
     )
     const { sharesRanges } = want
-    const request = { coverage: coverageOf(want), corrupt, databases, sharesRanges }
+    const { adoptions } = state
+    const request = { coverage: coverageOf(want), corrupt, databases, adoptions, sharesRanges }
     // A peer that lags by more than `trailingEntries` would need another snapshot: then the
     // transfer takes no more pauses.
     const throttle = new TransferThrottle(clock, limits.trailingEntries, pagesTotal * PAGE_BYTES)

@@ -11,6 +11,7 @@ export interface CommitHeader {
 const FORMAT = 1
 const HEADER_BYTES = 32
 const PAGE_COUNT_OFFSET = 4
+const RECORD_COUNT_OFFSET = 8
 const CHECKSUM_AFTER_OFFSET = 24
 
 /** Undefined if the bytes are too short to be page records. @throws QuorumliteError FORMAT_VERSION */
@@ -22,6 +23,11 @@ export function readCommitHeader(pages: Uint8Array): CommitHeader | undefined {
     pageCount: readUint32(pages, PAGE_COUNT_OFFSET),
     checksumAfter: checksumAt(pages, CHECKSUM_AFTER_OFFSET),
   }
+}
+
+/** The number of pages that encoded page records write or delete. */
+export function readRecordCount(pages: Uint8Array): number {
+  return readUint32(pages, RECORD_COUNT_OFFSET)
 }
 
 /** Faster than a DataView: called for each commit on each node. */

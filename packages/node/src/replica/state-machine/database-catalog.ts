@@ -1,5 +1,12 @@
 import assert from 'node:assert'
-import { DATABASE_PAGES_DEFAULT, type DatabaseState } from '@quorumlite/wire'
+import {
+  DATABASE_PAGES_DEFAULT,
+  DATABASE_PAGES_MAX,
+  type Adoption,
+  type DatabaseState,
+  type DraftState,
+  type ReplicatedState,
+} from '@quorumlite/wire'
 
 /** One database without its pages, which the SQL worker has. */
 export interface Database {
@@ -18,14 +25,31 @@ export interface Database {
   pagesMax: number
 }
 
-/** The databases of a group, by id and by name. Changes only when entries are applied. Ids are never reused. */
+/** A database without a name, in which a large commit is built until its target adopts it. */
+export interface Draft extends Database {
+  readonly target: number
+}
+
+/** Of one database. Beyond it the oldest are merged, which only makes snapshots larger. */
+const ADOPTIONS_MAX = 4
+const NONE: readonly Draft[] = []
+
+/**
+ * The databases of a group, by id and by name. Changes only when entries are applied. Ids are never
+ * reused. Drafts are left out wherever a method does not name them.
+ */
 export class DatabaseCatalog {
   readonly #byId = new Map<number, Database>()
   readonly #byName = new Map<string, Database>()
+  readonly #drafts = new Map<number, Draft>()
+  readonly #adoptions = new Map<number, readonly Adoption[]>()
+  #endedDrafts = NONE
   #nextId = 1
   #pageCount = 0
   /** Limit of databases without their own, in pages; 0: not set. */
   pagesMax = 0
+  /** Follows from the cluster version: all members can store databases that exceed their memory. */
+  allowsLarge = false
 
   get nextId(): number {
     return this.#nextId
@@ -62,12 +86,59 @@ export class DatabaseCatalog {
     this.#byName.delete(name)
     this.#byId.delete(database.id)
     this.#pageCount -= database.pageCount
+    this.#adoptions.delete(database.id)
+    for (const draft of this.#drafts.values())
+      if (draft.target === database.id) this.endDraft(draft)
     return database
   }
 
-  /** A commit has changed the pages of a database. */
+  /** Adds a draft with the content of `target`, or with one page of `blankChecksum`. */
+  beginDraft(target: Database, blankChecksum: string | undefined, createdIndex: number): Draft {
+    const id = this.#nextId++
+    const { checksum, pageCount, family } = blankChecksum
+      ? { checksum: blankChecksum, pageCount: 1, family: id }
+      : target
+    const content = { checksum, pageCount, family, sequence: 0, pagesMax: 0, createdIndex }
+    const draft = { ...content, id, name: '', target: target.id }
+    this.#drafts.set(id, draft)
+    return draft
+  }
+
+  /** The entry at `adoptIndex` gives `target` the content of the draft. */
+  adopt(target: Database, draft: Draft, adoptIndex: number): void {
+    this.change(target, draft.pageCount, draft.checksum)
+    const adoption = { database: target.id, beginIndex: draft.createdIndex, adoptIndex }
+    const all = [...(this.#adoptions.get(target.id) ?? []), adoption]
+    if (all.length > ADOPTIONS_MAX) {
+      const { beginIndex } = all.shift()!
+      all[0] = { ...all[0]!, beginIndex: Math.min(beginIndex, all[0]!.beginIndex) }
+    }
+    this.#adoptions.set(target.id, all)
+  }
+
+  endDraft(draft: Draft): void {
+    this.#drafts.delete(draft.id)
+    this.#endedDrafts = [...this.#endedDrafts, draft]
+  }
+
+  endAllDrafts(): void {
+    for (const draft of this.#drafts.values()) this.endDraft(draft)
+  }
+
+  /** Drafts that were adopted or dropped since the last call. Their pages can be dropped. */
+  takeEndedDrafts(): readonly Draft[] {
+    const ended = this.#endedDrafts
+    this.#endedDrafts = NONE
+    return ended
+  }
+
+  getDraft(id: number): Draft | undefined {
+    return this.#drafts.get(id)
+  }
+
+  /** A commit has changed the pages of a database or of a draft. */
   change(database: Database, pageCount: number, checksum: string): void {
-    this.#pageCount += pageCount - database.pageCount
+    if (database.name !== '') this.#pageCount += pageCount - database.pageCount
     database.sequence++
     database.pageCount = pageCount
     database.checksum = checksum
@@ -83,7 +154,7 @@ export class DatabaseCatalog {
 
   /** Limit of databases without their own, in pages. */
   get defaultPagesMax(): number {
-    return this.pagesMax || DATABASE_PAGES_DEFAULT
+    return this.pagesMax || (this.allowsLarge ? DATABASE_PAGES_MAX : DATABASE_PAGES_DEFAULT)
   }
 
   /** The limit that applies to the database, in pages. */
@@ -95,6 +166,16 @@ export class DatabaseCatalog {
     return this.#byId.values()
   }
 
+  /** All that have pages: databases and drafts, in the order of their ids. */
+  stored(): Database[] {
+    return [...this.#byId.values(), ...this.#drafts.values()].sort((a, b) => a.id - b.id)
+  }
+
+  encodeDrafts(): { drafts: DraftState[]; adoptions: Adoption[] } {
+    const drafts = [...this.#drafts.values()].map((draft) => ({ ...draft }))
+    return { drafts, adoptions: [...this.#adoptions.values()].flat() }
+  }
+
   encode(): DatabaseState[] {
     return [...this.#byId.values()].map((database) => ({ ...database }))
   }
@@ -103,10 +184,17 @@ export class DatabaseCatalog {
     states: readonly DatabaseState[],
     nextId: number,
     pagesMax: number,
+    { drafts = [], adoptions = [] }: Pick<ReplicatedState, 'drafts' | 'adoptions'> = {},
   ): DatabaseCatalog {
     const catalog = new DatabaseCatalog()
     catalog.pagesMax = pagesMax
     for (const state of states) catalog.#put({ ...state })
+    for (const draft of drafts) catalog.#drafts.set(draft.id, { ...draft })
+    for (const each of adoptions)
+      catalog.#adoptions.set(each.database, [
+        ...(catalog.#adoptions.get(each.database) ?? []),
+        each,
+      ])
     catalog.#nextId = Math.max(1, nextId)
     return catalog
   }

@@ -9,6 +9,7 @@ import {
 import {
   decodeEntryPayload,
   DATABASES_MAX,
+  DRAFTS_CLUSTER_VERSION,
   decodeMemberChange,
   QuorumliteError,
   FIRST_CLUSTER_VERSION,
@@ -18,6 +19,8 @@ import {
   encodeRecordedResult,
   encodeReplicatedState,
   errorToFailure,
+  type AdoptDraft,
+  type BeginDraft,
   type RequestOutcome,
   type ChangeAccess,
   type Commit,
@@ -31,7 +34,7 @@ import {
   databaseFull,
 } from '@quorumlite/wire'
 import { AccessTable } from './access-table.ts'
-import { DatabaseCatalog, type Database } from './database-catalog.ts'
+import { DatabaseCatalog, type Database, type Draft } from './database-catalog.ts'
 import { readCommitHeader } from './commit-header.ts'
 import { MemberTable } from './member-table.ts'
 import { FragmentedCommits, type FragmentedCommit } from './fragmented-commits.ts'
@@ -55,9 +58,12 @@ export type ApplyResult =
       readonly fragmented: FragmentedCommit
       readonly pages: Uint8Array
     }
+  /** Here and in `copied` and `committed`, `database` may be a draft. */
   | { readonly kind: 'created'; readonly database: Database; readonly page1: Uint8Array }
   /** `database` has the content that `source` has at this entry. */
   | { readonly kind: 'copied'; readonly database: Database; readonly source: Database }
+  /** `database` has the content of the draft, which has ended. */
+  | { readonly kind: 'adopted'; readonly database: Database; readonly draft: Draft }
   | { readonly kind: 'dropped'; readonly database: Database }
   /** Size limit of one database (0 pages: it has none of its own), or with database 0 the default limit. */
   | { readonly kind: 'limited'; readonly database: number; readonly pagesMax: number }
@@ -72,6 +78,7 @@ export type RejectionReason =
   | 'unknownDatabase'
   | 'termMismatch'
   | 'incompleteFragments'
+  | 'incompleteDraft'
   /** The commit answers several requests, and one of them is completed or has no session. */
   | 'notAllNew'
 
@@ -129,14 +136,14 @@ export class StateMachine {
     this.timelineId = state.timelineId.slice()
     this.access = AccessTable.decode(state)
     this.sessions = SessionTable.decode(state.sessions)
-    this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax)
+    this.databases = DatabaseCatalog.decode(databases, nextDatabaseId, databasePagesMax, state)
     this.members = MemberTable.decode(state)
     this.fragments = new FragmentedCommits()
     this.appliedIndex = state.appliedIndex
     this.appliedTerm = state.appliedTerm
     this.confState = state.confState
     this.logClockMs = state.logClockMs
-    this.clusterVersion = state.clusterVersion
+    this.#setClusterVersion(state.clusterVersion)
   }
 
   encode(): Uint8Array {
@@ -147,6 +154,7 @@ export class StateMachine {
       confState: this.confState,
       logClockMs: this.logClockMs,
       databases: this.databases.encode(),
+      ...this.databases.encodeDrafts(),
       sessions: this.sessions.encode(),
       ...this.access.encode(),
       members: this.members.all(),
@@ -174,6 +182,8 @@ export class StateMachine {
     payload: EntryPayload | undefined = decodePayload(entry),
   ): ApplyResult {
     this.fragments.enterTerm(entry.term)
+    // Only the leader that began a draft has the rest of it.
+    if (entry.term !== this.appliedTerm) this.databases.endAllDrafts()
     let result = NONE
     if (entry.type === EntryType.confChange) result = this.#configure(entry, applyConfChange)
     else if (payload) result = this.#applyPayload(entry, payload)
@@ -192,11 +202,18 @@ export class StateMachine {
         return this.#commit(entry, payload.body.value.commit, payload.body.value.others)
       case 'fragment':
         return this.#addFragment(entry, payload.body.value)
-      case 'raiseClusterVersion':
-        // Throws if this node is too old for the entries that follow.
-        formatsOf(payload.body.value.version)
-        this.clusterVersion = Math.max(this.clusterVersion, payload.body.value.version)
+      case 'beginDraft':
+        return this.#beginDraft(entry, payload.body.value)
+      case 'adoptDraft':
+        return this.#adoptDraft(entry, payload.body.value)
+      case 'dropDraft': {
+        const draft = this.databases.getDraft(payload.body.value.draft)
+        if (draft) this.databases.endDraft(draft)
         return NONE
+      }
+      case 'raiseClusterVersion':
+        this.#setClusterVersion(Math.max(this.clusterVersion, payload.body.value.version))
+        return { kind: 'limited', database: 0, pagesMax: this.databases.defaultPagesMax }
       case 'openSession':
         this.sessions.open(entry.index, payload.body.value, this.logClockMs)
         return NONE
@@ -221,8 +238,15 @@ export class StateMachine {
     }
   }
 
+  #setClusterVersion(version: number): void {
+    // Throws if this node is too old for the entries that follow.
+    formatsOf(version)
+    this.clusterVersion = version
+    this.databases.allowsLarge = version >= DRAFTS_CLUSTER_VERSION
+  }
+
   #commit(entry: Entry, commit: Commit, others: readonly RequestOutcome[]): ApplyResult {
-    const database = this.databases.get(commit.database)
+    const database = this.databases.get(commit.database) ?? this.databases.getDraft(commit.database)
     const { pages, fragments: count } = commit
     const reject = (reason: RejectionReason): ApplyResult => {
       if (count > 0) this.fragments.discard(commit.database)
@@ -260,6 +284,35 @@ export class StateMachine {
     if (!database || fragment.term !== entry.term) return NONE
     const fragmented = this.fragments.add(fragment, entry.index, database.sequence)
     return fragmented ? { kind: 'fragment', fragmented, pages: fragment.pages } : NONE
+  }
+
+  #beginDraft(
+    { index }: Entry,
+    { target, baseSequence, page1, checksum }: BeginDraft,
+  ): ApplyResult {
+    const source = this.databases.get(target)
+    if (!source) return { kind: 'rejected', reason: 'unknownDatabase' }
+    if (baseSequence !== source.sequence) return { kind: 'rejected', reason: 'baseMismatch' }
+    const blank = page1.length > 0 ? checksumToHex(checksum) : undefined
+    const database = this.databases.beginDraft(source, blank, index)
+    if (!blank) return { kind: 'copied', database, source }
+    return { kind: 'created', database, page1: page1.slice() }
+  }
+
+  #adoptDraft(entry: Entry, adopt: AdoptDraft): ApplyResult {
+    const draft = this.databases.getDraft(adopt.draft)
+    if (!draft) return { kind: 'rejected', reason: 'unknownDatabase' }
+    this.databases.endDraft(draft)
+    const database = this.databases.get(draft.target)!
+    if (adopt.baseSequence !== database.sequence)
+      return { kind: 'rejected', reason: 'baseMismatch' }
+    const isComplete = checksumToHex(adopt.checksum) === draft.checksum
+    const reason = isComplete ? this.#whyNotNew(adopt.request) : 'incompleteDraft'
+    if (reason) return { kind: 'rejected', reason }
+    this.fragments.discard(database.id)
+    this.databases.adopt(database, draft, entry.index)
+    this.#complete(entry, adopt.request, adopt.result)
+    return { kind: 'adopted', database, draft }
   }
 
   #create(entry: Entry, create: CreateDatabase): ApplyResult {

@@ -97,6 +97,8 @@ function buildRequests(
     proposals,
     epochs,
     diskSpace,
+    network,
+    checkpointer,
     blank,
     wake,
   })
@@ -468,6 +470,7 @@ function tick(parts: Parts): void {
   context.clock.setTimer(context.timing.tickMs, () => tick(parts))
   core.raft.tick()
   requests.stalls.tick()
+  requests.writes.tick()
   cluster.leadership.heartbeats.tick()
   core.checkpointer.tick()
   cluster.upgrade.tick()

@@ -1,4 +1,4 @@
-import { encodeEntryPayload, type RequestOutcome } from '@quorumlite/wire'
+import { encodeEntryPayload, type AdoptDraft, type RequestOutcome } from '@quorumlite/wire'
 
 /** A commit without its pages. */
 export interface CommitEntry extends RequestOutcome {
@@ -32,4 +32,13 @@ export function encodeCommit(
       ? ({ kind: 'groupCommit', value: { commit, others } } as const)
       : ({ kind: 'commit', value: commit } as const)
   return encodeEntryPayload({ logClockMs, body })
+}
+
+/** The data of the entry that commits a complete draft. */
+export function encodeAdoption(
+  { logClockMs, request, result }: CommitEntry,
+  draft: Omit<AdoptDraft, 'request' | 'result'>,
+): Uint8Array {
+  const value = { ...draft, request, result }
+  return encodeEntryPayload({ logClockMs, body: { kind: 'adoptDraft', value } })
 }

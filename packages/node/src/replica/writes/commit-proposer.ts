@@ -3,6 +3,7 @@ import {
   encodeEntryPayload,
   KEPT_RESULT_BYTES_MAX,
   RESULT_PART_BYTES,
+  type AdoptDraft,
   type EntryPayload,
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
@@ -10,7 +11,7 @@ import type { Executed, Execution, SqlClient } from '@quorumlite/sql'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { Proposal, Proposals } from '../raft/proposals.ts'
 import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
-import { encodeCommit, type CommitEntry } from './commit-entries.ts'
+import { encodeAdoption, encodeCommit, type CommitEntry } from './commit-entries.ts'
 import type { CommitStages } from './commit-stages.ts'
 import { FragmentedProposal } from './fragmented-proposal.ts'
 import { sessionExpired, type PendingWrite, type PendingWrites } from './pending-writes.ts'
@@ -62,8 +63,13 @@ export class CommitProposer {
     this.#retention.releaseAll()
   }
 
-  /** Proposes the commit of writes that ran in one transaction. */
-  propose(writes: readonly PendingWrite[], executed: Executed, retry: Retry): void {
+  /** Proposes the commit of writes that ran in one transaction; with `draft`, as its adoption. */
+  propose(
+    writes: readonly PendingWrite[],
+    executed: Executed,
+    retry: Retry,
+    draft?: Omit<AdoptDraft, 'request' | 'result'>,
+  ): void {
     const { pending, epochs, stages } = this.#options
     const { database, term, epoch, speculation, pages, isFragmented } = executed
     const discard = (): void => this.releaseResult(executed)
@@ -84,10 +90,15 @@ export class CommitProposer {
       others: answers.slice(1),
       database,
       term,
-      baseSequence: epochs.nextBase(database, isFragmented || pages.length > 0),
+      baseSequence:
+        draft?.baseSequence ?? epochs.nextBase(database, isFragmented || pages.length > 0),
       logClockMs: this.#logClock.nowMs(),
     }
-    const payload = isFragmented ? this.#fragment(commit, execution) : encodeCommit(commit, pages)
+    const payload = draft
+      ? encodeAdoption(commit, draft)
+      : isFragmented
+        ? this.#fragment(commit, execution)
+        : encodeCommit(commit, pages)
     const onAppended = (): void => stages.end('propose', writes)
     const onApplied: Proposal['onApplied'] = ({ index }, applied) => {
       stages.end('replicate', writes)
@@ -122,6 +133,12 @@ export class CommitProposer {
   releaseResult({ requestId: request, result }: Executed): void {
     if (result.length > RESULT_PART_BYTES)
       this.#options.sql.send({ kind: 'releaseResult', request })
+  }
+
+  /** The outcome of a write is not committed, and its client does not get the result. */
+  discardResult(write: PendingWrite, executed: Executed): void {
+    this.releaseResult(executed)
+    this.#resumeStream(write, executed.database)
   }
 
   /** Proposes an operation on the replicated tables, for which no SQL is run. */
@@ -189,6 +206,7 @@ export class CommitProposer {
       case 'baseMismatch':
       case 'termMismatch':
       case 'incompleteFragments':
+      case 'incompleteDraft':
       case 'notAllNew':
         return retry(write)
     }

@@ -29,6 +29,14 @@ export type WriteOutcome =
  */
 export type Respond = (outcome: WriteOutcome, position?: number) => void
 
+export interface DraftProgress {
+  readonly pagesTotal: number
+  /** Pages that a majority has stored. */
+  pagesDone: number
+  /** Drops the draft, and fails the write with this error. */
+  stop(error: QuorumliteError): void
+}
+
 interface Waiter {
   readonly respond: Respond
   /** Set if it waits for only one of the coalesced writes. */
@@ -55,6 +63,8 @@ export class PendingWrite {
   sqlRequestId = 0
   /** The sequence numbers that an operator has cancelled. */
   cancelled: Set<number> | undefined = undefined
+  /** Set while its outcome is replicated as a draft, until only the adoption is left. */
+  draft: DraftProgress | undefined = undefined
 
   constructor(request: RequestKey, operation: WriteOperation, waiters: Waiter[]) {
     this.request = request

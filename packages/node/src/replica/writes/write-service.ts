@@ -9,17 +9,30 @@ import {
   type EntryPayload,
   type RequestKey,
 } from '@quorumlite/wire'
-import type { PublishedIndex, SqlClient, Started, WriteCommand, WriteReport } from '@quorumlite/sql'
+import type {
+  Executed,
+  PublishedIndex,
+  SqlClient,
+  Started,
+  WriteCommand,
+  WriteReport,
+} from '@quorumlite/sql'
 import { notLeader } from '../raft/not-leader.ts'
 import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { CommitProposer } from './commit-proposer.ts'
 import type { CommitStages } from './commit-stages.ts'
+import type { DraftProposer } from './draft-proposer.ts'
 import {
   encodeMetadataOperation,
   memoryNeeded,
   type MetadataOperation,
 } from './metadata-operations.ts'
-import { PendingWrite, type PendingWrites, type Respond } from './pending-writes.ts'
+import {
+  PendingWrite,
+  type DraftProgress,
+  type PendingWrites,
+  type Respond,
+} from './pending-writes.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import type { WriteOperation } from './write-operation.ts'
 import type { WriterEpochs } from './writer-epochs.ts'
@@ -34,8 +47,10 @@ export interface WriteServiceOptions {
   readonly stages: CommitStages
   readonly admission: WriteAdmission
   readonly commits: CommitProposer
+  readonly drafts: DraftProposer
   /** The first page of a new database. */
   readonly blank: Started
+  readonly onFailure: (cause: unknown) => void
 }
 
 /** Where a write is: held back by this leader, at the SQL worker with this request id, or in the log. */
@@ -135,16 +150,31 @@ export class WriteService {
     return this.#held.has(write) ? 'held' : 'proposed'
   }
 
+  /** Undefined unless the outcome of this write is being replicated as a draft. */
+  draftOf(request: RequestKey): DraftProgress | undefined {
+    return this.#options.pending.find(request)?.draft
+  }
+
+  tick(): void {
+    this.#options.drafts.tick()
+  }
+
   /**
-   * Fails a write with CANCELLED, unless its statements have run. Only the SQL worker knows that, so
+   * Fails a write with CANCELLED, unless its commit is proposed. Only the SQL worker knows that, so
    * the write stays pending until that has refused it. Then the log records it as not executed.
    */
   cancel(request: RequestKey): void {
     const write = this.#options.pending.find(request)
     if (!write) return
     write.cancelled = (write.cancelled ?? new Set()).add(request.sequenceNumber)
+    this.interrupt(request)
+  }
+
+  /** Stops a write that runs, or whose draft is incomplete. Unless it is cancelled, its driver may send it again. */
+  interrupt(request: RequestKey): void {
     const progress = this.progressOf(request)
     if (typeof progress === 'number') this.#options.sql.interrupt(progress)
+    this.draftOf(request)?.stop(cancelledWrite())
   }
 
   /** Called when this leader has applied an entry of its own term, and so knows all outcomes of its predecessors. */
@@ -156,6 +186,7 @@ export class WriteService {
     this.#isDraining = false
     commits.startTerm()
     for (const { id, sequence } of state.databases.all()) epochs.setSequence(id, sequence)
+    if (state.databases.allowsLarge) sql.send({ kind: 'allowDrafts' })
     sql.send({ kind: 'setLeadership', term, epochs: epochs.all() })
     this.#releaseHeld()
   }
@@ -236,6 +267,9 @@ export class WriteService {
 
   /** Its client has stopped waiting, and it, or the transaction before it, may take minutes. */
   #withdrawIfBlocked(request: RequestKey): void {
+    this.draftOf(request)?.stop(
+      new QuorumliteError('NOT_EXECUTED', 'its client has stopped waiting'),
+    )
     const blocked = this.progressOf(request)
     if (typeof blocked === 'number') this.#options.sql.send({ kind: 'withdrawBlocked', blocked })
   }
@@ -314,9 +348,21 @@ export class WriteService {
       if (report.kind === 'executed') commits.releaseResult(report)
       return
     }
-    if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
+    if (report.kind === 'executed' && report.draft) this.#proposeDraft(first, report)
+    else if (report.kind === 'executed') commits.propose(writes, report, this.#retry)
     else if (report.kind === 'refused') this.#onRefused(first, failureToError(report.failure))
     else sql.expectEach(report, pending.split(first), this.#onReport)
+  }
+
+  #proposeDraft(write: PendingWrite, executed: Executed): void {
+    const fail = (error: QuorumliteError): void => {
+      // A late copy of the request must not run when there is room, or after the upgrade.
+      if (error.retryable || error.code === 'CANCELLED') this.#onRefused(write, error)
+      else this.#options.commits.reject(write, error)
+    }
+    this.#options.drafts.propose(write, executed, this.#retry, fail).catch(this.#options.onFailure)
+    if (isCancelled(write) || write.operation.origin?.hasLoginEnded)
+      write.draft?.stop(cancelledWrite())
   }
 
   #onRefused(write: PendingWrite, error: QuorumliteError): void {
@@ -371,6 +417,10 @@ function revocationRefusal(operation: WriteOperation): QuorumliteError | undefin
 
 function streamClosed(): QuorumliteError {
   return new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
+}
+
+function cancelledWrite(): QuorumliteError {
+  return new QuorumliteError('CANCELLED', 'the write was cancelled')
 }
 
 function isCancelled({ cancelled, request }: PendingWrite): boolean {

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import type { Execution } from '@quorumlite/sql'
 
 /** A database as this leader's writer has it: ahead of the log by the speculative commits. */
@@ -6,6 +7,8 @@ interface Writer {
   epoch: number
   /** The sequence number on which the next commit builds. */
   sequence: number
+  /** The epoch in which its queue waits for a draft. */
+  heldEpoch?: number | undefined
 }
 
 /**
@@ -39,7 +42,20 @@ export class WriterEpochs {
   /** The sequence number on which this commit builds. If it `changesPages`, the next one builds on it. */
   nextBase(database: number, changesPages: boolean): number {
     const writer = this.#writerOf(database)
+    assert(writer.heldEpoch !== writer.epoch, 'no write runs between a draft and its adoption')
     return changesPages ? writer.sequence++ : writer.sequence
+  }
+
+  /** Returns the sequence number on which a draft builds. No commit follows until `release` or a new epoch. */
+  hold(database: number): number {
+    const base = this.nextBase(database, false)
+    const writer = this.#writerOf(database)
+    writer.heldEpoch = writer.epoch
+    return base
+  }
+
+  release(database: number): void {
+    this.#writerOf(database).heldEpoch = undefined
   }
 
   beginTerm(term: number): void {

@@ -1,19 +1,30 @@
-import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import type { ReplicaContext, Collaborators } from '../raft/replica-context.ts'
 import { type CommitProposerOptions, CommitProposer } from './commit-proposer.ts'
 import { CommitStages } from './commit-stages.ts'
+import { DirtyPageBudget, type CheckpointCount } from './dirty-page-budget.ts'
+import { DraftMembers, type DraftMembersOptions } from './draft-members.ts'
+import { DraftProposer } from './draft-proposer.ts'
 import { PendingWrites } from './pending-writes.ts'
 import { WriteAdmission } from './write-admission.ts'
 import { type WriteServiceOptions, WriteService } from './write-service.ts'
 
-type Options = WriteServiceOptions & CommitProposerOptions & { readonly diskSpace: DiskSpace }
+type Options = WriteServiceOptions &
+  CommitProposerOptions &
+  DraftMembersOptions & { readonly checkpointer: CheckpointCount }
 
 /** Builds the path of a write on the leader: admission, execution, proposal and answer. */
 export function createWrites(
-  { clock, limits, metrics }: Pick<ReplicaContext, 'clock' | 'limits' | 'metrics'>,
-  others: Collaborators<Options, 'pending' | 'admission' | 'stages' | 'commits'>,
+  {
+    group,
+    clock,
+    limits,
+    timing,
+    metrics,
+    onFailure,
+  }: Omit<ReplicaContext, 'nodeId' | 'random' | 'onEvent'>,
+  others: Collaborators<Options, 'pending' | 'admission' | 'stages' | 'commits' | 'drafts'>,
 ): WriteService {
-  const { raft, state, sql, published, proposals, epochs, diskSpace, blank, wake } = others
+  const { raft, state, sql, published, proposals, epochs, diskSpace, network, blank, wake } = others
   const pending = new PendingWrites(state)
   const admission = new WriteAdmission(state, pending, diskSpace, limits)
   const stages = new CommitStages(metrics, clock)
@@ -28,6 +39,19 @@ export function createWrites(
     limits,
     wake,
   })
+  const members = new DraftMembers({ group, raft, state, network, diskSpace, clock, timing })
+  const drafts = new DraftProposer({
+    state,
+    sql,
+    published,
+    pending,
+    epochs,
+    commits,
+    members,
+    dirtyPages: new DirtyPageBudget(sql, others.checkpointer, limits),
+    limits,
+    blank,
+  })
   return new WriteService({
     raft,
     state,
@@ -38,6 +62,8 @@ export function createWrites(
     stages,
     admission,
     commits,
+    drafts,
     blank,
+    onFailure,
   })
 }

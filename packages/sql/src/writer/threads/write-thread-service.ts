@@ -12,7 +12,9 @@ import {
   errorToFailure,
   failureToError,
   PAGE_BYTES,
-  type QuorumliteError,
+  QuorumliteError,
+  DRAFTS_CLUSTER_VERSION,
+  sizeOf,
   type Failure,
   type NodeLimits,
   type Statement,
@@ -24,7 +26,6 @@ import { RunningRequest } from '../../execution/running-request.ts'
 import { reportSlowStatements } from '../../execution/slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
-import { transactionTooLarge } from '../growth-limits.ts'
 import { TransactionStatements } from '../transaction-statements.ts'
 import { scratchError } from './scratch-files.ts'
 import type {
@@ -91,7 +92,13 @@ export class WriteThreadService implements CapacityErrors {
     const { name, pagesMax, writtenMax } = this.#setup!
     const { scratchFailure, exceeded, changes } = this.#overlay!
     if (scratchFailure !== undefined) return scratchError(scratchFailure)
-    if (exceeded === 'writtenMax') return transactionTooLarge(writtenMax)
+    if (exceeded === 'writtenMax') {
+      const feature = `a transaction that writes more than ${sizeOf(writtenMax)}`
+      return new QuorumliteError(
+        'UPGRADE_REQUIRED',
+        `cluster version ${DRAFTS_CLUSTER_VERSION} is required for ${feature}`,
+      )
+    }
     return databaseFull(name, changes.pageCount, pagesMax)
   }
 

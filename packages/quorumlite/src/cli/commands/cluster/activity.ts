@@ -61,13 +61,17 @@ function describeWork(work: readonly Activity[], width: number): string {
       it.database ?? '',
       it.principal,
       it.address,
-      [it.waitsFor ?? [], it.blockedBy ?? []].flat().join(' '),
+      [it.waitsFor ?? [], it.blockedBy ?? [], describeProgress(it)].flat().join(' '),
     ]),
   ).split('\n')
   const lines = work.flatMap(({ sql }, i) =>
     sql ? [rows[i], fit(`    ${printable(sql)}`, width)] : [rows[i]],
   )
   return [head, rule, ...lines].join('\n')
+}
+
+function describeProgress({ progress }: Activity): string[] {
+  return progress ? [`(${Math.floor((100 * progress.pagesDone) / progress.pagesTotal)}%)`] : []
 }
 
 function describeAge(ms: number): string {

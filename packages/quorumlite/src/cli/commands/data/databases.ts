@@ -50,7 +50,7 @@ databases share their pages in memory until one of them changes them.`)
     .action((name) => change(`dropped ${name}`, (client) => client.dropDatabase(name)))
   parent
     .command('limit')
-    .description('sets the size above which writes fail with DATABASE_FULL (initially 2GiB)')
+    .description('sets the size above which writes fail with DATABASE_FULL (initially 1024GiB)')
     .argument('<SIZE>', "like 512MiB or 2GiB; 'none' removes the limit", checkedBy(parseSize))
     .argument('[NAME]', 'the database (default: all without a limit of their own)', databaseName)
     .action((size, name) => {

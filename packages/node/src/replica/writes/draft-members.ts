@@ -1,0 +1,82 @@
+import type { RawNode } from '@quorumlite/raft'
+import { PAGE_BYTES, limitExceeded, sizeOf } from '@quorumlite/wire'
+import type { RaftTiming } from '../../api/options.ts'
+import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
+import { requestPeer, type PeerRequester } from '../raft/peer-request.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
+
+export interface DraftMembersOptions extends PeerRequester {
+  readonly raft: RawNode
+  readonly state: StateMachine
+  readonly diskSpace: DiskSpace
+  readonly timing: RaftTiming
+}
+
+/** In election timeouts. A member that has stored nothing for so long is not waited for. */
+const PATIENCE = 5
+
+/** What the leader has to know of the members that store a draft: their free disk, and their pace. */
+export class DraftMembers {
+  readonly #options: DraftMembersOptions
+  /** The match index of each member, and when it last moved or was complete. */
+  readonly #progress = new Map<number, { readonly match: number; readonly atMs: number }>()
+
+  constructor(options: DraftMembersOptions) {
+    this.#options = options
+  }
+
+  /** Members that do not answer are left out: they must not prevent writes. @throws QuorumliteError DISK_LOW */
+  async requireRoom(pages: number): Promise<void> {
+    this.requireOwnRoom(pages)
+    const body = { kind: 'status', value: { withoutDatabases: true } } as const
+    const asked = this.#followers().map(async ({ id }) => {
+      const answer = await requestPeer(this.#options, id, body).catch(() => undefined)
+      const disk = answer?.kind === 'status' ? answer.value.storage : undefined
+      if (disk) requireRoom(id, pages, disk.diskFreeBytes, disk.diskReserveBytes)
+    })
+    await Promise.all(asked)
+  }
+
+  /** @throws QuorumliteError DISK_LOW */
+  requireOwnRoom(pages: number): void {
+    const { raft, diskSpace } = this.#options
+    requireRoom(raft.id, pages, diskSpace.freeBytes, diskSpace.reserveBytes)
+  }
+
+  /** The lowest match index of the members that make progress; Infinity if none does. */
+  slowestMatch(): number {
+    const { raft, clock, timing } = this.#options
+    const nowMs = clock.nowMs()
+    let slowest = Infinity
+    for (const { id, match, state } of this.#followers()) {
+      if (this.#progress.get(id)?.match !== match || match === raft.lastIndex)
+        this.#progress.set(id, { match, atMs: nowMs })
+      const isMoving = nowMs - this.#progress.get(id)!.atMs < PATIENCE * timing.electionTimeoutMs
+      // The log is kept for a member that receives a snapshot.
+      if (isMoving && state !== 'snapshot') slowest = Math.min(slowest, match)
+    }
+    return slowest
+  }
+
+  #followers(): ReturnType<RawNode['status']>['peers'] {
+    const { raft, state, network } = this.#options
+    return raft
+      .status()
+      .peers.filter(({ id }) => network.isConnected(id) && !state.members.get(id)?.spare)
+  }
+}
+
+function requireRoom(
+  nodeId: number,
+  pages: number,
+  freeBytes: number | undefined,
+  reserveBytes: number,
+): void {
+  const room = Math.floor(((freeBytes ?? Infinity) - reserveBytes) / PAGE_BYTES)
+  if (pages <= room) return
+  const message = `large commits need ${sizeOf(pages)} more on the disk of each member, and node ${nodeId} has ${sizeOf(Math.max(0, room))} above its reserve`
+  throw limitExceeded('DISK_LOW', 'diskReserveBytes', message, {
+    retryable: false,
+    hint: 'Free space on the disk of that node, or write less in one transaction. Nothing was changed.',
+  })
+}

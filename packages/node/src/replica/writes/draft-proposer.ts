@@ -1,0 +1,212 @@
+import type { Executed, PublishedIndex, SqlClient, Started } from '@quorumlite/sql'
+import {
+  DRAFTS_CLUSTER_VERSION,
+  QuorumliteError,
+  checksumFromHex,
+  requireClusterVersion,
+  sizeOf,
+  type AdoptDraft,
+} from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+import { readCommitHeader, readRecordCount } from '../state-machine/commit-header.ts'
+import type { ApplyResult, StateMachine } from '../state-machine/state-machine.ts'
+import type { CommitProposer, Retry } from './commit-proposer.ts'
+import type { DirtyPageBudget } from './dirty-page-budget.ts'
+import type { DraftMembers } from './draft-members.ts'
+import type { DraftProgress, PendingWrite, PendingWrites } from './pending-writes.ts'
+import type { WriterEpochs } from './writer-epochs.ts'
+
+export interface DraftProposerOptions {
+  readonly state: StateMachine
+  readonly sql: SqlClient
+  readonly published: PublishedIndex
+  readonly pending: PendingWrites
+  readonly epochs: WriterEpochs
+  readonly commits: CommitProposer
+  readonly members: DraftMembers
+  readonly dirtyPages: DirtyPageBudget
+  readonly limits: NodeLimits
+  readonly blank: Started
+}
+
+const NO_BYTES = new Uint8Array(0)
+/** A part answers no request. */
+const NO_REQUEST = {
+  request: { session: 0, sequenceNumber: 0, lowWatermark: 0 },
+  result: NO_BYTES,
+  count: 0,
+  fragments: 0,
+  commitId: 0,
+}
+
+/**
+ * Commits outcomes that are too large for memory. Their parts become ordinary commits of a draft, so
+ * checkpoints and snapshots continue between them. Only the adoption changes the database and
+ * records the result: until then, the write can fail without a trace.
+ */
+export class DraftProposer {
+  readonly #options: DraftProposerOptions
+  readonly #running = new Set<DraftTransfer>()
+
+  constructor(options: DraftProposerOptions) {
+    this.#options = options
+    options.sql.on('batchEnd', () => this.tick())
+  }
+
+  /** Lets the drafts check what they wait for. */
+  tick(): void {
+    for (const transfer of this.#running) transfer.wake()
+  }
+
+  /** `fail` is called if the write has changed nothing, and must not run again by itself. */
+  async propose(
+    write: PendingWrite,
+    executed: Executed,
+    retry: Retry,
+    fail: (error: QuorumliteError) => void,
+  ): Promise<void> {
+    const { sql, pending, epochs, commits } = this.#options
+    const { database, term, speculation } = executed
+    const transfer = new DraftTransfer(this.#options, executed)
+    this.#running.add(transfer)
+    write.draft = transfer
+    let pagesLeft = 0
+    for (const { pagesTotal, pagesDone } of this.#running) pagesLeft += pagesTotal - pagesDone
+    let error: QuorumliteError | undefined
+    try {
+      const draft = await transfer.run(pagesLeft)
+      transfer.assertWanted()
+      return commits.propose([write], executed, retry, draft)
+    } catch (cause) {
+      if (!(cause instanceof QuorumliteError)) throw cause
+      error = cause
+    } finally {
+      this.#running.delete(transfer)
+      write.draft = undefined
+    }
+    if (transfer.draft > 0 && term === epochs.term) {
+      const body = { kind: 'dropDraft', value: { draft: transfer.draft } } as const
+      commits.proposeInternal(body, { onApplied: () => undefined })
+    }
+    if (!pending.has(write)) return commits.releaseResult(executed)
+    // As any commit of an old epoch, it runs again, or fails with its dropped database.
+    if (!epochs.isCurrent(executed)) return commits.propose([write], executed, retry)
+    epochs.release(database)
+    sql.send({ kind: 'endDraft', database, speculation })
+    commits.discardResult(write, executed)
+    fail(error)
+  }
+}
+
+/** Brings the pages of one outcome into a draft. */
+class DraftTransfer implements DraftProgress {
+  readonly pagesTotal: number
+  pagesDone = 0
+  /** Its id; 0 until `beginDraft` is applied. */
+  draft = 0
+  wake = (): void => undefined
+  readonly #options: DraftProposerOptions
+  readonly #executed: Executed
+  /** The log indexes of the last parts that were applied. */
+  readonly #indexes: number[] = []
+  /** Parts by which a member may lag, so that it stays within the log that a checkpoint keeps. */
+  readonly #lagMax: number
+  #proposed = 0
+  #applied = 0
+  #error: QuorumliteError | undefined
+
+  constructor(options: DraftProposerOptions, executed: Executed) {
+    const { trailingEntries, trailingBytes, fragmentBytesMax } = options.limits
+    this.pagesTotal = executed.draft!.pages
+    this.#options = options
+    this.#executed = executed
+    this.#lagMax = Math.ceil(Math.min(trailingEntries, trailingBytes / fragmentBytesMax) / 2) || 1
+  }
+
+  stop(error: QuorumliteError): void {
+    this.#error ??= error
+    this.wake()
+  }
+
+  assertWanted(): void {
+    if (this.#error) throw this.#error
+    if (this.#options.epochs.isCurrent(this.#executed)) return
+    throw new QuorumliteError('ABORTED', 'the epoch of the write has ended')
+  }
+
+  /** Resolves when all parts are applied. `pagesLeft`: of all running drafts. */
+  async run(pagesLeft: number): Promise<Omit<AdoptDraft, 'request' | 'result'>> {
+    const { state, sql, epochs, members } = this.#options
+    const { database, speculation } = this.#executed
+    this.assertWanted()
+    const baseSequence = epochs.hold(database)
+    requireClusterVersion(state, DRAFTS_CLUSTER_VERSION, `a commit of ${sizeOf(this.pagesTotal)}`)
+    await members.requireRoom(pagesLeft)
+    this.assertWanted()
+    await this.#begin(baseSequence)
+    let checksum = state.databases.getDraft(this.draft)?.checksum
+    for (;;) {
+      this.assertWanted()
+      const command = { kind: 'encodeDraftPart', database, speculation } as const
+      const { pages } = await sql.request(command, 'draftPart')
+      await this.#until(() => (pages ? this.#hasRoom() : this.#applied === this.#proposed))
+      if (!pages) return { draft: this.draft, baseSequence, checksum: checksumFromHex(checksum!) }
+      this.assertWanted()
+      members.requireOwnRoom(0)
+      checksum = readCommitHeader(pages)?.checksumAfter
+      this.#proposePart(pages)
+    }
+  }
+
+  /** Waits also if the write is stopped: only the entry tells the id of the draft to drop. */
+  async #begin(baseSequence: number): Promise<void> {
+    const { commits, blank } = this.#options
+    const content = this.#executed.draft!.replaces
+      ? { page1: blank.blankPage1, checksum: checksumFromHex(blank.blankChecksum) }
+      : { page1: NO_BYTES, checksum: NO_BYTES }
+    const value = { target: this.#executed.database, baseSequence, ...content }
+    const result = await new Promise<ApplyResult | undefined>((resolve) => {
+      commits.proposeInternal(
+        { kind: 'beginDraft', value },
+        { onApplied: (_entry, applied) => resolve(applied), onLost: () => resolve(undefined) },
+      )
+    })
+    if (result?.kind === 'created' || result?.kind === 'copied') this.draft = result.database.id
+    else this.stop(new QuorumliteError('UNAVAILABLE', 'the draft of the commit was not begun'))
+  }
+
+  #proposePart(pages: Uint8Array): void {
+    const { term } = this.#executed
+    const value = {
+      ...NO_REQUEST,
+      database: this.draft,
+      term,
+      baseSequence: this.#proposed++,
+      pages,
+    }
+    const count = readRecordCount(pages)
+    const { fragmentsInFlightMax } = this.#options.limits
+    this.#options.dirtyPages.spend(count)
+    const onApplied = ({ index }: { readonly index: number }): void => {
+      this.#applied++
+      this.pagesDone = Math.min(this.pagesTotal, this.pagesDone + count)
+      this.#indexes.push(index)
+      if (this.#indexes.length > this.#lagMax + fragmentsInFlightMax) this.#indexes.shift()
+      this.wake()
+    }
+    this.#options.commits.proposeInternal({ kind: 'commit', value }, { onApplied })
+  }
+
+  /** Few parts are in flight, until the SQL worker has them: entries of other databases wait behind them. */
+  #hasRoom(): boolean {
+    const { published, members, dirtyPages, limits } = this.#options
+    const unpublished = this.#indexes.filter((index) => index > published.index).length
+    if (this.#proposed - this.#applied + unpublished >= limits.fragmentsInFlightMax) return false
+    return dirtyPages.hasRoom && members.slowestMatch() >= (this.#indexes.at(-this.#lagMax) ?? 0)
+  }
+
+  async #until(isMet: () => boolean): Promise<void> {
+    for (this.assertWanted(); !isMet(); this.assertWanted())
+      await new Promise<void>((resolve) => (this.wake = resolve))
+  }
+}
