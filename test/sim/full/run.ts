@@ -61,6 +61,7 @@ export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
     (i) => run?.checkpoint(i),
   )
   const delays = new SeededRandom(seed + DELAY_SEED_OFFSET)
+  const clocks: MachineClock[] = []
   const cluster = await InlineCluster.start({
     seed,
     clock,
@@ -72,7 +73,7 @@ export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
       collections.onDisk(machine, disk)
       observer.onDisk(machine, disk)
     },
-    machineClock: (clusterClock, i) => new MachineClock(clusterClock, plan.rates[i]!),
+    machineClock: (clusterClock, i) => (clocks[i] = new MachineClock(clusterClock, plan.rates[i]!)),
     diskDelayMs: () => plan.diskMs,
     createMemory: createSharedMemory,
     observer: {
@@ -80,7 +81,7 @@ export async function runFull(seed: number, trace: Trace): Promise<Coverage> {
       onStorage: (machine, storage, engine) => {
         observer.onStorage(machine, storage, engine)
         collections.onStorage(machine, storage)
-        slowCheckpoints(storage, clock, delays)
+        slowCheckpoints(storage, clocks[machine]!, delays)
       },
       onNode: (machine, node) => {
         observer.onNode(machine, node)

@@ -7,6 +7,7 @@ import { FIRST_GROUP } from '../checks/durability-checker.ts'
 
 const DELAY_MS_MAX = 400
 
+/** `clock` is that of the process, so that a checkpoint does not continue after a crash. */
 export function slowCheckpoints(storage: NodeStorage, clock: Clock, random: SeededRandom): void {
   const group = storage.group(FIRST_GROUP)
   const begin = group.beginCheckpoint.bind(group)
