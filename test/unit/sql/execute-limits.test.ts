@@ -203,8 +203,8 @@ describe('sizes', () => {
   })
 
   test('a statement that runs out of memory fails with SQL_ERROR when memory is not short', async () => {
-    await open({ memoryLimitBytes: 24 << 20 })
-    const sort = `INSERT INTO t SELECT 1, length(hex(zeroblob(20000000)))`
+    await open({ memoryLimitBytes: 56 << 20 })
+    const sort = `INSERT INTO t SELECT 1, length(hex(zeroblob(24000000)))`
     expect(await errorInTransaction(sort)).toMatchObject({
       code: 'SQL_ERROR',
       details: { sqliteCode: 7 },
