@@ -95,6 +95,15 @@ describe('a write that has used up its time in the SQL worker', () => {
     expect(await worker.rows('SELECT v FROM t')).toEqual([[2]])
   })
 
+  test('runs in the new epoch if the commits before it are aborted', async () => {
+    await open()
+    const [, long] = [SHORT, [SPIN, LONG]].map((texts) => write(texts))
+    await worker.runPending()
+    worker.post({ kind: 'abortSpeculation', database: MAIN, epoch: 1 })
+    expect((await settle(long!)).epoch).toBe(1)
+    expect(await count()).toBe(2_000)
+  })
+
   test('leaves nothing if its commit is aborted', async () => {
     await open()
     const request = write(['CREATE TABLE other (v)', LONG])
@@ -277,7 +286,7 @@ describe('long transactions', () => {
     for (const [i, principal] of [7, 7, 8, 9, 0, 0].entries()) begin(i + 1, { principal })
     begin(7, { long: 'if free' })
     await worker.runPending()
-    expect(begun().toSorted()).toEqual([1, 3, 5, 7])
+    expect(new Set(begun())).toEqual(new Set([1, 3, 5, 7]))
     worker.request({ kind: 'rollback', transaction: 1 })
     worker.request({ kind: 'rollback', transaction: 5 })
     await worker.runPending()

@@ -7,6 +7,7 @@ import type {
   CopyDatabaseCommand,
   CreateDatabaseCommand,
   OpenDatabaseCommand,
+  Started,
 } from '../protocol/replication-messages.ts'
 import { ConnectionPool } from '../reader/connection-pool.ts'
 import { DatabaseWriter } from '../writer/database-writer.ts'
@@ -25,6 +26,17 @@ export class DatabaseFactory {
   constructor(databases: Databases, services: WriterServices) {
     this.#databases = databases
     this.#services = services
+  }
+
+  /** What a new database has. */
+  describeBlank(): Pick<Started, 'blankPage1' | 'blankChecksum'> {
+    const { engine } = this.#services
+    const blankPage1 = engine.blankPage1()
+    using store = engine.createStore('blank')
+    const restore = store.restore()
+    restore.put(1, blankPage1)
+    restore.finish(1)
+    return { blankPage1, blankChecksum: store.checksum }
   }
 
   create({ database, name, page1 }: CreateDatabaseCommand): void {

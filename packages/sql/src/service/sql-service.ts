@@ -195,20 +195,10 @@ export class SqlService {
 
   #start({ statementTimeLimitMs }: NodeLimits, steps: Int32Array | undefined): void {
     this.#engine.setTimeLimit(statementTimeLimitMs, 'statementTimeLimitMs')
-    const blankPage1 = this.#engine.blankPage1()
-    using store = this.#engine.createStore('blank')
-    const restore = store.restore()
-    restore.put(1, blankPage1)
-    restore.finish(1)
     const { sqliteVersion } = this.#engine
-    this.#report({
-      kind: 'started',
-      signals: this.#running.signals.buffer,
-      sqliteVersion,
-      blankPage1,
-      blankChecksum: store.checksum,
-      ...(steps && { steps }),
-    })
+    const signals = this.#running.signals.buffer
+    const blank = this.#factory.describeBlank()
+    this.#report({ kind: 'started', signals, sqliteVersion, ...blank, ...(steps && { steps }) })
   }
 
   #stopTimers(): void {

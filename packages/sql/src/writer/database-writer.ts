@@ -219,7 +219,10 @@ export class DatabaseWriter implements LongWriteHost {
     this.#held = true
     this.#epoch = epoch
     this.#queue.resumeAll()
-    this.interrupt(failure('TRANSACTION_LOST', 'an earlier commit was aborted'))
+    const why = failure('TRANSACTION_LOST', 'an earlier commit was aborted')
+    if (this.long?.isStarted) this.long.withdraw(() => true, failure('UNAVAILABLE', why.message))
+    // One that has no base yet runs in the new epoch.
+    if (this.long?.isStarted !== false) this.interrupt(why)
     this.store.abort()
     this.#speculation.reset()
     this.#held = false

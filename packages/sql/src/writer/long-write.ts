@@ -70,13 +70,13 @@ export function handleDraftCommand(
  * an effect until its pages are taken here, so the write can be ended at any time without waiting.
  */
 export class LongWrite implements ThreadUser, TransactionSession {
+  isStarted = false
   readonly principal: number
   readonly task: ExecuteTask | BeginTask
   readonly #host: LongWriteHost
   /** The requests that have no answer yet. */
   readonly #pending = new Set<number>()
   #thread: WriteThread | undefined
-  #isStarted = false
   #isStaging = false
   #isEnded = false
   #draft: OverlayChanges | undefined
@@ -112,8 +112,8 @@ export class LongWrite implements ThreadUser, TransactionSession {
 
   /** Called when all earlier commits of the database are published. */
   start(): void {
-    if (this.#isStarted) return
-    this.#isStarted = true
+    if (this.isStarted) return
+    this.isStarted = true
     this.#host.services.threads.acquire(this)
   }
 

@@ -176,7 +176,7 @@ export const FIXED_LIMITS = {
   shortWriteMs: times(1 / 20, 'statementTimeLimitMs') as Value,
   loneWriteMs: times(3 / 4, 'statementTimeLimitMs') as Value,
   /** The same in steps of SQLite, for simulations: their clock stands still during a statement. */
-  shortWriteSteps: Infinity as Value,
+  shortWriteSteps: Number.MAX_SAFE_INTEGER as Value,
   /** A time slice: how long queues run before new messages are read, and the rows of a query. */
   sliceMs: 10,
   sliceRowsMax: 1_024,
