@@ -52,7 +52,7 @@ test(
   { timeout: LIMIT_MS },
   async () => {
     const before = await terms()
-    if (SIZE_MIB !== 2048) await client.setSizeLimit(SIZE_MIB * MIB, { database: 'main' })
+    await client.setSizeLimit(SIZE_MIB * MIB, { database: 'main' })
     await client.execute('create table big (id integer primary key, data blob)')
     let full: QuorumliteError | undefined
     while (!full) full = await refusal(client.execute(insert))

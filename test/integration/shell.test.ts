@@ -313,7 +313,7 @@ describe('dot commands', () => {
     await ask('create table only_here (a);', 'elsewhere> ')
     expect(await ask('.tables', 'elsewhere> ')).toContain('only_here')
     expect(await ask('.databases', 'elsewhere> ')).toMatch(
-      /elsewhere +\d+ +\d+ +0\.0 +2048\.0 +cluster's +[0-9a-f]{16}/,
+      /elsewhere +\d+ +\d+ +0\.0 +1048576\.0 +cluster's +[0-9a-f]{16}/,
     )
     await ask('.limit 64MiB elsewhere', 'elsewhere> ')
     await ask('.limit 1.5GiB', 'elsewhere> ')

@@ -1,6 +1,7 @@
 import * as pb from '../generated/messages.js'
 import { decodeMessage } from './codecs/protobuf.ts'
 import { malformed, QuorumliteError, unknownFormat } from './errors.ts'
+import { DATABASE_PAGES_IN_MEMORY_MAX } from './limits.ts'
 import type { ClientRequestBody, WriteOperation } from './messages/client-request.ts'
 
 /** The highest protocol version of this code. */
@@ -122,6 +123,14 @@ export function requireKnownRequest(
   if (protocol === PROTOCOL_VERSION) return
   const kind = body.kind === 'describe' ? body.kind : kindOf(body)
   const hasNewRole = body.kind === 'changeRole' && !['voter', 'standby'].includes(body.value.role)
+  const operation = body.kind === 'write' ? body.value.operation : undefined
+  if (
+    operation?.kind === 'setSizeLimit' &&
+    operation.value.pagesMax > DATABASE_PAGES_IN_MEMORY_MAX
+  ) {
+    const message = `node ${nodeId} runs an older release, whose size limits are below 4 GiB`
+    throw new QuorumliteError('UPGRADE_REQUIRED', message)
+  }
   if (protocol >= Math.max(FIRST_PROTOCOL_OF[kind], hasNewRole ? 3 : 0)) return
   const message = `node ${nodeId} runs an older release, which does not know the request '${kind}'`
   throw new QuorumliteError('UPGRADE_REQUIRED', message)
