@@ -40,6 +40,7 @@ export class PageMemoryChecker {
     this.#report = report
     this.#observeFollower()
     this.#observePauses()
+    this.#observeCheckpoints()
     this.#observeWriters()
   }
 
@@ -96,6 +97,17 @@ export class PageMemoryChecker {
       const ready = takeReady()
       last = { term: writes.term, index: ready.committedEntries.at(-1)?.index ?? 0 }
       return ready
+    }
+  }
+
+  /** One inside a fragmented commit does harm only if the node starts from it, and the next one soon replaces it. */
+  #observeCheckpoints(): void {
+    const { sql, state } = this.#replica
+    const request = sql.request.bind(sql)
+    sql.request = (command, kind, transfer) => {
+      if (command.kind === 'pinDatabases' && !state.isAtCommitBoundary)
+        this.#report(`a checkpoint begins inside a fragmented commit, at ${state.appliedIndex}`)
+      return request(command, kind, transfer)
     }
   }
 
