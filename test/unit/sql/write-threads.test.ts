@@ -296,13 +296,15 @@ describe('long transactions', () => {
 })
 
 describe('scratch files', () => {
-  test('take the sort of an index that is larger than the memory of the thread', async () => {
-    await open({ readerMemoryBytesMax: 56 * MIB, shortWriteSteps: Infinity })
+  test('take the sort of an index, and the copy of VACUUM, with the least memory', async () => {
+    await open({ readerMemoryBytesMax: 64 * MIB, shortWriteSteps: Infinity })
     await worker.run(fill(60_000, 900))
-    worker.post({ kind: 'allowDrafts' })
-    const { error } = await worker.run('CREATE INDEX by_v ON t (v)')
-    expect(error).toBeUndefined()
-    expect(moves(), 'maintenance of a large database starts in a thread').toBe(1)
+    expect((await worker.run('VACUUM')).error).toBeUndefined()
+    const rowsBytes = 60_000 * 900
+    worker.scratch.peakBytes = 0
+    expect((await worker.run('CREATE INDEX by_v ON t (v)')).error).toBeUndefined()
+    expect(worker.scratch.peakBytes, 'the sort and the pages').toBeGreaterThan(1.7 * rowsBytes)
+    expect(moves(), 'maintenance of a large database starts in a thread').toBe(2)
   })
 
   test('take temporary tables beyond the limit of the SQL worker', async () => {

@@ -71,7 +71,7 @@ export const EXPERIMENTAL_LIMITS = {
   exportAgeMaxMs: [HOUR, 1, DAY] as Setting,
   /** Old pages that reads keep. Above it, the oldest reads fail. */
   snapshotBytesMax: [times(1 / 4, 'pageMemoryBytes', MIB), MIB, 4 * GIB] as Setting,
-  /** Memory of all reader threads together, for sorting and caches. Also that of each write thread. */
+  /** Memory of all reader threads together, for sorting and caches. Each write thread may have as much, or 128 MiB. */
   readerMemoryBytesMax: [times(1 / 4, 'memoryBytesMax', 64 * MIB), 64 * MIB, 4 * GIB] as Setting,
   /** Temporary tables and indexes of a transaction that is not `long`. */
   temporaryBytesMax: [times(1 / 16, 'memoryBytesMax'), 64 * KIB, 4 * GIB] as Setting,

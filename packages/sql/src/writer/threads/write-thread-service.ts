@@ -50,8 +50,8 @@ export interface WriteThreadServiceOptions {
 
 /** Temporary tables are in scratch files, so only the disk limits them. */
 const TEMPORARY_BYTES_MAX = 2 ** 31 * PAGE_BYTES
-/** The memory of WebAssembly never shrinks. This is enough for the caches and a sort. */
-const KEPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024
+/** Enough for the caches and sorts of any maintenance. A thread with more is not used again: its memory never shrinks. */
+const WORKING_MEMORY_BYTES = 128 * 1024 * 1024
 
 /** Runs one write at a time in a write thread, with the code of the SQL worker, on an overlay of its database. */
 export class WriteThreadService implements CapacityErrors {
@@ -76,7 +76,7 @@ export class WriteThreadService implements CapacityErrors {
     this.#options = options
     this.#running = running
     engine.setOnPoll(() => running.isCancelled)
-    engine.setMemoryLimit(limits.readerMemoryBytesMax)
+    engine.setMemoryLimit(Math.max(limits.readerMemoryBytesMax, WORKING_MEMORY_BYTES))
     reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => {
       for (const command of batch) {
@@ -195,7 +195,7 @@ export class WriteThreadService implements CapacityErrors {
     this.#store?.[Symbol.dispose]()
     this.#overlay = this.#store = this.#transaction = undefined
     const isSound = !engine.closed && engine.traps === 0
-    return { isReusable: isSound && engine.memoryUsage().memoryBytes <= KEPT_MEMORY_BYTES_MAX }
+    return { isReusable: isSound && engine.memoryUsage().memoryBytes <= WORKING_MEMORY_BYTES }
   }
 }
 
