@@ -61,8 +61,10 @@ test('the garbage collection keeps the pages of a backup until it ends', async (
   for (let round = 0; round < 2; round++) {
     roots.push(blockKey(rootsOnDisk(disk).get(1)!.block))
     await cluster.run(client.execute('update t set a = randomblob(length(a))'))
-    await cluster.run(cluster.node(0).server.replica.checkpoint())
+    // The first call may join a checkpoint that began before the commit.
+    for (let i = 0; i < 2; i++) await cluster.run(cluster.node(0).server.replica.checkpoint())
   }
+  expect(roots[1]).not.toEqual(roots[0])
   await cluster.until(() => !exists(roots[1]!), 'a collection')
   expect((await read(stream)).records.equals(before.records)).toBe(true)
   await cluster.run(client.execute('update t set a = randomblob(length(a))'))
