@@ -51,20 +51,25 @@ async function* encodePages(
   { databases }: StateMachine,
 ): AsyncGenerator<Uint8Array> {
   for (const { id, pageCount } of databases.all()) {
-    const map = pinned.mapOf(id)
-    for (let first = 1; first <= pageCount; first += CHUNK_RECORDS) {
-      const end = Math.min(first + CHUNK_RECORDS, pageCount + 1)
-      const chunk = new Uint8Array((end - first) * BACKUP_RECORD_BYTES)
-      for await (const entries of map.entries(first)) {
-        const wanted = entries.filter(({ firstPgno }) => firstPgno < end)
-        for (const { pgno, data, hash } of await map.read(wanted)) {
-          const at = (pgno - first) * BACKUP_RECORD_BYTES
-          chunk.set(data, at)
-          chunk.set(hash, at + PAGE_BYTES)
-        }
-        if (wanted.length < entries.length) break
+    let first = 1
+    const allocate = (): Uint8Array =>
+      new Uint8Array(Math.min(CHUNK_RECORDS, pageCount - first + 1) * BACKUP_RECORD_BYTES)
+    let chunk = allocate()
+    function* takeBefore(pgno: number): Generator<Uint8Array> {
+      while (chunk.length > 0 && first + chunk.length / BACKUP_RECORD_BYTES <= pgno) {
+        yield chunk
+        first += chunk.length / BACKUP_RECORD_BYTES
+        chunk = allocate()
       }
-      yield chunk
     }
+    for await (const pages of pinned.mapOf(id).pages()) {
+      for (const { pgno, data, hash } of pages) {
+        for (const full of takeBefore(pgno)) yield full
+        const at = (pgno - first) * BACKUP_RECORD_BYTES
+        chunk.set(data, at)
+        chunk.set(hash, at + PAGE_BYTES)
+      }
+    }
+    yield* takeBefore(Infinity)
   }
 }
