@@ -4,6 +4,9 @@
  */
 export const RARE: ReadonlySet<string> = new Set([
   'a configuration change from before a snapshot is applied after it',
+  'a checkpoint forgets its drafts',
+  'a checkpoint with an open draft covers the pages that are adopted later',
+  'a snapshot lacks the pages of a draft',
   'a crash loses a committed configuration change',
   'a new leader keeps match indexes of an earlier term',
   'a follower commits entries beyond those of the append',

@@ -1,8 +1,11 @@
 // A follower writes a checkpoint while a draft is open. Then either it is cut off until the adoption
-// has left the log, so that a snapshot has to complete its pages; or the leader crashes.
+// has left the log, so that a snapshot has to complete its pages; or it restarts; or the leader crashes.
 
+import { PAGE_BYTES } from '@quorumlite/wire'
 import { disconnect, findLeadership, reconnect, type Scenario, waitFor } from './scenario.ts'
 
+/** Later writes change the first pages of a draft again, which would hide that they are missing. */
+const PAGES = 7
 const BULK_WRITES_MAX = 6
 const BULK_WRITE_MS = 100
 const WRITES_MAX = 30
@@ -19,8 +22,9 @@ export const openDraft: Scenario = (context) => {
   const behind = cluster.node(follower).server.replica
   const peers = cluster.machines.map(({ peerId }) => peerId)
   const isOn = (): boolean => !isOver() && isLeading() && machines.isRunning(follower)
+  const parts = Math.ceil(PAGES / Math.floor(replica.limits.fragmentBytesMax / PAGE_BYTES - 1))
   const hasPart = (): boolean =>
-    behind.state.databases.stored().some(({ name, sequence }) => name === '' && sequence > 0)
+    behind.state.databases.stored().some(({ name, sequence }) => name === '' && sequence >= parts)
 
   const run = async (): Promise<void> => {
     for (let i = 0; i < BULK_WRITES_MAX && isOn() && !hasPart(); i++) {
@@ -33,6 +37,12 @@ export const openDraft: Scenario = (context) => {
     const { appliedIndex } = replica.state
     await waitFor(context, () => behind.state.appliedIndex >= appliedIndex, WRITE_MS)
     if (!isOn()) return
+    if (random.chance(0.3)) {
+      await behind.checkpoint()
+      if (!isOn() || cluster.machines[follower]!.node?.server.replica !== behind) return
+      machines.crash(follower)
+      return machines.statuses[follower]!.isRemoved ? undefined : machines.start(follower)
+    }
     disconnect(machines, peers, [peers[follower]!])
     if (random.chance(0.3)) machines.crash(leader)
     void behind.checkpoint()
