@@ -32,8 +32,13 @@ void ql_import_call_function(uint32_t id, sqlite3_context *context, int argc, sq
 }
 int ql_import_remote_pin(uintptr_t address, uint32_t id, void *mark) { return (void)address, (void)id, (void)mark, SQLITE_ERROR; }
 void ql_import_remote_unpin(uintptr_t address, uint32_t pin) { (void)address, (void)pin; }
-int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes) {
-  return (void)address, (void)id, (void)pin, (void)pgno, (void)within, (void)out, (void)bytes, SQLITE_ERROR;
+int ql_import_remote_read(uintptr_t address, uint32_t id, uint32_t pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes,
+                          uint8_t *root) {
+  return (void)address, (void)id, (void)pin, (void)pgno, (void)within, (void)out, (void)bytes, (void)root, SQLITE_ERROR;
+}
+void ql_import_remote_want(uintptr_t address, uint32_t pgno) { (void)address, (void)pgno; }
+int ql_import_read_page(const uint8_t *root, uint32_t pgno, uint8_t *hash, uint8_t *page) {
+  return (void)root, (void)pgno, (void)hash, (void)page, -1;
 }
 
 static void require(int holds, const char *what) {
