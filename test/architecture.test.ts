@@ -175,7 +175,7 @@ const SYSTEM_USERS: Record<string, Record<string, string[]>> = {
       'systemRandom',
     ],
     'packages/sql/src/service/start-sql-worker.ts': ['node:worker_threads'],
-    'packages/sql/src/writer/threads/directory-scratch-disk.ts': ['node:fs'],
+    'packages/sql/src/writer/threads/directory-scratch-disk.ts': ['node:fs', 'node:fs/promises'],
     'packages/sql/src/writer/threads/write-thread-entry.ts': ['node:worker_threads', 'systemClock'],
   },
   '@quorumlite/client': {

@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 13                   /* changes when a signature or a layout below does */
+#define QL_ABI 14                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -53,7 +53,6 @@
 #define QL_PARAM_MALFORMED 100013   /* invalid parameter cells */
 #define QL_ROW_TOO_BIG 100014       /* a row exceeds the limit of ql_set_row_limit */
 #define QL_NOT_A_DATABASE 100015    /* page 1 does not belong to a database with 4096-byte pages */
-#define QL_NO_IMPORT 100016         /* ql_import_put or _finish without ql_import_begin */
 #define QL_UNREADABLE SQLITE_IOERR_DATA /* a page is not in memory, and could not be read from disk */
 
 typedef struct ql_store ql_store;
@@ -85,7 +84,7 @@ int QL_EXPORT(ql_store_fork)(ql_store *source, const char *name, ql_store **out)
 
 /* Limits, 0 = leave as it is. A commit that would make the database larger than `max_pages`, or a
 ** transaction that writes more than `max_transaction_pages` frames to the WAL, fails with SQLITE_FULL and
-** is rolled back. ql_apply, restore and import do not ask for them. Defaults: QL_MAX_PAGES, 65536. */
+** is rolled back. ql_apply and restore do not ask for them. Defaults: QL_MAX_PAGES, 65536. */
 void QL_EXPORT(ql_store_set_limits)(ql_store *store, uint32_t max_pages, uint32_t max_transaction_pages);
 
 /* Writes 96 bytes to `out`:
@@ -95,7 +94,7 @@ void QL_EXPORT(ql_store_set_limits)(ql_store *store, uint32_t max_pages, uint32_
 **   24 u64 checksum at S              52 u32 distinct pinned versions
 **   32 u32 page count at C            56 f64 oldest pinned version, -1 if none
 **   36 u32 page count at S            64 u32 pages kept for pins alone
-**   68 u32 1 while a write transaction or an import is open
+**   68 u32 1 while a write transaction is open
 **   72 u32 max_pages                  76 u32 max_transaction_pages
 **   80 f64 oldest version held for readers in other threads, -1 if none
 **   88 u32 pins that such readers have now
@@ -151,7 +150,7 @@ int QL_EXPORT(ql_evict_pages)(double bytes);
 /* Moves C forward over (at most) the n lowest speculative versions. Returns how many were published. */
 uint32_t QL_EXPORT(ql_publish)(ql_store *store, uint32_t n);
 
-/* Discards all speculative versions and an open import. Returns the number of discarded versions. Every
+/* Discards all speculative versions. Returns the number of discarded versions. Every
 ** connection that has read one of them is doomed, as is an open write transaction, because its cached
 ** schema may carry the cookie of a different one: ql_run, ql_query, ql_step_rows, whatever SQLite has to fetch, and
 ** COMMIT fail with SQLITE_ABORT_ROLLBACK (a write may fail with SQLITE_IOERR_WRITE). Close it and open another. */
@@ -242,6 +241,10 @@ int QL_EXPORT(ql_remote_open)(const char *name, uintptr_t address, uint32_t id, 
 ** pages, is SQLITE_FULL for good. Call ql_overlay_discard also if it fails. */
 int QL_EXPORT(ql_overlay_attach)(sqlite3 *conn, uint32_t pages_max, uint32_t written_max, int has_journal);
 
+/* Right after ql_overlay_attach: the first scratch file is a whole database file, which replaces the content. It is only read.
+** Without the pin, it cannot be encoded, and the store may change meanwhile. */
+int QL_EXPORT(ql_overlay_use_file)(uint32_t page_count, int keeps_pin);
+
 /* Releases the pin, after the connection was closed. The host closes the scratch files that are left. */
 void QL_EXPORT(ql_overlay_discard)(void);
 
@@ -267,7 +270,7 @@ int QL_EXPORT(ql_overlay_encode)(int on_blank, uint32_t pages_max, uint8_t *entr
 **       0 u16 offset    2 u16 length (not 0)    4 bytes
 ** Pages above the page count after are gone without a record. A page that was written but did not change has
 ** no record.
-** Flags: bit 0 = an import: everything is replaced. Bit 1 = fragmented: the commit exceeds the maximum size of an entry. Its
+** Flags: bit 0 = an import by release 0.2.0. Bit 1 = fragmented: the commit exceeds the maximum size of an entry. Its
 ** records precede the entry in fragments of whole records. The entry is only a header, which counts the records and the bytes of
 ** all fragments. */
 #define QL_ENTRY_HEADER 32
@@ -307,16 +310,6 @@ void QL_EXPORT(ql_stage_drop)(ql_store *store);
 
 /* Checks the format of an entry. Returns 0 or QL_MALFORMED. */
 int QL_EXPORT(ql_entry_check)(const uint8_t *entry, uint32_t length);
-
-/* Import: creates one speculative version that replaces all content. SQLITE_BUSY while a write transaction or another import is
-** open. Missing pages become holes. */
-int QL_EXPORT(ql_import_begin)(ql_store *store);
-int QL_EXPORT(ql_import_put)(ql_store *store, uint32_t pgno, const uint8_t *page);
-/* Finishes the import: page 1 is forced to WAL mode (bytes 18 and 19), gets `page_count` as its size, and a
-** schema cookie above both databases', so that every connection reads the schema anew. On a code other
-** than 0 the import is still open: put the missing page, or cancel. QL_NOT_A_DATABASE, SQLITE_NOMEM. */
-int QL_EXPORT(ql_import_finish)(ql_store *store, uint32_t page_count);
-void QL_EXPORT(ql_import_cancel)(ql_store *store);
 
 /* ---- Connections ------------------------------------------------------------------------------- */
 

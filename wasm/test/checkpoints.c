@@ -167,7 +167,6 @@ static void restore_is_for_empty_stores(void) {
   memset(page, 1, sizeof page);
   CHECK_EQUAL(ql_restore_put(store, 2, page, 0), SQLITE_OK);
   CHECK_EQUAL(ql_restore_put(store, 1, page, 0), SQLITE_OK);
-  CHECK_EQUAL(ql_import_begin(store), QL_NOT_EMPTY);
   CHECK_EQUAL(ql_restore_finish(store, 2), QL_NOT_A_DATABASE);
   ql_blank_page1(page);
   CHECK_EQUAL(ql_restore_put(store, 1, page, 0), SQLITE_OK);

@@ -64,17 +64,6 @@ static void setup(world *w) {
   SQL(w->reader, "SELECT * FROM t LIMIT 1");
 }
 
-static void import_blank(world *w) {
-  uint8_t page[QL_PAGE_SIZE];
-  ql_blank_page1(page);
-  if (ql_import_begin(w->leader) != SQLITE_OK) return;
-  int code = ql_import_put(w->leader, 1, page);
-  if (code == SQLITE_OK) code = ql_import_put(w->leader, 3000, page);
-  if (code == SQLITE_OK) code = ql_import_finish(w->leader, 1);
-  CHECK(is_memory_error(code));
-  if (code != SQLITE_OK) ql_import_cancel(w->leader);
-}
-
 static void open_and_restore(world *w) {
   sqlite3 *conn;
   int code = ql_open(w->leader, WRITER, &conn);
@@ -120,8 +109,7 @@ static void body(world *w) {
   apply_entries(w);
   attempt(w->reader, "COMMIT");
   attempt(w->far, "SELECT sum(length(b)) FROM t");
-  import_blank(w);
-  attempt(w->writer, "CREATE TABLE after_import(x); INSERT INTO after_import VALUES (1)");
+  attempt(w->writer, "CREATE TABLE last(x); INSERT INTO last VALUES (1)");
   take_entries(w);
   apply_entries(w);
 }

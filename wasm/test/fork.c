@@ -68,7 +68,6 @@ static void a_fork_has_what_is_committed_and_nothing_else(void) {
   ql_store_drop(empty);
   SQL(writer, "UPDATE t SET b = 1; CREATE TABLE speculative(a)");
   SQL(writer, "BEGIN; DELETE FROM t");
-  CHECK_EQUAL(ql_import_begin(source), SQLITE_BUSY);
   fork = fork_new(source, "fork");
   CHECK(digest_of(fork) == committed);
   SQL(writer, "COMMIT");
@@ -105,22 +104,9 @@ static void work_under_way_in_the_source_goes_on(void) {
   ql_publish(source, 1);
   CHECK(digest_of(follower) == digest_of(source));
   CHECK(digest_of(other) == before);
-
-  CHECK_EQUAL(ql_import_begin(follower), SQLITE_OK);
-  ql_pin *pin = ql_pin_take(fork, 0);
-  const uint8_t *page;
-  for (uint32_t pgno = 1; pgno <= pin->mark.page_count; pgno++) {
-    if (ql_pin_page(pin, pgno, &page) == SQLITE_OK) CHECK_EQUAL(ql_import_put(follower, pgno, page), SQLITE_OK);
-  }
-  ql_store *last = fork_new(follower, "last");
-  CHECK_EQUAL(ql_import_finish(follower, pin->mark.page_count), SQLITE_OK);
-  ql_publish(follower, 1);
-  CHECK(digest_of(follower) == before);
-  CHECK(digest_of(last) == digest_of(source));
-  ql_pin_release(pin);
   conn_close(writer);
-  ql_store *stores[] = {source, follower, fork, other, last};
-  for (int i = 0; i < 5; i++) {
+  ql_store *stores[] = {source, follower, fork, other};
+  for (int i = 0; i < 4; i++) {
     check_structure(stores[i]);
     check_hashes(stores[i]);
     ql_store_drop(stores[i]);

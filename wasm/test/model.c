@@ -177,27 +177,10 @@ static int write_transaction(ql_store *store, content *model) {
   return commits;
 }
 
-static int import(ql_store *store, content *model) {
-  memset(model, 0, sizeof *model);
-  resize(model);
-  RETRY(ql_import_begin(store));
-  for (uint32_t place = 0; place < PLACES; place++) {
-    uint8_t page[QL_PAGE_SIZE];
-    if (place > 0 && random_below(3) == 0) continue;
-    new_page(model, place, page);
-    RETRY(ql_import_put(store, pgno_of(place), page));
-    if (random_below(5) == 0) background();
-  }
-  RETRY(ql_import_finish(store, model->page_count));
-  /* The import has changed the header. */
-  model->hashes[0] = ql_hash_page(1, ql_slot_find(store, 1)->newest->data);
-  return 1;
-}
-
 static void commit(database *one) {
   if (one->speculative == SPECULATIVE_MAX) return;
   content next = one->versions[one->speculative];
-  if ((random_below(8) ? write_transaction : import)(one->replicas[0].store, &next)) one->versions[++one->speculative] = next;
+  if (write_transaction(one->replicas[0].store, &next)) one->versions[++one->speculative] = next;
 }
 
 /* Stages the records one by one. Returns 0 if it has to begin again. */

@@ -36,7 +36,6 @@ static void one_writer_at_a_time(void) {
   sqlite3 *a = conn_open(store, WRITER), *b = conn_open(store, WRITER);
   SQL(a, "CREATE TABLE t(a); BEGIN IMMEDIATE; INSERT INTO t VALUES (1)");
   CHECK_EQUAL(try_sql(b, "INSERT INTO t VALUES (2)"), SQLITE_BUSY);
-  CHECK_EQUAL(ql_import_begin(store), SQLITE_BUSY);
   SQL(a, "COMMIT");
   SQL(b, "INSERT INTO t VALUES (2)");
   /* A transaction with an old snapshot cannot begin to write. */
@@ -45,9 +44,6 @@ static void one_writer_at_a_time(void) {
   CHECK_EQUAL(try_sql(a, "INSERT INTO t VALUES (4)"), SQLITE_BUSY_SNAPSHOT);
   SQL(a, "COMMIT");
   SQL(a, "INSERT INTO t VALUES (4)");
-  CHECK_EQUAL(ql_import_begin(store), SQLITE_OK);
-  CHECK_EQUAL(try_sql(a, "INSERT INTO t VALUES (5)"), SQLITE_BUSY);
-  ql_import_cancel(store);
   SQL(a, "INSERT INTO t VALUES (5)");
   CHECK_EQUAL(query_int(b, "SELECT sum(a) FROM t"), 15);
   conn_close(a);

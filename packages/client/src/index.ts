@@ -1,7 +1,7 @@
 // First, because it defines Symbol.dispose where Node 20 lacks it.
 import '@quorumlite/runtime'
 
-export type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
+export type { Client, DatabaseInfo, ImportFile, ImportSource } from './api/client.ts'
 export type { Database } from './api/database.ts'
 export type {
   BeginOptions,
@@ -17,6 +17,7 @@ export type {
   ExecuteOptions,
   ExportOptions,
   ImportOptions,
+  ImportProgress,
   OperationOptions,
   QueryOptions,
   ReadFrom,

@@ -15,6 +15,7 @@ import assert from 'node:assert'
 export const GROUP = 1
 
 export const OPERATION_TIMEOUT_MS = 10_000
+/** For how long an import may make no progress. It may wait for a long write. */
 export const IMPORT_TIMEOUT_MS = 600_000
 /** A migration may rebuild a large table, and may first wait for that of another process. */
 export const MIGRATION_TIMEOUT_MS = 3_600_000
@@ -96,6 +97,10 @@ export const BULK_CHUNK_BYTES: number = 512 * 1024
 
 export const UPLOAD_CHUNK_BYTES: number = 256 * 1024
 export const UPLOAD_CHUNKS_IN_FLIGHT = 4
+/** So much of a source that can be read only once is kept, in case its upload has to start again. */
+export const UPLOAD_KEPT_BYTES_MAX: number = 32 * 1024 * 1024
+/** Further uploads of one import do not count as progress: otherwise it could start again for ever. */
+export const IMPORT_UPLOADS_MAX = 4
 
 /**
  * Concurrent uploads on one connection; together as many as a node accepts. Statements of

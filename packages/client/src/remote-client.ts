@@ -51,7 +51,7 @@ import { type ClientContext, RemoteDatabase } from './remote-database.ts'
 import { Deadline } from './timing/deadline.ts'
 import type { ExactlyOnceRequests } from './writes/exactly-once-requests.ts'
 import type { OutcomeResolver } from './writes/outcome-resolver.ts'
-import { toRereadable, withUpload } from './writes/upload.ts'
+import { toSendImport } from './writes/send-import.ts'
 import type { WriteSessions } from './writes/write-sessions.ts'
 
 export interface RemoteClientOptions extends ClientContext {
@@ -144,17 +144,10 @@ export class RemoteClient extends RemoteDatabase implements Client {
     options: ImportOptions = {},
   ): Promise<void> {
     checkDatabaseName(name)
-    const { create = true, timeoutMs = IMPORT_TIMEOUT_MS } = options
-    const source = toRereadable(content)
+    const { timeoutMs = IMPORT_TIMEOUT_MS } = options
+    const send = toSendImport(name, content, options)
     using deadline = this.createDeadline({ ...options, timeoutMs })
-    await this.context.writes.run((connection, request, until, onSent) => {
-      const purpose = 'writes'
-      return withUpload({ connection, purpose, source, deadline: until }, (upload) => {
-        const operation = { kind: 'import' as const, value: { database: name, upload, create } }
-        const body = { kind: 'write' as const, value: { request, operation } }
-        return connection.requestOutcome(body, until, onSent)
-      })
-    }, deadline)
+    await this.context.writes.run(send, deadline, name)
   }
 
   async outcomeOf(handle: WriteHandle, options: OperationOptions = {}): Promise<WriteOutcome> {

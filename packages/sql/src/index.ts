@@ -15,6 +15,7 @@ export {
   importFunctions,
   inspectFunctions,
 } from './execution/function-module.ts'
+export { checkSize as checkImportSize } from './import/sqlite-file.ts'
 export type {
   AddressCommand,
   AddressReport,
@@ -48,6 +49,7 @@ export type {
   Refused,
   SlowStatementReport,
   TransactionTime,
+  UploadedFile,
 } from './protocol/request-messages.ts'
 export { packPages } from './protocol/page-batch.ts'
 export { openReader } from './reader/open-reader.ts'
@@ -55,3 +57,5 @@ export { PointReaderCache } from './reader/point-reader-cache.ts'
 export { POINT_READ, type PointRows } from './reader/point-reader.ts'
 export type { SqlOptions } from './service/sql-options.ts'
 export { startSqlWorker, type SqlWorkerData } from './service/start-sql-worker.ts'
+export { directoryScratchDisk } from './writer/threads/directory-scratch-disk.ts'
+export { scratchError, type ScratchDisk, type UploadFile } from './writer/threads/scratch-files.ts'

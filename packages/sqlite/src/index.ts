@@ -8,7 +8,7 @@ export { createReaderEngine } from './engine/reader-engine.ts'
 export type { ReaderEngine, ReaderEngineOptions, ReaderStore } from './engine/reader-engine.ts'
 export type { EngineSharing, StoreAddress } from './engine/page-reader.ts'
 export type { ScratchFile } from './engine/scratch-files.ts'
-export type { Overlay, OverlayChanges } from './page-store/overlay.ts'
+export type { Overlay, OverlayChanges, OverlayFile } from './page-store/overlay.ts'
 export { changedPagesOf, JoinedCommits } from './page-store/joined-commits.ts'
 export type {
   CommitFragments,

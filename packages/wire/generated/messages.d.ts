@@ -424,9 +424,24 @@ export interface ImportChunk {
   readonly upload: number
   readonly offset: number
   readonly data: Uint8Array
+  /**
+   * The upload is a file for this database: it goes to disk, and has any size. Nodes before protocol 4
+   * ignore this.
+   */
+  readonly database?: string | undefined
 }
 
 export declare const ImportChunk: MessageCodec<ImportChunk>
+
+/** Precedes the result of an import whose chunks name their database, whenever it has advanced. */
+export interface ImportProgress {
+  /** Otherwise the file is being checked. */
+  readonly isReplicating: boolean
+  readonly pagesDone: number
+  readonly pagesTotal: number
+}
+
+export declare const ImportProgress: MessageCodec<ImportProgress>
 
 export interface QueryRequest {
   readonly database: string
@@ -636,6 +651,7 @@ export interface ClientResponseAlternatives {
   readonly activity: ActivityList
   readonly cancelOutcome: CancelOutcome
   readonly tokenUses: TokenUses
+  readonly importProgress: ImportProgress
 }
 
 export declare const ClientResponse: MessageCodec<ClientResponse>

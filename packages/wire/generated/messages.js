@@ -3030,7 +3030,7 @@ export const ImportRequest = {
 }
 
 export const ImportChunk = {
-  create: () => ({ upload: 0, offset: 0, data: EMPTY_BYTES }),
+  create: () => ({ upload: 0, offset: 0, data: EMPTY_BYTES, database: undefined }),
   encode: function (m, w, q) {
     if (!w) w = Writer.create()
     if (q === undefined) q = 0
@@ -3046,6 +3046,7 @@ export const ImportChunk = {
     )
       w.uint32(16).uint64(m.offset)
     if (m.data != null && m.data.length) w.uint32(26).bytes(m.data)
+    if (m.database != null) w.uint32(1922).string(m.database)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3087,6 +3088,90 @@ export const ImportChunk = {
           if (u !== 2) break
           if ((v = r.bytes()).length) m.data = v
           else m.data = EMPTY_BYTES
+          continue
+        }
+        case 240: {
+          if (u !== 2) break
+          m.database = r.stringVerify()
+
+          continue
+        }
+      }
+      r.skipType(u, q, t)
+      if (!r.discardUnknown) {
+        util.makeProp(m, '$unknowns', false)
+        ;(m.$unknowns || (m.$unknowns = [])).push(r.raw(s, r.pos))
+      }
+    }
+    if (l !== undefined) {
+      if (r.pos !== c) throw RangeError('index out of range')
+      r.len = l
+    }
+    if (z !== undefined) throw Error('missing end group')
+    return m
+  },
+}
+
+export const ImportProgress = {
+  create: () => ({ isReplicating: false, pagesDone: 0, pagesTotal: 0 }),
+  encode: function (m, w, q) {
+    if (!w) w = Writer.create()
+    if (q === undefined) q = 0
+    if (q > util.recursionLimit) throw Error('max depth exceeded')
+    if (m.isReplicating != null && m.isReplicating !== false) w.uint32(8).bool(m.isReplicating)
+    if (
+      m.pagesDone != null &&
+      (typeof m.pagesDone === 'object' ? m.pagesDone.low || m.pagesDone.high : m.pagesDone !== 0)
+    )
+      w.uint32(16).uint64(m.pagesDone)
+    if (
+      m.pagesTotal != null &&
+      (typeof m.pagesTotal === 'object'
+        ? m.pagesTotal.low || m.pagesTotal.high
+        : m.pagesTotal !== 0)
+    )
+      w.uint32(24).uint64(m.pagesTotal)
+    if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
+    return w
+  },
+  decode: function (r, l, z, q, g) {
+    if (!(r instanceof Reader)) r = Reader.create(r)
+    if (q === undefined) q = 0
+    if (q > Reader.recursionLimit) throw Error('max depth exceeded')
+    var c, m, v
+    if (l === undefined) c = r.len
+    else {
+      c = r.pos + l
+      if (c > r.len) throw RangeError('index out of range')
+      l = r.len
+      r.len = c
+    }
+    m = g || ImportProgress.create()
+    while (r.pos < c) {
+      var s = r.pos
+      var t = r.tag()
+      if (t === z) {
+        z = undefined
+        break
+      }
+      var u = t & 7
+      switch ((t >>>= 3)) {
+        case 1: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.isReplicating = v
+          else m.isReplicating = false
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesDone = v
+          else m.pagesDone = 0
+          continue
+        }
+        case 3: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesTotal = v
+          else m.pagesTotal = 0
           continue
         }
       }
@@ -4444,6 +4529,8 @@ export const ClientResponse = {
     if (m.body.kind === 'tokenUses')
       TokenUses.encode(m.body.value, w.uint32(1058).fork(), q + 1).ldelim()
     if (m.body.kind === 'resultPart') w.uint32(1442).bytes(m.body.value)
+    if (m.body.kind === 'importProgress')
+      ImportProgress.encode(m.body.value, w.uint32(1922).fork(), q + 1).ldelim()
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -4665,6 +4752,18 @@ export const ClientResponse = {
             m.body?.kind === 'tokenUses' ? m.body.value : undefined,
           )
           m.body = { kind: 'tokenUses', value }
+          continue
+        }
+        case 240: {
+          if (u !== 2) break
+          const value = ImportProgress.decode(
+            r,
+            r.size(),
+            undefined,
+            q + 1,
+            m.body?.kind === 'importProgress' ? m.body.value : undefined,
+          )
+          m.body = { kind: 'importProgress', value }
           continue
         }
       }

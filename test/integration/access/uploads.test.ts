@@ -23,6 +23,17 @@ test('a reader cannot upload, and needs no upload for large parameters', async (
   expect([...(await run(rows))]).toEqual([{ n: 2 << 20 }])
 })
 
+test('only an administrator of a database can put a file for it on the disk', async () => {
+  const { tokenFor, openRaw } = await startTenants({ nodes: 1 })
+  const writer = await openRaw(await tokenFor('api', 'write', 'shop'))
+  const owner = await openRaw(await tokenFor('owner', 'admin', 'shop'))
+  expect(await writer.codeOf(chunk(1, 1000, 0, 'shop'))).toBe('PERMISSION_DENIED')
+  expect(await owner.codeOf(chunk(1, 1000, 0, 'other'))).toBe('PERMISSION_DENIED')
+  expect(await owner.codeOf(chunk(1, 1000, 0, 'shop'))).toBe('done')
+  expect(await writer.codeOf(chunk(1, 1000))).toBe('done')
+  expect(await owner.codeOf(chunk(1, 1000, 1000))).toBe('INVALID_ARGUMENT')
+})
+
 test('an upload expires unless it grows', async () => {
   const { cluster, tokenFor, openRaw } = await startTenants({ nodes: 1 })
   const { uploads } = cluster.node(0).server.listener.quotas
@@ -39,7 +50,7 @@ test('an upload expires unless it grows', async () => {
 
 test('the driver repeats an upload that has expired while its source paused', async () => {
   const { cluster, run, root } = await startTenants({ nodes: 1 })
-  const { uploads } = cluster.node(0).server.listener.quotas
+  const { files } = cluster.node(0).server.listener.quotas
   const chunks: Uint8Array[] = []
   const read = async (): Promise<void> => {
     for await (const each of root.database('shop').export()) chunks.push(each)
@@ -50,7 +61,7 @@ test('the driver repeats an upload that has expired while its source paused', as
   async function* slowly(): AsyncIterable<Uint8Array> {
     yield file.subarray(0, 1000)
     await new Promise<void>((resolve) => cluster.clock.setTimer(IDLE_MS + 1000, resolve))
-    heldBytes = uploads.bytes
+    heldBytes = files.writtenBytes
     yield file.subarray(1000)
   }
   await run(root.importDatabase('copy', slowly()))

@@ -17,6 +17,7 @@ export const PRINCIPAL_LIMITS: LimitCases = {
   ),
   ...ofTwoClients('openReadsPerPrincipalMax', 2, (raw) => raw.begin('main', true)),
   ...ofTwoClients('uploadBytesPerPrincipalMax', 1000, (raw) => raw.ask(chunk(1, 1000))),
+  ...ofTwoClients('scratchBytesPerPrincipalMax', 2000, (raw) => raw.ask(chunk(1, 1000, 0, 'main'))),
   ...ofTwoClients('unreadBytesPerPrincipalMax', 6_000_000, async (raw, scene) => {
     await raw.ask(query('select 1'))
     raw.channel.pause()

@@ -63,6 +63,11 @@ export function step(transaction: number, sql: string): ClientRequestBody {
   return { kind: 'step', value: { transaction, statement: encodeStatement(statement(sql)) } }
 }
 
-export function chunk(upload: number, bytes: number, offset = 0): ClientRequestBody {
-  return { kind: 'importChunk', value: { upload, offset, data: new Uint8Array(bytes) } }
+export function chunk(
+  upload: number,
+  bytes: number,
+  offset = 0,
+  database?: string,
+): ClientRequestBody {
+  return { kind: 'importChunk', value: { upload, offset, data: new Uint8Array(bytes), database } }
 }

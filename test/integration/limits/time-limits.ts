@@ -1,4 +1,4 @@
-import { MANY_VIEWS, SLOW_CHECK, fileOf } from '../../../bench/src/hostile/slow-files.ts'
+import { MANY_VIEWS, fileOf } from '../../../bench/src/hostile/slow-files.ts'
 import { SLOW_STATEMENTS } from '../../../bench/src/hostile/slow-statements.ts'
 import type { LimitCase, LimitCases } from './limit-case.ts'
 import { lowered, tokenOf } from './scene-steps.ts'
@@ -36,6 +36,5 @@ export const TIME_LIMITS: LimitCases = {
       await cluster.run(waiting.finally(() => held.rollback()))
     },
   },
-  importCheckMs: timed(NODE.importCheckMs, load(SLOW_CHECK)),
   importCompileMs: timed(NODE.importCompileMs, load(MANY_VIEWS)),
 }

@@ -99,8 +99,7 @@ export const WRITE_LIMITS: LimitCases = {
   },
   importBytesMax: {
     ...lowered('importBytesMax', 1000),
-    exceed: ({ cluster, client }) =>
-      cluster.run(client.importDatabase('file', new Uint8Array(1001))),
+    exceed: async ({ openRaw }) => (await openRaw()).ask(chunk(1, 1001)),
   },
   uploadBytesPerStreamMax: {
     ...lowered('uploadBytesPerStreamMax', 500),

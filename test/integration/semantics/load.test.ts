@@ -1,6 +1,7 @@
 // `load` against the sqlite3 shell, which writes the files and states what they contain.
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -9,7 +10,10 @@ import { afterAll, describe, expect, test, vi } from 'vitest'
 import { readImage } from '../../../packages/quorumlite/src/cli/commands/data/load.ts'
 import { useCluster } from './support.ts'
 
-vi.mock('node:fs', { spy: true })
+vi.mock('node:fs', async (importOriginal) => {
+  const original = await importOriginal<typeof fs>()
+  return { ...original, createReadStream: vi.fn(original.createReadStream) }
+})
 
 const on = useCluster({ seed: 37, nodes: 1 })
 const directory = fs.mkdtempSync(join(tmpdir(), 'quorumlite-load-'))
@@ -35,7 +39,7 @@ async function expectAsStock(path: string, ...queries: string[]): Promise<string
   const image = await readImage(path)
   await on.run(on.client.importDatabase(on.db.name, image))
   const loaded = newPath()
-  fs.writeFileSync(loaded, image)
+  await writeFile(loaded, image.stream())
   const all = ['.mode quote', ...queries, 'pragma integrity_check']
   const expected = stock(path, ...all)
   expect(stock(loaded, ...all)).toBe(expected)
@@ -98,9 +102,26 @@ describe.skipIf(!hasStockShell)('a file in WAL mode', () => {
 
   test('is refused if a checkpoint runs between the reads of its files', async () => {
     const file = withWal(TWO_COMMITS)
-    const before = fs.readFileSync(file)
-    vi.mocked(fs.readFileSync).mockImplementationOnce(() => (stock(file, ...SUM), before))
+    const open = vi.mocked(fs.createReadStream)
+    const { createReadStream } = await vi.importActual<typeof fs>('node:fs')
+    open.mockImplementation((path, options) => {
+      if (String(path).endsWith('app.db')) stock(file, ...SUM)
+      return createReadStream(path, options)
+    })
     await expect(readImage(file)).rejects.toThrow('changed while it was read')
+    open.mockReset()
+  })
+
+  test('is loaded as it was when it was opened, or refused', async () => {
+    const file = withWal(TWO_COMMITS)
+    const image = await readImage(file)
+    stock(file, '.dbconfig no_ckpt_on_close on', 'update t set n = 3')
+    await on.run(on.client.importDatabase(on.db.name, image))
+    stock(file, 'update t set n = 4')
+    await expect(on.run(on.client.importDatabase(on.db.name, image))).rejects.toThrow(
+      'changed while it was read',
+    )
+    expect(await on.rows(SUM[0]!)).toEqual([[400, 800]])
   })
 })
 

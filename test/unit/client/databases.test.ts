@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { UPLOAD_KEPT_BYTES_MAX } from '../../../packages/client/src/limits.ts'
 import { FakeCluster } from './support/fake-cluster.ts'
 
 let cluster: FakeCluster
@@ -134,8 +135,32 @@ describe('an import', () => {
     expect(executed()).toHaveLength(8)
   })
 
+  it('of a large source that can be read once fails when the leader is lost', async () => {
+    const client = await cluster.connect()
+    cluster.node(1).script = ({ body }, stream) => {
+      if (body.kind !== 'write') return false
+      cluster.lead(2)
+      stream.drop()
+      return true
+    }
+    const source = chunks('x'.repeat(UPLOAD_KEPT_BYTES_MAX + 1))
+    await expect(cluster.settle(client.importDatabase('main', source))).rejects.toMatchObject({
+      code: 'NOT_EXECUTED',
+      message: expect.stringContaining('can be read only once'),
+    })
+    expect(executed()).toEqual([])
+  })
+
+  it('does not start again for ever', async () => {
+    const client = await cluster.connect()
+    cluster.node(1).script = ({ body }, stream) => body.kind === 'write' && (stream.drop(), true)
+    const importing = client.importDatabase('main', new Uint8Array(1), { timeoutMs: 2_000 })
+    await expect(cluster.settle(importing)).rejects.toMatchObject({ code: 'NOT_EXECUTED' })
+  })
+
   it.each([
     ['bytes', () => new TextEncoder().encode('file')],
+    ['a file', () => ({ size: 4, stream: () => chunks('fi', 'le') })],
     ['a source that can be read once', () => chunks('fi', 'le')],
     ['a function', () => () => chunks('fi', 'le')],
   ])(

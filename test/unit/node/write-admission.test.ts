@@ -25,9 +25,9 @@ function createAdmission(disk = { isLow: false, freeBytes: 10, reserveBytes: 20 
   return { state, pending, admission: new WriteAdmission(state, pending, disk, LIMITS) }
 }
 
-function importOf(number: number, bytes: number): PendingWrite {
-  const operation = { kind: 'import', database: 'main', file: new Uint8Array(bytes) } as const
-  return new PendingWrite(key(number), operation, [])
+function sizedWrite(number: number, bytes: number): PendingWrite {
+  const writes = { database: 'main', count: 1, statements: new Uint8Array(bytes) }
+  return new PendingWrite(key(number), { kind: 'execute', writes }, [])
 }
 
 test('a sequence number is refused if it is below the low watermark or too far above it', () => {
@@ -47,17 +47,17 @@ test('a sequence number is refused if it is below the low watermark or too far a
 test('writes are refused above the limits of count and size, but a single write of any size is accepted', () => {
   const { pending, admission } = createAdmission()
   const codeOf = (write: PendingWrite): string | undefined => admission.capacityRefusal(write)?.code
-  expect(codeOf(importOf(1, 1_000))).toBeUndefined()
-  pending.add(importOf(1, 60))
-  expect(codeOf(importOf(2, 40))).toBeUndefined()
-  expect(codeOf(importOf(2, 41))).toBe('TOO_MANY_REQUESTS')
-  pending.add(importOf(2, 1))
-  expect(codeOf(importOf(3, 1))).toBe('TOO_MANY_REQUESTS')
+  expect(codeOf(sizedWrite(1, 1_000))).toBeUndefined()
+  pending.add(sizedWrite(1, 60))
+  expect(codeOf(sizedWrite(2, 40))).toBeUndefined()
+  expect(codeOf(sizedWrite(2, 41))).toBe('TOO_MANY_REQUESTS')
+  pending.add(sizedWrite(2, 1))
+  expect(codeOf(sizedWrite(3, 1))).toBe('TOO_MANY_REQUESTS')
 })
 
 test('when the disk is nearly full, writes and new transactions are refused, but not a COMMIT', () => {
   const { admission } = createAdmission({ isLow: true, freeBytes: 10, reserveBytes: 20 })
-  expect(admission.capacityRefusal(importOf(1, 1))?.code).toBe('DISK_LOW')
+  expect(admission.capacityRefusal(sizedWrite(1, 1))?.code).toBe('DISK_LOW')
   expect(admission.diskRefusal('begin')?.code).toBe('DISK_LOW')
   expect(admission.diskRefusal('commit')).toBeUndefined()
 })

@@ -199,8 +199,7 @@ describe('a write', () => {
   })
 
   test('of an aborted epoch has to be sent again if its upload has moved to the SQL worker', () => {
-    const file = new Uint8Array(1)
-    const answers = submit(1, { kind: 'import', database: 'main', file, upload: file.buffer })
+    const answers = submit(1, { ...writeOf(1), upload: new ArrayBuffer(1) })
     foreign(foreignCommit(0))
     executed(0)
     expect(requests).toHaveLength(1)
@@ -256,7 +255,7 @@ describe('a write', () => {
   })
 
   test('is refused if too many are pending or their size is too large, but a single large one is not', () => {
-    const large = { kind: 'import' as const, database: 'main', file: new Uint8Array(900) }
+    const large = writeOf(900)
     expect(submit(1, large).list).toEqual([])
     expect(submit(2, large).list).toEqual(['TOO_MANY_REQUESTS'])
     for (const number of [3, 4, 5]) expect(submit(number).list).toEqual([])
@@ -270,7 +269,7 @@ describe('a write', () => {
     expect(submit(2, large).list).toEqual([])
     writes.endTerm()
     writes.beginTerm(term)
-    expect(submit(1, { ...large, file: new Uint8Array(5_000) }).list).toEqual([])
+    expect(submit(1, writeOf(5_000)).list).toEqual([])
   })
 })
 
@@ -472,3 +471,8 @@ describe('the log clock', () => {
     expect(clockOf()).toBe(5_300)
   })
 })
+
+function writeOf(bytes: number) {
+  const writes = { database: 'main', count: 1, statements: new Uint8Array(bytes) }
+  return { kind: 'execute', writes } as const
+}

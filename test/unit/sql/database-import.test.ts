@@ -43,11 +43,8 @@ beforeEach(async () => {
 
 afterEach(() => worker[Symbol.dispose]())
 
-const startImport = (bytes: Uint8Array): number =>
-  worker.request({ kind: 'import', database: MAIN, file: bytes })
-
 async function importFile(bytes: Uint8Array): Promise<Outcome> {
-  const requestId = startImport(bytes)
+  const requestId = await worker.importFile(bytes)
   await worker.runPending()
   const executed = worker.answer(requestId, 'executed')
   worker.publish(executed)
@@ -92,9 +89,10 @@ describe('an import', () => {
     expect(await worker.rows('PRAGMA integrity_check')).toEqual([['ok']])
   })
 
-  test('keeps its position in the queue and waits until all earlier commits are published', async () => {
+  test('waits until earlier commits are published, and later writes wait for it', async () => {
     const before = worker.execute("INSERT INTO t VALUES ('before')")
-    const requestId = startImport(file)
+    const requestId = await worker.importFile(file)
+    await worker.runPending()
     const after = worker.execute('SELECT count(*) FROM person')
     await worker.runPending()
     expect(worker.answers(requestId)).toEqual([])
@@ -104,11 +102,31 @@ describe('an import', () => {
     expect(outcomeOf(worker.answer(after, 'executed')).results[0]?.rows).toEqual([[500]])
   })
 
-  test('is invisible until it is published, and ends reads of the old content then', async () => {
+  test.each([0, 1, 2 ** 31 - 1, 2 ** 32 - 1])(
+    'raises the schema cookie if the file has %i',
+    async (own) => {
+      await importFile(changed((view) => view.setUint32(40, own)))
+      const [[cookie]] = (await worker.rows('PRAGMA schema_version')) as [[number]]
+      expect(cookie >>> 0).toBe(own === 2 ** 31 - 1 ? 2 ** 31 : 2)
+      expect((await worker.result('SELECT count(*) FROM person')).rows).toEqual([[500]])
+    },
+  )
+
+  test('does not blame the file for a scratch disk that cannot be read', async () => {
+    let reads = 0
+    worker.scratch.onOperation = (operation) => {
+      if (operation === 'read' && ++reads === 10) throw new Error('EIO')
+    }
+    const { error, executed } = await importFile(file)
+    expect([error?.code, error?.message]).toEqual(['DISK_LOW', expect.stringContaining('EIO')])
+    expect(executed.speculation).toBe(0)
+  })
+
+  test('is invisible until it is published, and to reads that have begun', async () => {
     await worker.result("INSERT INTO t SELECT 'row' FROM json_each(json_array(1, 2, 3))")
     const reading = worker.query('SELECT v FROM t', [], 1)
     worker.request({ kind: 'begin', transaction: 1, database: MAIN, readOnly: true })
-    const requestId = startImport(file)
+    const requestId = await worker.importFile(file)
     expect(await worker.rows('SELECT count(*) FROM t')).toEqual([[4]])
     worker.publish(worker.answer(requestId, 'executed'))
     const step = worker.request({
@@ -121,12 +139,12 @@ describe('an import', () => {
     })
     expect(await worker.rows('SELECT count(*) FROM person')).toEqual([[500]])
     expect(worker.answers(reading)).toHaveLength(1)
-    expect(worker.refusal(step).code).toBe('SNAPSHOT_TOO_OLD')
-    expect(worker.ended).toMatchObject([{ transaction: 1, failure: { code: 'SNAPSHOT_TOO_OLD' } }])
+    worker.answer(step, 'stepped')
+    expect(worker.ended).toEqual([])
   })
 
   test('is discarded like any other commit when speculation is aborted', async () => {
-    const requestId = startImport(file)
+    const requestId = await worker.importFile(file)
     await worker.runPending()
     worker.answer(requestId, 'executed')
     worker.post({ kind: 'abortSpeculation', database: MAIN, epoch: 1 })
@@ -208,7 +226,7 @@ describe('a file that cannot be imported as it is', () => {
     },
   )
 
-  test('exceeds the size limit of the database or of a commit', async () => {
+  test('exceeds the size limit of the database, or without drafts that of a commit', async () => {
     worker.post({ kind: 'setSizeLimit', database: MAIN, pagesMax: 20 })
     const { error } = await importFile(file)
     expect(error).toMatchObject({ code: 'DATABASE_FULL' })

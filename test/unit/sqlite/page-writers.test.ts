@@ -1,4 +1,4 @@
-// Import, export and restore of whole databases.
+// Export and restore of whole databases.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -48,13 +48,15 @@ async function sampleFile(): Promise<Uint8Array> {
   return fileOf(other.store)
 }
 
-function importFile(into: PageStore, file: Uint8Array): void {
-  const writer = into.beginImport()
+function storeOf(file: Uint8Array): PageStore {
+  const into = database.engine.createStore('other')
+  const writer = into.restore()
   const pageCount = file.length / 4096
   for (let pgno = 1; pgno <= pageCount; pgno++) {
     writer.put(pgno, file.subarray((pgno - 1) * 4096, pgno * 4096))
   }
   writer.finish(pageCount)
+  return into
 }
 
 describe('export', () => {
@@ -70,10 +72,7 @@ describe('export', () => {
     database.writer.exec("INSERT INTO t (v) VALUES ('later')")
     store.publish(1)
     const file = new Uint8Array(Buffer.concat([...exportDatabase(pin)]))
-    const other = createDatabase(database.engine, 'other')
-    importFile(other, file)
-    other.publish(1)
-    using reader = openReader(other)
+    using reader = openReader(storeOf(file))
     expect(rows(reader, 'SELECT v FROM t')).toEqual([['old']])
   })
 
@@ -90,9 +89,7 @@ describe('export', () => {
       ask(
         "INSERT INTO sample (text) VALUES ('by stock SQLite'); PRAGMA journal_mode = DELETE; VACUUM",
       )
-      importFile(store, new Uint8Array(readFileSync(path)))
-      store.publish(1)
-      using reader = openReader(store)
+      using reader = openReader(storeOf(readFileSync(path)))
       expect(value(reader, 'SELECT text FROM sample WHERE blob IS NULL')).toBe('by stock SQLite')
       expect(rows(reader, "SELECT word FROM words ('cherry')")).toEqual([['cherry pie']])
       expect(value(reader, 'PRAGMA integrity_check')).toBe('ok')
@@ -114,152 +111,16 @@ function hasStockSqlite(): boolean {
   }
 }
 
-/**
- * The database file that SQLite's command-line tool creates from a script; undefined without the
- * tool.
- */
-function stockFile(sql: string): Uint8Array | undefined {
-  if (!hasStockSqlite()) return undefined
-  const folder = mkdtempSync(join(tmpdir(), 'quorumlite-'))
-  try {
-    const path = join(folder, 'stock.db')
-    execFileSync('sqlite3', [path, sql])
-    return new Uint8Array(readFileSync(path))
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-}
-
-describe('import', () => {
-  test('is one speculative version that replaces the whole content', async () => {
-    using reader = openReader(store)
-    importFile(store, await sampleFile())
-    expect(store.speculativeCount).toBe(1)
-    expect(rows(reader, 'SELECT v FROM t')).toEqual([['old']])
-    using writer = openWriter(store)
-    expect(value(writer, 'SELECT count(*) FROM sample')).toBe(8)
-    writer.exec("INSERT INTO sample (text) VALUES ('more')")
-    store.publish(2)
-    using fresh = openReader(store)
-    expect(value(fresh, 'SELECT count(*) FROM sample')).toBe(9)
-    expect(thrownBy(() => fresh.exec('SELECT * FROM t'))).toMatchObject({ name: 'SQLITE_ERROR' })
-    expect(value(fresh, 'PRAGMA integrity_check')).toBe('ok')
-    expect(value(fresh, 'PRAGMA journal_mode')).toBe('wal')
-  })
-
-  test('closes each connection when it would see the new content', async () => {
-    using reader = openReader(store)
-    using speculative = store.connect({ view: 'speculative', profile: 'reader' })
-    importFile(store, await sampleFile())
-    const closed = { code: 'CLOSED', reason: 'imported' }
-    expect(thrownBy(() => database.writer.exec('SELECT 1'))).toMatchObject(closed)
-    expect(thrownBy(() => speculative.exec('SELECT 1'))).toMatchObject(closed)
-    expect(value(reader, 'SELECT v FROM t')).toBe('old')
-    store.publish(1)
-    expect(thrownBy(() => reader.exec('SELECT 1'))).toMatchObject(closed)
-  })
-
-  test('is replicated as a commit, which closes the connections of the other store', async () => {
-    using engine = await createEngine()
-    const follower = createDatabase(engine)
-    importFile(createAsLeader(), await sampleFile())
-    const commit = leaderCopy.takeCommit()
-    using reader = openReader(follower)
-    expect(rows(reader, 'SELECT * FROM sqlite_schema')).toEqual([])
-    follower.apply(commit?.bytes ?? new Uint8Array())
-    expect(thrownBy(() => reader.exec('SELECT 1'))).toMatchObject({ reason: 'imported' })
-    using fresh = openReader(follower)
-    expect(value(fresh, 'SELECT count(*) FROM sample')).toBe(8)
-    leaderCopy.publish(1)
-    expect(follower.checksum).toBe(leaderCopy.checksum)
-  })
-
-  let leaderCopy: PageStore
-  function createAsLeader(): PageStore {
-    leaderCopy = createDatabase(database.engine, 'leader')
-    return leaderCopy
-  }
-
-  test('that is aborted has no effect', async () => {
-    const { checksum } = store
-    importFile(store, await sampleFile())
-    using writer = openWriter(store)
-    expect(value(writer, 'SELECT count(*) FROM sample')).toBe(8)
-    store.abort()
-    expect(thrownBy(() => writer.exec('SELECT 1'))).toMatchObject({ reason: 'aborted' })
-    expect(store.checksum).toBe(checksum)
-    using again = openWriter(store)
-    expect(value(again, 'SELECT v FROM t')).toBe('old')
-    again.exec("INSERT INTO t (v) VALUES ('new')")
-    store.publish(1)
-    using reader = openReader(store)
-    expect(value(reader, 'SELECT count(*) FROM t')).toBe(2)
-  })
-
-  test('that is cancelled has no effect, and the writer stays usable', async () => {
-    const file = await sampleFile()
-    const writer = store.beginImport()
-    writer.put(1, file.subarray(0, 4096))
-    expect(thrownBy(() => database.writer.exec("INSERT INTO t (v) VALUES ('x')"))).toMatchObject({
-      name: 'SQLITE_BUSY',
-    })
-    expect(thrownBy(() => store.beginImport())).toMatchObject({ code: 'STATE' })
-    writer.cancel()
-    database.writer.exec("INSERT INTO t (v) VALUES ('x')")
-    expect(thrownBy(() => writer.put(1, file.subarray(0, 4096)))).toMatchObject({ code: 'CLOSED' })
-    expect(store.speculativeCount).toBe(1)
-  })
-
-  test('is closed when speculation is aborted', async () => {
-    const writer = store.beginImport()
-    store.abort()
-    expect(thrownBy(() => writer.finish(1))).toMatchObject({ code: 'CLOSED', reason: 'aborted' })
-    database.writer.exec("INSERT INTO t (v) VALUES ('x')")
-  })
-
-  test('is refused during a write transaction', () => {
-    database.writer.begin()
-    database.writer.exec("INSERT INTO t (v) VALUES ('x')")
-    expect(thrownBy(() => store.beginImport())).toMatchObject({ code: 'STATE' })
-    database.writer.commit()
-  })
-
-  test.each<[string, (page: Uint8Array) => void]>([
-    ['no database at all', (page) => page.fill(0)],
-    ['pages of another size', (page) => (page[16] = 0x20)],
-  ])('of a file with %s is refused, and can be cancelled', async (_, damage) => {
-    const file = await sampleFile()
-    damage(file.subarray(0, 4096))
-    const writer = store.beginImport()
-    writer.put(1, file.subarray(0, 4096))
-    expect(thrownBy(() => writer.finish(1))).toMatchObject({ code: 'UNSUPPORTED_DATABASE_FILE' })
-    writer.cancel()
-    expect(value(database.writer, 'SELECT v FROM t')).toBe('old')
-  })
-
-  test('of a UTF-16 database works, for connections opened afterwards', (context) => {
-    const file = stockFile(
-      "PRAGMA encoding = 'UTF-16le'; CREATE TABLE wide (a); INSERT INTO wide VALUES ('ünï')",
-    )
-    if (file === undefined) return context.skip(NO_STOCK_SQLITE)
-    importFile(store, file)
-    store.publish(1)
-    using reader = openReader(store)
-    expect(value(reader, 'PRAGMA encoding')).toBe('UTF-16le')
-    expect(rows(reader, 'SELECT a FROM wide')).toEqual([['ünï']])
-    using writer = openWriter(store)
-    writer.cached('INSERT INTO wide VALUES (?)').run(['𝄞'])
-    expect(rows(writer, 'SELECT a FROM wide')).toEqual([['ünï'], ['𝄞']])
-    expect(thrownBy(() => writer.exec('SELECT nosuchcolumn'))).toMatchObject({ offset: 7 })
-  })
-
-  test('of a file with pages of another size is refused', (context) => {
-    const file = stockFile('PRAGMA page_size = 8192; CREATE TABLE large (a)')
-    if (file === undefined) return context.skip(NO_STOCK_SQLITE)
-    expect(thrownBy(() => importFile(store, file))).toMatchObject({
-      code: 'UNSUPPORTED_DATABASE_FILE',
-    })
-  })
+test('an import by release 0.2.0 is applied, and closes the connections', () => {
+  const follower = createDatabase(database.engine, 'follower')
+  const leader = createDatabase(database.engine, 'leader')
+  using writer = openWriter(leader)
+  writer.exec('CREATE TABLE sample (v)')
+  using reader = openReader(follower)
+  follower.apply(leader.takeCommit()!.bytes.fill(1, 1, 2))
+  expect(thrownBy(() => reader.exec('SELECT 1'))).toMatchObject({ reason: 'imported' })
+  using fresh = openReader(follower)
+  expect(value(fresh, 'SELECT count(*) FROM sample')).toBe(0)
 })
 
 describe('restore', () => {
@@ -279,8 +140,7 @@ describe('restore', () => {
   }
 
   test('returns the same pages', async () => {
-    importFile(store, await sampleFile())
-    store.publish(1)
+    store = storeOf(await sampleFile())
     using engine = await createEngine()
     const restored = engine.createStore('main')
     const restore = restored.restore()

@@ -105,15 +105,9 @@ describe('a reader of an engine in another thread', () => {
     expect(reader.memoryUsage().memoryBytes).toBeLessThan(engine.memoryUsage().memoryBytes)
   })
 
-  test('sees changes of the schema and an import', () => {
+  test('sees changes of the schema', () => {
     commit('ALTER TABLE t ADD COLUMN extra DEFAULT 5')
     expect(connection.cached('SELECT * FROM t').all()).toEqual([[1, 'one', 5]])
-    const bytes = engine.blankPage1()
-    const imported = store.beginImport()
-    imported.put(1, bytes)
-    imported.finish(1)
-    store.publish(1)
-    expect(() => count(connection)).toThrow('no such table: t')
   })
 
   test('cannot write or create temporary objects', () => {

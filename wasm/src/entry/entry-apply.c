@@ -85,7 +85,7 @@ static int publish_pages(ql_store *store, ql_version *version, ql_page_version *
 /* Whether an entry of another store can be applied now. */
 static int may_apply(const ql_store *store, const ql_entry *entry, int verify) {
   if (store->version_count > 0) return QL_SPECULATIVE;
-  if (store->transaction.owner || store->import) return SQLITE_BUSY;
+  if (store->transaction.owner) return SQLITE_BUSY;
   if (store->restoring) return QL_NOT_EMPTY;
   return verify && entry->checksum_before != store->committed.checksum ? QL_CHECKSUM_BEFORE : SQLITE_OK;
 }

@@ -76,7 +76,7 @@ static int encode_pages(const ql_store *store, const ql_version *version, const 
 
 static void put_header(uint8_t *header, const ql_version *version, uint32_t flags, uint32_t records, uint32_t length) {
   header[0] = QL_ENTRY_FORMAT;
-  header[1] = (uint8_t)(flags | (version->is_import ? QL_ENTRY_IMPORT : 0));
+  header[1] = (uint8_t)flags;
   ql_put_u16(header + 2, 0);
   ql_put_u32(header + 4, version->mark.page_count);
   ql_put_u32(header + 8, records);

@@ -24,7 +24,7 @@ static int share_dirty_pages(ql_store *target, const ql_store *source, ql_page_v
 int ql_store_adopt(ql_store *target, ql_store *source) {
   if (source->committed.page_count == 0) return QL_NOT_A_DATABASE;
   if (target->version_count > 0) return QL_SPECULATIVE;
-  if (target == source || target->transaction.owner || target->import || target->restoring) return SQLITE_BUSY;
+  if (target == source || target->transaction.owner || target->restoring) return SQLITE_BUSY;
   int needs_root = source->root || target->next_version > 1;
   ql_page_version *pages = 0;
   ql_version *version = ql_version_new();

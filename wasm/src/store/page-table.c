@@ -52,7 +52,7 @@ static void chunk_free(ql_store *store, uint32_t index) {
 }
 
 void ql_chunk_trim(ql_store *store, uint32_t pgno) {
-  if (store->transaction.frame_count > 0 || store->stage || store->import) return;
+  if (store->transaction.frame_count > 0 || store->stage) return;
   const ql_chunk *chunk = ql_chunk_find(store, pgno);
   for (uint32_t i = 0; i < QL_CHUNK_PAGES; i++) {
     if (chunk->slots[i].newest) return;

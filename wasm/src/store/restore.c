@@ -1,4 +1,4 @@
-/* Writes whole databases: fills an empty store, or replaces all content by one speculative version. */
+/* Fills an empty store with the pages of a database. */
 #include <string.h>
 
 #include "base/bytes.h"
@@ -13,7 +13,6 @@
 #define READ_FORMAT_AT 19
 #define CHANGE_COUNTER_AT 24
 #define PAGE_COUNT_AT 28
-#define SCHEMA_COOKIE_AT 40
 #define SCHEMA_FORMAT_AT 44
 #define TEXT_ENCODING_AT 56
 #define VERSION_VALID_FOR_AT 92
@@ -47,10 +46,8 @@ void ql_blank_page1(uint8_t *out) {
   out[BTREE_AT + 5] = QL_PAGE_SIZE >> 8; /* cells begin at the end of the page */
 }
 
-/* ---- Restore */
-
 int ql_restore_put(ql_store *store, uint32_t pgno, const uint8_t *bytes, const uint8_t *kept_hash) {
-  if (!store->restoring && (store->committed.page_count > 0 || store->version_count > 0 || store->import)) return QL_NOT_EMPTY;
+  if (!store->restoring && (store->committed.page_count > 0 || store->version_count > 0)) return QL_NOT_EMPTY;
   if (pgno == 0 || pgno > QL_MAX_PAGES) return QL_OUT_OF_RANGE;
   uint64_t hash = ql_hash_page(pgno, bytes);
   if (kept_hash && ql_get_u64(kept_hash) != hash) return QL_PAGE_DAMAGED;
@@ -89,108 +86,3 @@ int ql_restore_finish(ql_store *store, uint32_t page_count) {
   ql_store_show(store);
   return SQLITE_OK;
 }
-
-/* ---- Import */
-
-int ql_import_begin(ql_store *store) {
-  if (store->transaction.owner || store->import) return SQLITE_BUSY;
-  if (store->restoring) return QL_NOT_EMPTY;
-  store->import = ql_version_new();
-  if (!store->import) return SQLITE_NOMEM;
-  store->import->is_import = 1;
-  return SQLITE_OK;
-}
-
-int ql_import_put(ql_store *store, uint32_t pgno, const uint8_t *bytes) {
-  ql_version *import = store->import;
-  if (!import) return QL_NO_IMPORT;
-  if (pgno == 0 || pgno > QL_MAX_PAGES) return QL_OUT_OF_RANGE;
-  ql_page_version *page = ql_page_version_new(pgno, 0);
-  int code = page ? ql_page_version_prepare(store, &store->speculative, page) : SQLITE_NOMEM;
-  if (code != SQLITE_OK) {
-    ql_page_version_free(page);
-    return code;
-  }
-  memcpy(page->data, bytes, QL_PAGE_SIZE);
-  page->hash = ql_hash_page(pgno, bytes);
-  if (import->last) import->last->next = page;
-  else import->pages = page;
-  import->last = page;
-  return SQLITE_OK;
-}
-
-/* Adapts the imported page 1 to be the next version of this store. */
-static int adapt_page1(ql_store *store, ql_page_version *page, uint32_t page_count) {
-  uint8_t *bytes = page->data;
-  uint32_t cookie = ql_get_be32(bytes + SCHEMA_COOKIE_AT);
-  const uint8_t *old;
-  int code = ql_page_read(store, 1, store->speculative.version, 0, &old);
-  if (code == QL_UNREADABLE) return code;
-  if (code == SQLITE_OK && ql_get_be32(old + SCHEMA_COOKIE_AT) > cookie) cookie = ql_get_be32(old + SCHEMA_COOKIE_AT);
-  bytes[WRITE_FORMAT_AT] = WAL_FORMAT;
-  bytes[READ_FORMAT_AT] = WAL_FORMAT;
-  ql_put_be32(bytes + SCHEMA_COOKIE_AT, cookie + 1);
-  ql_put_be32(bytes + PAGE_COUNT_AT, page_count);
-  /* SQLite uses the page count only if these two fields are equal. */
-  ql_put_be32(bytes + VERSION_VALID_FOR_AT, ql_get_be32(bytes + CHANGE_COUNTER_AT));
-  page->hash = ql_hash_page(1, bytes);
-  return SQLITE_OK;
-}
-
-/* Adds deletions of all pages of S that are not in the import, which is sorted. */
-static int list_gone(ql_store *store, const ql_page_version *imported, uint32_t page_count, ql_page_version **gone) {
-  uint32_t next = 1;
-  for (; imported && imported->pgno <= page_count; imported = imported->next) {
-    int code = ql_gone_list_new(store, &store->speculative, next, imported->pgno - 1, gone);
-    if (code != SQLITE_OK) return code;
-    next = imported->pgno + 1;
-  }
-  return ql_gone_list_new(store, &store->speculative, next, store->speculative.page_count, gone);
-}
-
-int ql_import_finish(ql_store *store, uint32_t page_count) {
-  ql_version *import = store->import;
-  if (!import) return QL_NO_IMPORT;
-  if (page_count == 0 || page_count > QL_MAX_PAGES) return QL_OUT_OF_RANGE;
-  import->pages = ql_page_list_sort(import->pages);
-  for (import->last = import->pages; import->last && import->last->next;) import->last = import->last->next;
-  ql_page_version *first = import->pages;
-  /* If a page was put twice, the later one counts. It is the last one with this number. */
-  while (first && first->next && first->next->pgno == 1) first = first->next;
-  if (!first || first->pgno != 1 || !ql_is_page1(first->data)) return QL_NOT_A_DATABASE;
-  ql_page_version *gone = 0;
-  int code = list_gone(store, import->pages, page_count, &gone);
-  if (code == SQLITE_OK) code = adapt_page1(store, first, page_count);
-  if (code != SQLITE_OK) {
-    ql_page_list_free(gone);
-    return code;
-  }
-
-  ql_page_version *pages = import->pages;
-  store->import = 0;
-  import->pages = 0;
-  import->last = 0;
-  ql_version_begin(store, import);
-  while (pages) {
-    ql_page_version *page = pages;
-    pages = page->next;
-    if (page->pgno > page_count) ql_page_version_free(page);
-    else ql_version_link(store, import, page);
-  }
-  while (gone) {
-    ql_page_version *page = gone;
-    gone = page->next;
-    ql_version_link(store, import, page);
-  }
-  ql_version_seal(store, import, page_count);
-  return SQLITE_OK;
-}
-
-void ql_import_discard(ql_store *store) {
-  if (!store->import) return;
-  ql_page_list_free(store->import->pages);
-  ql_free(store->import);
-  store->import = 0;
-}
-
-void ql_import_cancel(ql_store *store) { ql_import_discard(store); }

@@ -105,7 +105,7 @@ int ql_root_add(ql_store *store, double version, const uint8_t *bytes) {
 }
 
 int ql_root_open(ql_store *store, const uint8_t *bytes, uint32_t page_count, const uint8_t *checksum) {
-  if (store->next_version > 1 || store->import) return QL_NOT_EMPTY;
+  if (store->next_version > 1) return QL_NOT_EMPTY;
   if (page_count == 0 || page_count > QL_MAX_PAGES) return QL_OUT_OF_RANGE;
   ql_root *root = ql_root_new(bytes);
   if (!root) return SQLITE_NOMEM;

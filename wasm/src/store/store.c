@@ -109,7 +109,7 @@ void ql_store_info(ql_store *store, uint8_t *out) {
   ql_put_u32(out + 52, store->pin_count);
   ql_put_f64(out + 56, store->oldest_pin ? (double)store->oldest_pin->mark.version : -1);
   ql_put_u32(out + 64, store->kept_count);
-  ql_put_u32(out + 68, store->transaction.owner || store->import ? 1 : 0);
+  ql_put_u32(out + 68, store->transaction.owner ? 1 : 0);
   ql_put_u32(out + 72, store->max_pages);
   ql_put_u32(out + 76, store->max_transaction_pages);
   const ql_pin *held = store->oldest_pin;

@@ -86,7 +86,6 @@ struct ql_version {
   ql_page_version *last;
   ql_version *next;
   int encoded;
-  int is_import;
 };
 
 /* A pinned version. Pins of the same version share one object. */
@@ -161,7 +160,6 @@ struct ql_store {
   uint32_t connection_count;
   uint32_t pin_count;
   uint64_t restoring; /* the version that is being restored, or 0 */
-  ql_version *import; /* the version that is being imported, or 0 */
   ql_stage *stage;
   ql_pin *oldest_pin;
   ql_pin *newest_pin;
@@ -317,11 +315,10 @@ void ql_remote_unpin(const ql_store *store, uint32_t pin);
 ** SQLITE_ABORT_ROLLBACK, SQLITE_ERROR_SNAPSHOT (the snapshot was evicted). */
 int ql_remote_read(const ql_pin *pin, uint32_t pgno, uint32_t within, void *out, uint32_t bytes);
 
-/* ---- restore.c and import.c */
+/* ---- restore.c */
 
 /* Whether SQLite would open a database with this page 1 and 4096-byte pages. */
 int ql_is_page1(const uint8_t *page);
-void ql_import_discard(ql_store *store);
 
 /* ---- transaction.c: the write transaction of a store */
 

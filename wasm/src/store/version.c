@@ -120,7 +120,6 @@ uint32_t ql_publish(ql_store *store, uint32_t n) {
 uint32_t ql_abort(ql_store *store) {
   uint32_t lost = store->version_count;
   uint64_t end = store->speculative.version + 1;
-  ql_import_discard(store);
   ql_files_doom(store, store->committed.version);
   for (ql_pin *pin = store->newest_pin; pin && pin->mark.version > store->committed.version; pin = pin->older) {
     pin->doomed = 1;

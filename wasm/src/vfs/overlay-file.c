@@ -10,7 +10,10 @@
 
 /* Offsets in page 1 (https://sqlite.org/fileformat2.html#the_database_header). */
 #define FORMATS_AT 18
+#define CHANGE_COUNTER_AT 24
 #define PAGE_COUNT_AT 28
+#define SCHEMA_COOKIE_AT 40
+#define VERSION_VALID_FOR_AT 92
 #define JOURNAL_FORMAT 1
 #define WAL_FORMAT 2
 
@@ -18,7 +21,7 @@
 #define LOCK_PAGE (0x40000000u / QL_PAGE_SIZE + 1)
 
 static struct {
-  ql_pin *pin;           /* the version below it; 0: there is no overlay */
+  ql_pin *pin;           /* the version below it */
   ql_scratch_file pages; /* each written page at its own offset */
   ql_buffer written;     /* one bit for each page number */
   uint32_t written_count;
@@ -27,6 +30,7 @@ static struct {
   uint32_t written_max;
   uint32_t exceeded; /* QL_OVERLAY_FULL or QL_OVERLAY_TOO_LARGE. It stays set, because SQLite may be unable to roll back */
   int is_attached;
+  int is_file; /* `pages` is a whole database file: see ql_overlay_use_file */
   uint32_t encoded_through; /* the highest page number that ql_overlay_encode has passed */
   uint64_t checksum;        /* after the last part */
 } overlay;
@@ -60,7 +64,7 @@ static int read_pinned(uint64_t pgno, uint32_t within, void *out, uint32_t bytes
 static int overlay_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offset) {
   if (++((ql_file *)base)->reads % QL_READS_PER_POLL == 0 && ql_read_is_overdue()) return ql_read_result(SQLITE_INTERRUPT);
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
-  if (is_written(pgno)) return ql_scratch_methods.xRead(&overlay.pages.base, out, bytes, offset);
+  if (is_written(pgno) || overlay.is_file) return ql_scratch_methods.xRead(&overlay.pages.base, out, bytes, offset);
   int code = read_pinned(pgno, (uint32_t)((uint64_t)offset % QL_PAGE_SIZE), out, (uint32_t)bytes);
   if (code == QL_HOLE) return pgno <= overlay.page_count ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
   if (offset == 0 && bytes == QL_PAGE_SIZE) memset((uint8_t *)out + FORMATS_AT, JOURNAL_FORMAT, 2);
@@ -113,7 +117,7 @@ sqlite3_io_methods ql_overlay_methods;
 
 int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, uint32_t written_max, int has_journal) {
   ql_conn *conn = ql_conn_of(db);
-  if (!conn || !conn->file->store->remote || overlay.pin) return SQLITE_MISUSE;
+  if (!conn || !conn->file->store->remote || overlay.is_attached) return SQLITE_MISUSE;
   int code = ql_remote_pin(conn->file->store, &overlay.pin);
   if (code != SQLITE_OK) return code;
   overlay.page_count = overlay.pin->mark.page_count;
@@ -135,6 +139,23 @@ int ql_overlay_attach(sqlite3 *db, uint32_t pages_max, uint32_t written_max, int
   if (code == SQLITE_OK && !has_journal) code = ql_conn_exec(conn, "PRAGMA main.journal_mode=OFF");
   sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, conn->profile != QL_PROFILE_INTERNAL, (int *)0);
   overlay.is_attached = 1;
+  return code;
+}
+
+int ql_overlay_use_file(uint32_t page_count, int keeps_pin) {
+  if (!overlay.pin || overlay.written_count > 0) return SQLITE_MISUSE;
+  overlay.is_file = 1;
+  overlay.page_count = page_count;
+  overlay.pages.size = (sqlite3_int64)page_count * QL_PAGE_SIZE;
+  if (!keeps_pin) {
+    ql_pin_release(overlay.pin);
+    overlay.pin = 0;
+    return SQLITE_OK;
+  }
+  int code = SQLITE_OK;
+  for (uint32_t pgno = page_count; pgno > 0 && code == SQLITE_OK; pgno--) {
+    if (pgno != LOCK_PAGE) code = mark_written(pgno);
+  }
   return code;
 }
 
@@ -167,9 +188,24 @@ static int replace_page(uint32_t pgno, int on_blank) {
   return code;
 }
 
+/* Makes page 1 of a file that of the next version. Open connections find the new schema by its cookie. */
+static int adapt_page1(void) {
+  int code = read_pinned(1, 0, before, QL_PAGE_SIZE);
+  if (code != SQLITE_OK) return code;
+  uint32_t cookie = ql_get_be32(before + SCHEMA_COOKIE_AT), own = ql_get_be32(page + SCHEMA_COOKIE_AT);
+  /* A file must not make the cookie wrap around to one that a connection still has. */
+  if (own > cookie && own <= INT32_MAX) cookie = own;
+  ql_put_be32(page + SCHEMA_COOKIE_AT, cookie + 1);
+  ql_put_be32(page + PAGE_COUNT_AT, overlay.page_count);
+  /* SQLite uses the page count only if these two fields are equal. */
+  memcpy(page + VERSION_VALID_FOR_AT, page + CHANGE_COUNTER_AT, 4);
+  return SQLITE_OK;
+}
+
 /* Appends the record of a written page at *end, unless its content has not changed. */
 static int encode_page(uint32_t pgno, int on_blank, uint8_t **end) {
   int code = ql_scratch_methods.xRead(&overlay.pages.base, page, QL_PAGE_SIZE, (sqlite3_int64)(pgno - 1) * QL_PAGE_SIZE);
+  if (code == SQLITE_OK && pgno == 1 && overlay.is_file) code = adapt_page1();
   if (code != SQLITE_OK) return code;
   if (pgno == 1) {
     /* Every node would refuse the commit. */

@@ -38,10 +38,18 @@ static int open_wal(const char *name, ql_wal_file *wal) {
   return SQLITE_OK;
 }
 
+/* "scratch:" and a size in bytes: an ordinary database file of any layout, which the host converts. */
+static int open_host_file(const char *size, ql_scratch_file *file) {
+  int code = ql_scratch_open(file);
+  for (; *size; size++) file->size = file->size * 10 + (*size - '0');
+  return code;
+}
+
 static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *out_flags) {
   (void)vfs;
   file->pMethods = 0;
   if (out_flags) *out_flags = flags;
+  if (flags & SQLITE_OPEN_MAIN_DB && name && strncmp(name, "scratch:", 8) == 0) return open_host_file(name + 8, (ql_scratch_file *)file);
   if (flags & SQLITE_OPEN_MAIN_DB) return open_main(name, (ql_file *)file);
   if (flags & SQLITE_OPEN_WAL) return open_wal(name, (ql_wal_file *)file);
   return ql_scratch_open((ql_scratch_file *)file);
@@ -55,10 +63,10 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync) {
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out) {
   (void)vfs, (void)flags;
   size_t length = strlen(name);
-  /* Every WAL exists, because SQLite requires it to open the database in WAL mode. An overlay has none.
+  /* Every WAL exists, because SQLite requires it to open the database in WAL mode. Other files have none.
   ** No rollback journal outlives its transaction. */
   *out = length >= 4 && strcmp(name + length - 4, "-wal") == 0 &&
-         sqlite3_database_file_object(name)->pMethods != &ql_overlay_methods;
+         sqlite3_database_file_object(name)->pMethods == &ql_main_methods;
   return SQLITE_OK;
 }
 

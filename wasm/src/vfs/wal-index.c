@@ -147,7 +147,7 @@ static int lock_write(ql_file *file) {
   ql_store *store = file->store;
   if (file->doomed) return QL_FILE_DOOMED;
   if (!file->writable || !file->speculative) return SQLITE_READONLY;
-  if (store->transaction.owner || store->import) return SQLITE_BUSY;
+  if (store->transaction.owner) return SQLITE_BUSY;
   QL_ASSERT(file->pin);
   /* Compares also the change id: SQLite increments the one in its header, and ql_abort assigns a new one to S. */
   if (file->pin->mark.version != store->speculative.version || file->change_id != store->speculative.change_id) {

@@ -57,6 +57,7 @@ const CALL_RULES: Readonly<Record<string, OptionRule>> = {
   commit: rule.oneOf('all', 'chunk'),
   chunkRows: rule.integer(1),
   onCommit: rule.callback,
+  onProgress: rule.callback,
   retries: rule.integer(0, Infinity),
   drainMs: rule.number(0),
   values: rule.boolean,

@@ -14,8 +14,16 @@ import type { WriteHandle, WriteOutcome } from './result.ts'
 /** The bytes of an SQLite file. A function is called again if the upload has to start again. */
 export type ImportSource =
   | Uint8Array
+  | ImportFile
   | AsyncIterable<Uint8Array>
   | (() => AsyncIterable<Uint8Array>)
+
+/** A file that can be read several times: a Blob, as from `fs.openAsBlob`, or the result of `readDatabaseFile`. */
+export interface ImportFile {
+  /** In bytes. */
+  readonly size: number
+  stream(): AsyncIterable<Uint8Array>
+}
 
 /**
  * A connection to a cluster. It finds the leader, follows it, and retries what can safely be
@@ -71,14 +79,20 @@ export interface Client extends Database, AsyncDisposable {
   databases(options?: OperationOptions): Promise<readonly DatabaseInfo[]>
 
   /**
-   * Replaces the content of a database with that of an SQLite file, in one write. The default time
-   * limit is ten minutes. A source that can be read only once is kept in memory, in case the upload
-   * has to start again on another leader.
+   * Replaces the content of a database with that of an SQLite file of any size, in one write. The
+   * file is streamed to the disk of the leader, checked there, and replicated. Reads continue, and
+   * writes wait only for the last phase.
+   *
+   * After a change of the leader, the upload starts again. With more than 32 MiB from a source that
+   * can be read only once, the import fails with NOT_EXECUTED instead.
    *
    * The file needs the layout of an export: pages of 4096 bytes, UTF-8, and no WAL mode.
    * `readDatabaseFile` of the package `quorumlite` reads any SQLite file into that layout.
    *
-   * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, and the errors of any write
+   * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE, DATABASE_FULL, DISK_LOW, and the errors of
+   * any write
+   * @example
+   * await client.importDatabase('main', await fs.openAsBlob('export.db'), { onProgress: console.log })
    */
   importDatabase(name: string, source: ImportSource, options?: ImportOptions): Promise<void>
 

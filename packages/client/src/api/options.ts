@@ -205,6 +205,18 @@ export interface DropDatabaseOptions extends OperationOptions {
 export interface ImportOptions extends OperationOptions {
   /** Creates the database if it does not exist. Default: true. */
   readonly create?: boolean
+  /** For how long the import may make no progress. Default: ten minutes. `signal` can limit its duration. */
+  readonly timeoutMs?: number
+  /** Called a few times a second or more. If it throws, the import ends as by its signal. */
+  readonly onProgress?: ((progress: ImportProgress) => void) | undefined
+}
+
+/** A phase that is short may not be reported. After a change of the leader, they start again. */
+export interface ImportProgress {
+  readonly phase: 'uploading' | 'checking' | 'replicating'
+  readonly bytes: number
+  /** Undefined while a stream is uploaded. */
+  readonly bytesTotal: number | undefined
 }
 
 export interface CloseOptions {

@@ -405,7 +405,7 @@ function noAnswer(): QuorumliteError {
 }
 
 /** Decodes the result on arrival: if it is malformed, the connection is closed, and the write sent again. */
-function readOutcome(answer: ClientResponseBody): RecordedOutcome {
+export function readOutcome(answer: ClientResponseBody): RecordedOutcome {
   const { position, result } = expectAnswer(answer, 'writeResult')
   return { position, result: decodeRecordedResult(result) }
 }

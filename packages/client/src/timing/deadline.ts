@@ -17,16 +17,18 @@ export interface DeadlineOptions {
  */
 export class Deadline implements Disposable {
   readonly clock: Clock
-  readonly #atMs: number
+  readonly #timeoutMs: number
+  #atMs: number
   readonly #listeners = new Listeners()
   readonly #unsubscribeSignal: (() => void) | undefined
   readonly #unsubscribeParent: (() => void) | undefined
-  readonly #timer: Timer | undefined
+  #timer: Timer | undefined
   #unsubscribeOther: (() => void) | undefined
   #reason: QuorumliteError | undefined
 
   constructor({ clock, timeoutMs, signal, parent }: DeadlineOptions) {
     this.clock = clock
+    this.#timeoutMs = timeoutMs ?? Infinity
     this.#atMs = timeoutMs === undefined ? Infinity : clock.nowMs() + timeoutMs
     if (parent?.reason) {
       this.#reason = parent.reason
@@ -65,6 +67,14 @@ export class Deadline implements Disposable {
   /** The remaining time as requests encode it. */
   get requestTimeoutMs(): number {
     return toRequestTimeout(this.remainingMs)
+  }
+
+  /** The time limit starts again, for an operation that has made progress. */
+  renew(): void {
+    if (this.#reason || !this.#timer) return
+    this.#timer.cancel()
+    this.#atMs = this.clock.nowMs() + this.#timeoutMs
+    this.#timer = this.clock.setTimer(this.#timeoutMs, () => this.end(timedOut(this.#timeoutMs)))
   }
 
   end(reason: QuorumliteError): void {
@@ -129,6 +139,7 @@ export class Deadline implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timer?.cancel()
+    this.#timer = undefined
     this.#unsubscribeParent?.()
     this.#unsubscribeOther?.()
     this.#unsubscribeSignal?.()

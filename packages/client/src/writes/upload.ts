@@ -1,18 +1,22 @@
 import { isUint8Array } from 'node:util/types'
-import { QuorumliteError } from '@quorumlite/wire'
-import type { ImportSource } from '../api/client.ts'
+import { QuorumliteError, TRANSACTION_BYTES_MAX } from '@quorumlite/wire'
+import type { ImportFile, ImportSource } from '../api/client.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { UploadSlots } from '../connections/upload-slots.ts'
-import { UPLOAD_CHUNK_BYTES, UPLOAD_CHUNKS_IN_FLIGHT } from '../limits.ts'
+import { UPLOAD_CHUNK_BYTES, UPLOAD_CHUNKS_IN_FLIGHT, UPLOAD_KEPT_BYTES_MAX } from '../limits.ts'
 import type { Deadline } from '../timing/deadline.ts'
 
 const NO_BYTES = new Uint8Array(0)
+/** Older nodes keep a file in memory. */
+const FILES_PROTOCOL = 4
 
 export interface UploadOptions {
   readonly connection: NodeConnection
   readonly purpose: keyof UploadSlots
   readonly source: RereadableSource
   readonly deadline: Deadline
+  /** Set for a database file. `onStored` gets the bytes that the node has acknowledged so far. */
+  readonly file?: { readonly database: string; onStored(bytes: number): void }
 }
 
 /**
@@ -21,16 +25,17 @@ export interface UploadOptions {
  * one needs another upload.
  */
 export function withUpload<T>(
-  { connection, purpose, source, deadline }: UploadOptions,
+  options: UploadOptions,
   use: (upload: number) => Promise<T>,
 ): Promise<T> {
+  const { connection, purpose, deadline } = options
   return connection.uploads[purpose].run(async (id) => {
     try {
       // The race ends the upload even if the source never returns.
-      await deadline.race(sendChunks(connection, id, source, deadline))
+      await deadline.race(sendChunks(options, id))
       return await use(id)
     } catch (error) {
-      // An upload that starts again frees what the node has of it. Its memory for uploads is shared
+      // An upload that starts again frees what the node has of it. Its space for uploads is shared
       // by all clients.
       connection.send({ kind: 'importChunk', value: { upload: id, offset: 0, data: NO_BYTES } })
       throw error
@@ -40,24 +45,26 @@ export function withUpload<T>(
 
 /** The node acknowledges each chunk. Only a few are in flight, which bounds the memory on both sides. */
 async function sendChunks(
-  connection: NodeConnection,
+  { connection, source, deadline, file }: UploadOptions,
   id: number,
-  source: RereadableSource,
-  deadline: Deadline,
 ): Promise<void> {
   const inFlight = new Set<Promise<void>>()
   let failure: { readonly error: unknown } | undefined
   let offset = 0
   for await (const data of splitChunks(source.open())) {
-    const value = { upload: id, offset, data }
-    offset += data.length
+    const value = { upload: id, offset, data, database: file?.database }
+    const end = (offset += data.length)
+    if (file) requireLargeFiles(connection, Math.max(end, source.size ?? 0))
     // Waits until this chunk is sent: on a congested connection a later one could otherwise be sent
     // first.
     await new Promise<void>((resolve) => {
       const acknowledged = connection
         .request({ kind: 'importChunk', value }, 'done', deadline, { onSent: () => resolve() })
         .then(
-          () => void inFlight.delete(acknowledged),
+          () => {
+            inFlight.delete(acknowledged)
+            file?.onStored(end)
+          },
           (error: unknown) => {
             failure ??= { error }
             resolve()
@@ -72,40 +79,61 @@ async function sendChunks(
   if (failure) throw failure.error
 }
 
+function requireLargeFiles({ protocol, nodeId }: NodeConnection, bytes: number): void {
+  if (protocol >= FILES_PROTOCOL || bytes <= TRANSACTION_BYTES_MAX) return
+  const message = `node ${nodeId} runs an older release, which loads no file above 256 MiB`
+  throw new QuorumliteError('UPGRADE_REQUIRED', message)
+}
+
 /** Bytes that can be read from the beginning any number of times, by one reader at a time. */
 export interface RereadableSource {
+  /** In bytes, if it is known. */
+  readonly size?: number
   open(): AsyncIterable<Uint8Array>
 }
 
 /** @throws QuorumliteError INVALID_ARGUMENT */
 export function toRereadable(source: ImportSource): RereadableSource {
   if (typeof source === 'function') return { open: source }
-  if (isUint8Array(source)) return { open: () => once(source) }
+  if (isUint8Array(source)) return { size: source.length, open: () => once(source) }
+  if (isFile(source)) return { size: source.size, open: () => source.stream() }
   if (typeof source?.[Symbol.asyncIterator] !== 'function') {
     throw new QuorumliteError(
       'INVALID_ARGUMENT',
-      'a database is imported from a Uint8Array, an async iterable of them, or a function that returns one',
+      'a database is imported from a Uint8Array, an async iterable of them, a function that returns one, a Blob, or the result of readDatabaseFile(path)',
     )
   }
   return new BufferedSource(source)
 }
 
-/** Keeps the bytes of an iterable that can be read only once. */
+function isFile(source: ImportSource): source is ImportFile {
+  return typeof (source as Partial<ImportFile> | undefined)?.stream === 'function'
+}
+
+/** Keeps the bytes of an iterable that can be read only once, while they are few. */
 class BufferedSource implements RereadableSource {
   readonly #rest: AsyncIterator<Uint8Array>
   readonly #chunks: Uint8Array[] = []
+  #bytes = 0
 
   constructor(source: AsyncIterable<Uint8Array>) {
     this.#rest = source[Symbol.asyncIterator]()
   }
 
   async *open(): AsyncIterable<Uint8Array> {
+    if (this.#bytes > UPLOAD_KEPT_BYTES_MAX) {
+      const message = 'the upload has to start again, and its source can be read only once'
+      const hint = 'Nothing was changed. Import it again, from a file or a function that opens it.'
+      throw new QuorumliteError('NOT_EXECUTED', message, { hint, retryable: false })
+    }
     yield* this.#chunks
     for (;;) {
       const { done, value } = await this.#rest.next()
       if (done) return
+      this.#bytes += value.length
+      if (this.#bytes > UPLOAD_KEPT_BYTES_MAX) this.#chunks.length = 0
       // A copy, because many sources use one buffer for all of their chunks.
-      this.#chunks.push(new Uint8Array(value))
+      else this.#chunks.push(new Uint8Array(value))
       yield value
     }
   }

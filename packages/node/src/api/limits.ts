@@ -76,6 +76,8 @@ function ruleOf(table: typeof STABLE_LIMITS | typeof EXPERIMENTAL_LIMITS, nested
       if (name === 'databaseBytesMax') return 'cannot be set here: it is set by setSizeLimit'
       if (name === 'transactionIdleMs')
         return 'is replaced: a transaction asks for its time with timeoutMs, up to transactionTotalMs'
+      if (name === 'importCheckMs')
+        return 'is replaced: an import has its timeoutMs, and with a token longWriteTimeLimitMs'
       if (name === 'evictIdleMs') return 'is replaced: pages are evicted above pageMemoryBytes'
       return known.includes(name)
         ? `cannot be set here: it is the ${describeLimit(name)}`

@@ -2,7 +2,7 @@ import { BlockPages } from '@quorumlite/pages'
 import type { Engine } from '@quorumlite/sqlite'
 import { createInlinePorts, type Clock, type PortDelay } from '@quorumlite/runtime'
 import { importFunctions, type SqlCommand, type SqlReport } from '@quorumlite/sql'
-import { createNodeEngine, SqlSupervisor, type ScratchDisk } from '@quorumlite/sql/service'
+import { createNodeEngine, SqlSupervisor } from '@quorumlite/sql/service'
 import type { NodeStorage } from '@quorumlite/storage'
 import { CLIENT_PROTOCOL, type Channel } from '@quorumlite/transport'
 import type { NodeMetrics } from '@quorumlite/wire'
@@ -19,8 +19,6 @@ export interface InlinePlatform extends Platform {
   readonly portDelayMs?: PortDelay
   /** Delivers these messages. Simulations stop it to make the SQL worker hang. */
   readonly portClock?: Clock
-  /** Default: the data directory. */
-  readonly scratchDisk?: ScratchDisk
   /** For simulations with a virtual clock, which cannot wait until an engine is loaded. */
   readonly engine?: Engine
 }

@@ -1,5 +1,5 @@
 import { createScopedClock, type Port } from '@quorumlite/runtime'
-import type { SqlCommand, SqlReport } from '@quorumlite/sql'
+import { directoryScratchDisk, type SqlCommand, type SqlReport } from '@quorumlite/sql'
 import type { Channel, Transport } from '@quorumlite/transport'
 import type { NodeStorage } from '@quorumlite/storage'
 import { toLocalAuditEvent } from '../api/audit-event.ts'
@@ -25,6 +25,7 @@ import type { ReplicaOptions } from '../replica/wiring/replica-options.ts'
 import { AuditLog } from '../server/access/audit-log.ts'
 import { Logins } from '../server/access/logins.ts'
 import { TokenUses } from '../server/access/token-uses.ts'
+import { UploadDisk } from '../server/quotas/upload-disk.ts'
 import { StreamListener } from '../server/stream-listener.ts'
 import { convertDirectory } from './convert-directory.ts'
 import { stopGracefully } from './graceful-stop.ts'
@@ -210,7 +211,9 @@ export class NodeServer implements AsyncDisposable {
           clock.close()
         },
       })
-      const listener = new StreamListener({ transport, network, replica, logins, audit })
+      const scratch = platform.scratchDisk ?? directoryScratchDisk(options.dataDir, 'upload')
+      const files = new UploadDisk(scratch, storage.disk, options.limits)
+      const listener = new StreamListener({ transport, network, replica, logins, audit, files })
       replica.beforeClose((reason) => listener.close(reason))
       if (wasRemoved(identity)) listener.refuseNewWork()
       await listener.listen()

@@ -7,7 +7,7 @@ import {
   type Random,
   type ScopedClock,
 } from '@quorumlite/runtime'
-import type { OpenReader } from '@quorumlite/sql'
+import type { OpenReader, ScratchDisk } from '@quorumlite/sql'
 import type { NodeStorage } from '@quorumlite/storage'
 import {
   loadOrCreateIdentity,
@@ -56,6 +56,8 @@ export interface Platform {
   readonly loadKey: (options: ResolvedNodeOptions, redeem?: RedeemJoinToken) => Promise<SecretRing>
   /** Free bytes on the disk of the data directory. Absent: disk space is not monitored. */
   readonly readFreeBytes?: (options: ResolvedNodeOptions) => Promise<number | undefined>
+  /** For uploads, and for write threads in this thread. Default: the data directory. */
+  readonly scratchDisk?: ScratchDisk
   readonly readProcessMemory?: () => ProcessMemory
 }
 

@@ -20,6 +20,7 @@ import { handleAdminRequest } from './admin-handler.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientTurns } from './client-turns.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
+import { FileUpload } from './quotas/upload-disk.ts'
 import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
 import { requestCountOf } from './request-validation.ts'
@@ -113,7 +114,14 @@ export class ClientConnection implements ActiveClient {
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
     })
-    this.#uploads = new Uploads(quotas.uploadsOf(login.principal.id), replica.limits, replica.clock)
+    const principal = login.principal.id
+    const createFile = (): FileUpload => new FileUpload(quotas.files, principal)
+    this.#uploads = new Uploads(
+      quotas.uploadsOf(principal),
+      createFile,
+      replica.limits,
+      replica.clock,
+    )
     this.#writes = new WriteHandler(replica, this.#uploads, quotas.sessions, login)
     this.#reads = new ReadHandler(replica, quotas)
     this.#transactions = new TransactionHandler(
@@ -215,8 +223,8 @@ export class ClientConnection implements ActiveClient {
   }
 
   #admitLarge({ body }: ClientRequest, bytes: number, responder: Responder): void {
-    // Uploads have their own quota.
-    if (body.kind === 'importChunk') return
+    // Uploads in memory have their own quota. The chunk of a file counts until it is on disk.
+    if (body.kind === 'importChunk' && body.value.database === undefined) return
     // The requests that fill the quota may wait for this transaction.
     if (body.kind === 'step' && this.#transactions.isIdleWriter(body.value.transaction)) return
     const { requestBytes } = this.#quotas

@@ -11,6 +11,7 @@ import {
   limitExceeded,
   type ClientRequestBody,
   type ClientResponse,
+  type ImportProgress,
 } from '@quorumlite/wire'
 import type { Clock } from '@quorumlite/runtime'
 import type { RequestMetrics } from '../monitoring/request-metrics.ts'
@@ -114,6 +115,10 @@ export class Responder {
   /** Returns a promise to wait for before the next chunk; undefined if the stream accepts more. */
   sendChunk(body: ChunkBody): Promise<void> | undefined {
     return this.stream.send(this.id, this.count, body, body.value.last)
+  }
+
+  sendProgress(value: ImportProgress): void {
+    void this.stream.send(this.id, this.count, { kind: 'importProgress', value }, false)
   }
 
   fail(error: unknown): void {

@@ -21,6 +21,7 @@ import { ClientConnection } from './client-connection.ts'
 import { ClientRelay } from './client-relay.ts'
 import { ClientTurns } from './client-turns.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
+import type { UploadDisk } from './quotas/upload-disk.ts'
 import { TransactionRegistry } from './transaction-registry.ts'
 
 export interface StreamListenerOptions {
@@ -29,6 +30,7 @@ export interface StreamListenerOptions {
   readonly replica: Replica
   readonly logins: Logins
   readonly audit: AuditLog
+  readonly files: UploadDisk
 }
 
 /** Accepts the streams that clients and other nodes open to this node. */
@@ -51,7 +53,7 @@ export class StreamListener {
     this.#options = options
     const { replica, network, logins, audit } = options
     const { sql, metrics, clock } = replica
-    this.quotas = new ClientQuotas(options.replica)
+    this.quotas = new ClientQuotas(replica, options.files)
     this.#turns = new ClientTurns(clock)
     this.#authenticator = new Authenticator(
       replica,

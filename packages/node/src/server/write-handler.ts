@@ -22,6 +22,7 @@ import { checkedAccessChange } from './access/access-changes.ts'
 import { authorizeWrite } from './access/authorization.ts'
 import type { Login } from './access/login.ts'
 import { peekBatch } from './activity-sql.ts'
+import { ImportHandler } from './import-handler.ts'
 import type { SessionQuota } from './quotas/session-quota.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
@@ -44,12 +45,14 @@ export class WriteHandler {
   readonly #uploads: Uploads
   readonly #sessions: SessionQuota
   readonly #login: Login
+  readonly #imports: ImportHandler
 
   constructor(replica: Replica, uploads: Uploads, sessions: SessionQuota, login: Login) {
     this.#replica = replica
     this.#uploads = uploads
     this.#sessions = sessions
     this.#login = login
+    this.#imports = new ImportHandler(replica, uploads)
   }
 
   handle(body: Body, timeoutMs: number, responder: Responder): void {
@@ -59,8 +62,7 @@ export class WriteHandler {
       case 'outcome':
         return this.#submit(body.value.request, { kind: 'outcome' }, responder)
       case 'importChunk':
-        this.#uploads.append(body.value)
-        return responder.send({ kind: 'done', value: { position: undefined } })
+        return this.#imports.append(body.value, responder)
       case 'openSession':
         return this.#openSession(body.value.ttlMs, responder)
       case 'keepSessions':
@@ -72,21 +74,16 @@ export class WriteHandler {
 
   #write({ request, operation }: WriteRequest, timeoutMs: number, responder: Responder): void {
     // Takes an upload immediately: the client may reuse its number after the response.
-    const validated = this.#toOperation(operation, timeoutMs, responder)
-    const submit = (): void => this.#submit(request, validated, responder)
-    if (operation.kind !== 'import' || !operation.value.create) return submit()
-    const { database } = operation.value
-    checkDatabaseName(database)
-    if (this.#replica.state.databases.find(database)) return submit()
-    // Creating it first is idempotent: it needs no sequence number.
-    this.#replica.writes
-      .createInternally(database)
-      .then(submit)
+    if (operation.kind !== 'import')
+      return this.#submit(request, this.#toOperation(operation, timeoutMs, responder), responder)
+    const respond = respondWith(this.#replica, responder)
+    this.#imports
+      .run(request, operation.value, timeoutMs, responder, respond)
       .catch((cause: unknown) => responder.fail(cause))
   }
 
   #toOperation(
-    operation: WriteRequest['operation'],
+    operation: Exclude<WriteRequest['operation'], { kind: 'import' }>,
     timeoutMs: number,
     responder: Responder,
   ): WriteOperation {
@@ -126,12 +123,6 @@ export class WriteHandler {
       case 'dropDatabase':
         checkDatabaseName(operation.value.name)
         return { kind: 'dropDatabase', ...operation.value, origin }
-      case 'import': {
-        const { database, upload } = operation.value
-        const file = this.#uploads.take(upload, responder)
-        origin.attribute(responder, database, 'writes', file.length)
-        return { kind: 'import', database, file, origin, upload: file.buffer }
-      }
     }
   }
 

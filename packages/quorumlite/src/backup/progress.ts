@@ -1,7 +1,9 @@
+import type { ImportProgress } from '@quorumlite/client'
 import { QuorumliteError } from '@quorumlite/wire'
 
 export interface BackupProgress {
-  readonly phase: 'copying' | 'verifying' | 'restoring'
+  /** A restore into a running cluster has the phases of an import instead of `restoring`. */
+  readonly phase: 'copying' | 'verifying' | 'restoring' | ImportProgress['phase']
   readonly bytes: number
   readonly bytesTotal: number
 }

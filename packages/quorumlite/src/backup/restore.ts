@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { Client } from '@quorumlite/client'
+import type { Client, ImportOptions } from '@quorumlite/client'
 import { seedDirectory, type Seed } from '@quorumlite/node'
 import type { Engine } from '@quorumlite/sqlite'
 import { checkDatabaseName, PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
@@ -76,7 +76,7 @@ export async function restoreCluster(
 
 /**
  * Verifies one database of a backup, and adds it to a running cluster, with its own size limit. It
- * appears completely or not at all. Like any import, it can have at most 256 MiB.
+ * appears completely or not at all.
  *
  * @throws QuorumliteError as `verifyBackup`; DATABASE_NOT_FOUND, DATABASE_EXISTS; the errors of
  * `Client.importDatabase`
@@ -99,11 +99,15 @@ export async function restoreDatabase(
   }
   await verifyFiles(directory, [stored], options)
   const call = { ...(signal && { signal }) }
-  const source = (): AsyncIterable<Uint8Array> =>
-    trackProgress('restoring', bytesOf([stored]), options)(readBackupFile(directory, stored))
+  const size = bytesOf([stored])
+  const source = { size, stream: () => readBackupFile(directory, stored) }
+  const load: ImportOptions = {
+    ...call,
+    onProgress: ({ phase, bytes }) => options.onProgress?.({ phase, bytes, bytesTotal: size }),
+  }
   if ((await client.databases(call)).some((each) => each.name === name)) {
     if (!replace) throw databaseExists(name)
-    await client.importDatabase(name, source, call)
+    await client.importDatabase(name, source, load)
     return manifest
   }
   // Unlike an import, a copy fails if another client has taken the name meanwhile.
@@ -113,7 +117,7 @@ export async function restoreDatabase(
     // A limit may have been set below the size of its database.
     const bytesMax = Math.max(stored.pagesMax, stored.pageCount) * PAGE_BYTES
     if (stored.pagesMax > 0) await client.setSizeLimit(bytesMax, { database: staged })
-    await client.importDatabase(staged, source, call)
+    await client.importDatabase(staged, source, load)
     await client.copyDatabase(staged, name, call)
   } catch (cause) {
     // A second error would hide the cause.

@@ -1,17 +1,37 @@
 // What the readers of a database file, its WAL and its journal share.
 import { QuorumliteError } from '@quorumlite/wire'
 
-/** Node reads no larger files. */
-const FILE_BYTES_MAX = 2 ** 31 - 1
+/** Content that is read when it is needed. */
+export interface FileContent {
+  readonly size: number
+  /** Returns a new buffer, which is shorter than `length` only at the end of the content. */
+  read(offset: number, length: number): Buffer
+}
 
 export function isPageSize(bytes: number): boolean {
   return bytes >= 512 && bytes <= 65_536 && (bytes & (bytes - 1)) === 0
 }
 
-/** Truncates a file, or extends it with zeros. The result may share its memory. */
-export function resize(file: Buffer, bytes: number): Buffer {
-  if (bytes > FILE_BYTES_MAX) throw unreadable(`it has ${bytes} bytes, more than 2 GiB`)
-  return bytes <= file.length ? file.subarray(0, bytes) : Buffer.concat([file], bytes)
+/** `file`, truncated or extended with zeros to `pageCount`, with some pages from `log`. `offsets`: theirs in it, by page number. */
+export function withPages(
+  file: FileContent,
+  { pageCount, pageBytes }: { readonly pageCount: number; readonly pageBytes: number },
+  log: FileContent,
+  offsets: ReadonlyMap<number, number>,
+): FileContent {
+  const size = pageCount * pageBytes
+  const read = (offset: number, length: number): Buffer => {
+    const bytes = Buffer.alloc(Math.max(0, Math.min(length, size - offset)))
+    file.read(offset, bytes.length).copy(bytes)
+    for (let done = 0; done < bytes.length;) {
+      const within = (offset + done) % pageBytes
+      const at = offsets.get((offset + done - within) / pageBytes + 1)
+      if (at !== undefined) log.read(at + within, pageBytes - within).copy(bytes, done)
+      done += pageBytes - within
+    }
+    return bytes
+  }
+  return { size, read }
 }
 
 export function unreadable(why: string, cause?: unknown): QuorumliteError {

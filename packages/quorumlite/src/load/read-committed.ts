@@ -1,50 +1,114 @@
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import * as fs from 'node:fs'
+import { crc32 } from 'node:zlib'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { FileContent } from './database-pages.ts'
 import { rollBack } from './rollback-journal.ts'
 import { applyWal } from './write-ahead-log.ts'
 
-const NO_BYTES = Buffer.alloc(0)
+const BLOCK_BYTES = 16 * 1024
 
 /**
- * The bytes that SQLite would read from a path: with the commits of its WAL, and without the
+ * The bytes that SQLite would read from a path now: with the commits of its WAL, and without the
  * changes that its hot journal undoes. No file is changed.
  *
- * @throws QuorumliteError INVALID_ARGUMENT, UNSUPPORTED_DATABASE_FILE
+ * @throws QuorumliteError INVALID_ARGUMENT, UNSUPPORTED_DATABASE_FILE; so does each later read
  */
-export function readCommitted(path: string): Buffer {
-  if (!existsSync(path) || !statSync(path).isFile()) {
+export async function readCommitted(path: string): Promise<FileContent> {
+  if (!fs.existsSync(path) || !fs.statSync(path).isFile()) {
     throw new QuorumliteError('INVALID_ARGUMENT', `there is no file ${path}`)
   }
   // SQLite keeps the other files beside the target of a symbolic link. Only the native function
   // resolves `..` after a link as the system does.
-  const real = realpathSync.native(path)
-  const [file = NO_BYTES, journal = NO_BYTES, wal = NO_BYTES] = readUnchanged([
-    real,
-    `${real}-journal`,
-    `${real}-wal`,
-  ])
+  const real = fs.realpathSync.native(path)
+  // Node cannot take SQLite's file locks. Files that are the same in two passes are of one moment.
+  // The second pass over the database is that of the caller.
+  const journal = await UnchangedFile.open(real, '-journal')
+  const wal = await UnchangedFile.open(real, '-wal')
+  const file = await UnchangedFile.open(real, '')
+  journal.requireEqual(await UnchangedFile.open(real, '-journal'))
+  wal.requireEqual(await UnchangedFile.open(real, '-wal'))
   // SQLite deletes the other files of an empty database.
-  if (file.length === 0) return file
+  if (file.size === 0) return file
   const rolledBack = rollBack(file, journal)
-  return rolledBack.length === 0 ? rolledBack : applyWal(rolledBack, wal)
+  return rolledBack.size === 0 ? rolledBack : applyWal(rolledBack, wal)
 }
 
-/** Node cannot take SQLite's file locks. Files that are the same in two passes are of one moment. */
-function readUnchanged(paths: readonly string[]): Buffer[] {
-  const contents = paths.map(readIfPresent)
-  const changed = paths.find((path, i) => !readIfPresent(path).equals(contents[i]!))
-  if (changed === undefined) return contents
-  throw new QuorumliteError('UNSUPPORTED_DATABASE_FILE', `${changed} changed while it was read`, {
-    hint: `Stop the program that writes to it, or load a copy: sqlite3 ${paths[0]} '.backup copy.db'`,
-  })
-}
+/** Has a checksum of each block of a file, and refuses to read one that has changed since. It keeps no file open. */
+class UnchangedFile implements FileContent {
+  size = 0
+  readonly #database: string
+  readonly #path: string
+  readonly #checksums: number[] = []
 
-function readIfPresent(path: string): Buffer {
-  try {
-    return readFileSync(path)
-  } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException
-    if (code === 'ENOENT' || code === 'ENAMETOOLONG') return NO_BYTES
-    throw new QuorumliteError('INVALID_ARGUMENT', `${path} cannot be read: ${message}`, { cause })
+  private constructor(database: string, suffix: string) {
+    this.#database = database
+    this.#path = database + suffix
+  }
+
+  /** A missing file counts as empty. */
+  static async open(database: string, suffix: string): Promise<UnchangedFile> {
+    const file = new UnchangedFile(database, suffix)
+    try {
+      for await (const chunk of fs.createReadStream(file.#path, { highWaterMark: 1 << 20 }))
+        file.#add(chunk as Buffer)
+    } catch (cause) {
+      const { code } = cause as NodeJS.ErrnoException
+      if (code !== 'ENOENT' && code !== 'ENAMETOOLONG') throw file.#unreadable(cause)
+    }
+    return file
+  }
+
+  read(offset: number, length: number): Buffer {
+    const end = Math.min(offset + length, this.size)
+    if (end <= offset) return Buffer.alloc(0)
+    const start = offset - (offset % BLOCK_BYTES)
+    const blocksEnd = Math.min(Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES, this.size)
+    const blocks = Buffer.alloc(blocksEnd - start)
+    this.#fill(blocks, start)
+    for (let at = 0; at < blocks.length; at += BLOCK_BYTES) {
+      const checksum = crc32(blocks.subarray(at, at + BLOCK_BYTES))
+      if (checksum !== this.#checksums[(start + at) / BLOCK_BYTES]) throw this.#changed()
+    }
+    return blocks.subarray(offset - start, end - start)
+  }
+
+  requireEqual(other: UnchangedFile): void {
+    const isEqual = this.#checksums.every((checksum, i) => checksum === other.#checksums[i])
+    if (!isEqual || this.size !== other.size) throw this.#changed()
+  }
+
+  #add(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length;) {
+      const block = Math.floor(this.size / BLOCK_BYTES)
+      const part = chunk.subarray(at, at + BLOCK_BYTES - (this.size % BLOCK_BYTES))
+      this.#checksums[block] = crc32(part, this.#checksums[block] ?? 0)
+      this.size += part.length
+      at += part.length
+    }
+  }
+
+  #fill(into: Buffer, offset: number): void {
+    let fd: number | undefined
+    try {
+      fd = fs.openSync(this.#path, 'r')
+      for (let done = 0, count = 1; done < into.length && count > 0; done += count)
+        count = fs.readSync(fd, into, done, into.length - done, offset + done)
+    } catch (cause) {
+      const isGone = (cause as NodeJS.ErrnoException).code === 'ENOENT'
+      throw isGone ? this.#changed() : this.#unreadable(cause)
+    } finally {
+      if (fd !== undefined) fs.closeSync(fd)
+    }
+  }
+
+  #changed(): QuorumliteError {
+    const message = `${this.#path} changed while it was read`
+    const hint = `Stop the program that writes to it, or load a copy: sqlite3 ${this.#database} '.backup copy.db'`
+    return new QuorumliteError('UNSUPPORTED_DATABASE_FILE', message, { hint })
+  }
+
+  #unreadable(cause: unknown): QuorumliteError {
+    const message = `${this.#path} cannot be read: ${(cause as Error).message}`
+    return new QuorumliteError('INVALID_ARGUMENT', message, { cause })
   }
 }

@@ -1,5 +1,5 @@
 // https://sqlite.org/fileformat2.html#the_write_ahead_log
-import { isPageSize, resize, unreadable } from './database-pages.ts'
+import { isPageSize, unreadable, withPages, type FileContent } from './database-pages.ts'
 
 const HEADER_BYTES = 32
 const FRAME_HEADER_BYTES = 24
@@ -8,63 +8,61 @@ const MAGIC = 0x377f0682
 const FORMAT_VERSION = 3_007_000
 
 /**
- * Writes the commits of a WAL into its database file, which may be changed in place. As in SQLite's
- * recovery, the log ends before the first frame with a wrong salt or checksum.
+ * A database file with the commits of its WAL. As in SQLite's recovery, the log ends before
+ * the first frame with a wrong salt or checksum.
  *
  * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE
  */
-export function applyWal(file: Buffer, wal: Buffer): Buffer {
-  if (wal.length <= HEADER_BYTES || (wal.readUInt32BE(0) & ~1) !== MAGIC) return file
-  const pageBytes = wal.readUInt32BE(8)
-  const checksum = new Checksum(wal)
-  checksum.add(0, 24)
-  if (!isPageSize(pageBytes) || !checksum.isAt(24)) return file
-  if (wal.readUInt32BE(4) !== FORMAT_VERSION) throw unreadable('its -wal file has a newer format')
+export function applyWal(file: FileContent, wal: FileContent): FileContent {
+  const header = wal.read(0, HEADER_BYTES)
+  if (wal.size <= HEADER_BYTES || (header.readUInt32BE(0) & ~1) !== MAGIC) return file
+  const pageBytes = header.readUInt32BE(8)
+  const checksum = new Checksum(header.readUInt32BE(0) === MAGIC)
+  checksum.add(header.subarray(0, 24))
+  if (!isPageSize(pageBytes) || !checksum.isAt(header, 24)) return file
+  if (header.readUInt32BE(4) !== FORMAT_VERSION)
+    throw unreadable('its -wal file has a newer format')
 
   const frameBytes = FRAME_HEADER_BYTES + pageBytes
-  const salt = wal.subarray(16, 24)
-  let lastCommit: number | undefined
-  for (let at = HEADER_BYTES; at + frameBytes <= wal.length; at += frameBytes) {
-    if (wal.readUInt32BE(at) === 0 || !salt.equals(wal.subarray(at + 8, at + 16))) break
-    checksum.add(at, at + 8)
-    checksum.add(at + FRAME_HEADER_BYTES, at + frameBytes)
-    if (!checksum.isAt(at + 16)) break
+  const salt = header.subarray(16, 24)
+  const committed = new Map<number, number>()
+  const uncommitted = new Map<number, number>()
+  let pageCount = 0
+  for (let at = HEADER_BYTES; at + frameBytes <= wal.size; at += frameBytes) {
+    const frame = wal.read(at, frameBytes)
+    if (frame.readUInt32BE(0) === 0 || !salt.equals(frame.subarray(8, 16))) break
+    checksum.add(frame.subarray(0, 8))
+    checksum.add(frame.subarray(FRAME_HEADER_BYTES))
+    if (!checksum.isAt(frame, 16)) break
+    uncommitted.set(frame.readUInt32BE(0), at + FRAME_HEADER_BYTES)
     // Only the frame of a commit states the size of the database.
-    if (wal.readUInt32BE(at + 4) > 0) lastCommit = at
+    if (frame.readUInt32BE(4) === 0) continue
+    pageCount = frame.readUInt32BE(4)
+    for (const [pgno, offset] of uncommitted) committed.set(pgno, offset)
+    uncommitted.clear()
   }
-  if (lastCommit === undefined) return file
-
-  const pageCount = wal.readUInt32BE(lastCommit + 4)
-  const result = resize(file, pageCount * pageBytes)
-  for (let at = HEADER_BYTES; at <= lastCommit; at += frameBytes) {
-    const pgno = wal.readUInt32BE(at)
-    if (pgno > pageCount) continue
-    wal.copy(result, (pgno - 1) * pageBytes, at + FRAME_HEADER_BYTES, at + frameBytes)
-  }
-  return result
+  return pageCount === 0 ? file : withPages(file, { pageCount, pageBytes }, wal, committed)
 }
 
 /** Continues from the header through all frames. */
 class Checksum {
-  readonly #wal: DataView
   readonly #isLittleEndian: boolean
   #first = 0
   #second = 0
 
-  constructor(wal: Buffer) {
-    this.#wal = new DataView(wal.buffer, wal.byteOffset, wal.length)
-    this.#isLittleEndian = wal.readUInt32BE(0) === MAGIC
+  constructor(isLittleEndian: boolean) {
+    this.#isLittleEndian = isLittleEndian
   }
 
-  add(from: number, to: number): void {
-    const wal = this.#wal
-    for (let at = from; at < to; at += 8) {
-      this.#first = (this.#first + wal.getInt32(at, this.#isLittleEndian) + this.#second) | 0
-      this.#second = (this.#second + wal.getInt32(at + 4, this.#isLittleEndian) + this.#first) | 0
+  add(bytes: Buffer): void {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    for (let at = 0; at < bytes.length; at += 8) {
+      this.#first = (this.#first + view.getInt32(at, this.#isLittleEndian) + this.#second) | 0
+      this.#second = (this.#second + view.getInt32(at + 4, this.#isLittleEndian) + this.#first) | 0
     }
   }
 
-  isAt(at: number): boolean {
-    return this.#wal.getInt32(at) === this.#first && this.#wal.getInt32(at + 4) === this.#second
+  isAt(bytes: Buffer, at: number): boolean {
+    return bytes.readInt32BE(at) === this.#first && bytes.readInt32BE(at + 4) === this.#second
   }
 }

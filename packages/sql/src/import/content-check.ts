@@ -1,10 +1,9 @@
 import { SqliteError, type Connection, type EngineBase } from '@quorumlite/sqlite'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded } from '@quorumlite/wire'
 import { UNSAFE_FUNCTION } from '../execution/errors.ts'
+import type { TimeLimit } from '../execution/request-timer.ts'
 import { unsupported } from './sqlite-file.ts'
-
-type Limit = 'importCheckMs' | 'importCompileMs'
 
 const SQLITE_NOMEM = 7
 const SIMPLIFY =
@@ -26,35 +25,37 @@ export function checkContent(
   engine: EngineBase,
   connection: Connection,
   clock: Clock,
-  limits: Pick<NodeLimits, Limit>,
+  total: TimeLimit,
+  importCompileMs: number,
 ): void {
-  const endsAtMs = clock.nowMs() + limits.importCheckMs
-  const tooSlow = (what: string, limit: Limit): QuorumliteError => {
-    const { code, message } = unsupported(`${what} takes longer than ${limits[limit]} ms`)
-    return limitExceeded(code, limit, message, { hint: SIMPLIFY })
+  const compiling: TimeLimit = { ms: importCompileMs, name: 'importCompileMs' }
+  const endsAtMs = clock.nowMs() + total.ms
+  const tooSlow = (what: string, { ms, name }: TimeLimit): QuorumliteError => {
+    const error = unsupported(`${what} takes longer than ${ms} ms`)
+    return name ? limitExceeded(error.code, name, error.message, { hint: SIMPLIFY }) : error
   }
-  const within = <T>(limit: Limit, what: string, work: () => T): T => {
+  const within = <T>(limit: TimeLimit, what: string, work: () => T): T => {
     const leftMs = endsAtMs - clock.nowMs()
-    if (leftMs <= 0) throw tooSlow('checking it', 'importCheckMs')
-    engine.setTimeLimit(Math.min(limits[limit], leftMs))
+    if (leftMs <= 0) throw tooSlow('checking it', total)
+    engine.setTimeLimit(Math.min(limit.ms, leftMs))
     try {
       return work()
     } catch (error) {
-      if (!(error instanceof SqliteError)) throw error
+      if (!(error instanceof SqliteError) || error.interruptedBy === 'flag') throw error
       if (!error.interruptedBy) throw toRefusal(error, what)
-      throw leftMs < limits[limit] ? tooSlow('checking it', 'importCheckMs') : tooSlow(what, limit)
+      throw leftMs < limit.ms ? tooSlow('checking it', total) : tooSlow(what, limit)
     }
   }
-  const objects = within('importCompileMs', 'reading its schema', () =>
+  const objects = within(compiling, 'reading its schema', () =>
     connection.cached("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all(),
   )
   for (const [type, name] of objects) {
     const what = `${String(type)} ${quote(name)}`
-    within('importCompileMs', `compiling ${what}`, () => compile(connection, String(name), what))
+    within(compiling, `compiling ${what}`, () => compile(connection, String(name), what))
   }
   // https://sqlite.org/pragma.html#pragma_quick_check
   const finding = within(
-    'importCheckMs',
+    total,
     'checking it',
     () => connection.cached('PRAGMA quick_check(1)').get()?.[0],
   )

@@ -1,39 +1,27 @@
 import { FILE_VERSION, type FileHeader, readFileHeader } from '@quorumlite/sqlite'
-import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
-
-/** An SQLite database file that can be imported without conversion. */
-export interface DatabaseFile {
-  readonly pageCount: number
-  page(pgno: number): Uint8Array
-}
-
-/** The page with the byte at 1 GiB, which SQLite uses for file locks and leaves empty. */
-const LOCK_PGNO: number = 2 ** 30 / PAGE_BYTES + 1
+import { limitExceeded, PAGE_BYTES, QuorumliteError, sizeOf } from '@quorumlite/wire'
 
 const REWRITE = `sqlite3 app.db "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM INTO 'import.db'"`
 const RELOAD = 'sqlite3 app.db .dump | sqlite3 import.db'
 
 /**
- * Checks the header of a file. The error says why the file cannot be imported, and how to convert
- * it. The content is not checked.
+ * Checks the header of a file, and returns its size in pages. The error says why the file cannot be
+ * imported, and how to convert it. The content is not checked.
  * @throws QuorumliteError UNSUPPORTED_DATABASE_FILE
  */
-export function readSqliteFile(bytes: Uint8Array): DatabaseFile {
-  const header = readFileHeader(bytes)
+export function countPages(start: Uint8Array, fileBytes: number): number {
+  const header = readFileHeader(start)
   if (!header) throw unsupported('it is not an SQLite 3 database, or it is encrypted')
   checkFormat(header)
-  const pageCount = countPages(header, bytes.length)
-  return {
-    pageCount,
-    page: (pgno) => bytes.subarray((pgno - 1) * PAGE_BYTES, pgno * PAGE_BYTES),
-  }
+  return pagesOf(header, fileBytes)
 }
 
-/** The pages that have content. */
-export function* contentPages(file: DatabaseFile): Generator<{ pgno: number; page: Uint8Array }> {
-  for (let pgno = 1; pgno <= file.pageCount; pgno++) {
-    if (pgno !== LOCK_PGNO) yield { pgno, page: file.page(pgno) }
-  }
+/** @throws QuorumliteError DATABASE_FULL */
+export function checkSize(pageCount: number, pagesMax: number): void {
+  if (pageCount <= pagesMax) return
+  const message = `the file has more than the ${sizeOf(pagesMax)} (${pagesMax} pages) that the database may have`
+  const hint = "Raise the limit first: 'quorumlite databases limit', or setSizeLimit() of a client."
+  throw limitExceeded('DATABASE_FULL', 'databaseBytesMax', message, { hint })
 }
 
 function checkFormat(header: FileHeader): void {
@@ -53,7 +41,7 @@ function checkFormat(header: FileHeader): void {
   }
 }
 
-function countPages({ pageCount }: FileHeader, fileBytes: number): number {
+function pagesOf({ pageCount }: FileHeader, fileBytes: number): number {
   const filePages = fileBytes / PAGE_BYTES
   if (!Number.isInteger(filePages)) {
     throw unsupported(`its ${fileBytes} bytes are no whole number of pages: it was cut off`)

@@ -57,7 +57,6 @@ export type SendReport = (report: SqlReport, transfer?: readonly ArrayBuffer[]) 
 export type ReaderCommand =
   | ReaderQuery
   | ReaderBegin
-  | ReaderCheck
   | StepCommand
   | CommitCommand
   | RollbackCommand
@@ -81,12 +80,6 @@ export interface ReaderBegin extends ForOwner {
   readonly requestId: number
   readonly transaction: number
   readonly time: TransactionTime | undefined
-  readonly store: StoreAddress
-}
-/** Checks the copy of a file before it is imported. Answer: `rolledBack` if it passed, otherwise `refused`. */
-export interface ReaderCheck extends ForOwner {
-  readonly kind: 'check'
-  readonly requestId: number
   readonly store: StoreAddress
 }
 /** The store is closed: ends its reads. */

@@ -112,15 +112,20 @@ export interface ExecutedAnswer {
   readonly result: Uint8Array
 }
 
-/** Replaces the content of a database by that of an SQLite file. Answer: as for `execute`. */
+/** Checks an SQLite file, and replaces the content of a database by it. Answer: as for `execute`. */
 export interface ImportCommand extends FromStream {
   readonly kind: 'import'
   readonly requestId: number
   readonly database: number
-  readonly file: Uint8Array
-  /** Set by the SQL worker when it has checked the file, with what it found. */
-  readonly isChecked?: boolean
-  readonly failure?: Failure | undefined
+  readonly file: UploadedFile
+}
+/** A scratch file that the replica has written, and keeps until the request is answered. */
+export interface UploadedFile {
+  /** For `ScratchDisk.readUpload`. */
+  readonly id: number
+  readonly bytes: number
+  /** In shared memory: how often its check has read a page. */
+  readonly pagesRead: Int32Array
 }
 /** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; or `refused`. */
 export interface BeginCommand extends FromStream {

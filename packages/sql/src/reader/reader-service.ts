@@ -7,14 +7,12 @@ import {
 } from '@quorumlite/sqlite'
 import type { Clock, Port } from '@quorumlite/runtime'
 import { QuorumliteError, errorToFailure, type NodeLimits } from '@quorumlite/wire'
-import { toStatementFailure } from '../execution/errors.ts'
 import { OpenTransactions } from '../execution/open-transactions.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../execution/thread-signals.ts'
-import { checkContent } from '../import/content-check.ts'
-import type { ReaderCheck, ReaderCommand, ReaderReport } from '../protocol/messages.ts'
+import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
 import { beginReadTransaction } from './read-transaction.ts'
@@ -87,8 +85,6 @@ export class ReaderService {
           beginReadTransaction(this.#services, command, owner, pool)
         })
       }
-      case 'check':
-        return this.#withPool(command, (pool) => this.#check(command, pool))
       case 'step':
         return transactions.step(command)
       case 'commit':
@@ -98,20 +94,6 @@ export class ReaderService {
       case 'closeStore':
         return this.#closeStore(command.storeId)
     }
-  }
-
-  #check({ requestId, owner }: ReaderCheck, pool: ConnectionPool): void {
-    const { scheduler, running, limits, report } = this.#services
-    running.begin(requestId, owner.database, owner.principal)
-    try {
-      // The pool is closed with its store after the check.
-      checkContent(this.#engine, pool.acquire(), scheduler.clock, limits)
-      report({ kind: 'rolledBack', requestId })
-    } catch (error) {
-      report({ kind: 'refused', requestId, failure: toStatementFailure(error, {}) })
-    }
-    if (!this.#engine.closed)
-      this.#engine.setTimeLimit(limits.readerTimeLimitMs, 'readerTimeLimitMs')
   }
 
   #withPool(

@@ -128,18 +128,6 @@ export class ReaderThreads {
     })
   }
 
-  /** Checks the content of a store. The outcome goes to `onChecked`, and is not reported. */
-  check(
-    requestId: number,
-    owner: ReadOwner,
-    store: PageStore,
-    onChecked: (failure?: Failure) => void,
-  ): void {
-    const thread = this.#place(owner)
-    thread.run(requestId, { owner, store, onChecked })
-    thread.post({ kind: 'check', requestId, owner: copyOf(owner), store: store.address })
-  }
-
   /** Passes a command on to the thread whose read it concerns. Returns false if there is none. */
   forward(command: Extract<SqlCommand, { kind: ForwardedKind }>): boolean {
     for (const thread of this.#threads) if (thread.forward(command)) return true
@@ -329,9 +317,7 @@ class ReaderThread implements ThreadLoad {
   }
 
   #refuse(requestId: number, why: Failure): void {
-    const onChecked = this.#reads.get(requestId)?.onChecked
     this.#reads.delete(requestId)
-    if (onChecked) return onChecked(why)
     this.#report({ kind: 'refused', requestId, failure: why })
   }
 
@@ -361,8 +347,6 @@ class ReaderThread implements ThreadLoad {
       this.#reads.delete(report.requestId)
       read.onEnd?.()
     }
-    if (read.onChecked)
-      return read.onChecked(report.kind === 'refused' ? report.failure : undefined)
     this.#report(report, transferOf(report))
   }
 }
@@ -373,10 +357,9 @@ interface Read {
   /** The transaction that the request begins. */
   readonly begins?: number
   readonly onEnd?: () => void
-  readonly onChecked?: (failure?: Failure) => void
 }
 
-/** An owner is usually a whole command, whose statement or file must not be cloned. */
+/** An owner is usually a whole command, whose statement must not be cloned. */
 function copyOf({ database, principal }: RequestOwner): RequestOwner {
   return { database, principal }
 }

@@ -37,7 +37,6 @@ import { ShortWriteTime } from '../writer/short-write-time.ts'
 import { handleDraftCommand } from '../writer/long-write.ts'
 import { WriteThreads } from '../writer/write-threads.ts'
 import { UnsentResults } from '../writer/unsent-results.ts'
-import { ImportChecks } from './import-checks.ts'
 import { ReadRouter } from './read-router.ts'
 import type { SqlServiceOptions } from './sql-options.ts'
 
@@ -69,7 +68,6 @@ export class SqlService {
   readonly #shortWrites: ShortWriteTime
   readonly #writeThreads: WriteThreads
   readonly #unsentResults: UnsentResults
-  readonly #imports: ImportChecks
   readonly #onEngineFailed: SqlServiceOptions['onEngineFailed']
   /** Corruption was found: all databases were discarded, and `resetDatabases` has to follow. */
   #corruption: Failure | undefined
@@ -160,7 +158,6 @@ export class SqlService {
       threads: this.#writeThreads,
       report,
     }
-    this.#imports = new ImportChecks(writerServices, threads, (command) => this.#handle(command))
     this.#factory = new DatabaseFactory(databases, writerServices)
     this.#scrubber = new PageScrubber(() => databases.entries())
 
@@ -280,8 +277,7 @@ export class SqlService {
       case 'execute':
         return this.#withDatabase(command, ({ writer }) => writer.execute(command))
       case 'import':
-        if (!command.isChecked) return this.#imports.start(command)
-        return this.#withDatabase(command, ({ writer }) => writer.enqueue(command))
+        return this.#withDatabase(command, ({ writer }) => writer.importChecks.start(command))
       case 'begin':
         return this.#withDatabase(command, (database) => {
           if (command.readOnly) return this.#reads.begin(command, database)
@@ -317,7 +313,10 @@ export class SqlService {
         return this.#withdrawStream(command.stream)
       case 'withdrawBlocked':
         this.#transactions.withdrawBlocked(command.blocked)
-        for (const { writer } of databases.all()) writer.long?.withdrawBlocked(command.blocked)
+        for (const { writer } of databases.all()) {
+          writer.importChecks.withdrawBlocked(command.blocked)
+          writer.long?.withdrawBlocked(command.blocked)
+        }
         return
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction, command.isKeepAlive)
@@ -417,7 +416,6 @@ export class SqlService {
   }
 
   #resumeWrites(): void {
-    this.#imports.onCheckpointFinished()
     for (const { writer } of this.#databases.all()) writer.run()
   }
 
@@ -438,7 +436,6 @@ export class SqlService {
     if (term === 0) {
       const why = failure('NOT_LEADER', 'this node lost its leadership before the request ran')
       for (const { writer } of this.#databases.all()) writer.failQueue(why)
-      this.#imports.refuseAll(why)
     }
     for (const { database, epoch } of epochs) this.#databases.find(database)?.writer.abort(epoch)
     for (const { writer } of this.#databases.all()) {
@@ -473,7 +470,6 @@ export class SqlService {
   }
 
   #reset(why = failure('UNAVAILABLE', 'a snapshot replaces all databases')): void {
-    this.#imports.refuseAll(why)
     this.#databases.reset(why)
     this.#memory.onCheckpoint()
   }

@@ -21,7 +21,6 @@ import type { SqlOptions } from './sql-options.ts'
 import { SqlService } from './sql-service.ts'
 
 export type { StoreListener, StoreState } from '../databases/page-addresses.ts'
-export type { ScratchDisk } from '../writer/threads/scratch-files.ts'
 export { SqlService } from './sql-service.ts'
 
 export interface StartSqlOptions {

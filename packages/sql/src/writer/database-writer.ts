@@ -19,7 +19,6 @@ import { transferable } from '../execution/result-encoding.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
 import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
-import { importDatabase } from './database-import.ts'
 import { GrowthLimits } from './growth-limits.ts'
 import {
   answersOf,
@@ -29,6 +28,7 @@ import {
   soleStatement,
 } from './shared-transaction.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
+import { ImportChecks } from './import-checks.ts'
 import { LongWrite, startsInThread, type LongWriteHost } from './long-write.ts'
 import {
   beginShortSession,
@@ -36,7 +36,7 @@ import {
   type TransactionSession,
 } from './write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
-import { WriterQueue, type BeginTask, type ExecuteTask, type WriterTask } from './writer-queue.ts'
+import { WriterQueue, type BeginTask, type WriterTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /** Changes one database: runs queued writes, and applies the commits of other nodes. */
@@ -46,6 +46,7 @@ export class DatabaseWriter implements LongWriteHost {
   readonly name: string
   readonly store: PageStore
   readonly growth: GrowthLimits
+  readonly importChecks: ImportChecks = new ImportChecks(this, (task) => this.enqueue(task))
   readonly #queue: WriterQueue
   readonly #writer: WriterConnection
   readonly #speculation: SpeculativeCommits
@@ -136,7 +137,7 @@ export class DatabaseWriter implements LongWriteHost {
 
   /** Refuses a task that is queued, or runs in a write thread. Returns false if there is none. */
   withdraw(matches: (task: WriterTask) => boolean, why: Failure): boolean {
-    if (this.long?.withdraw(matches, why)) return true
+    if (this.long?.withdraw(matches, why) || this.importChecks.withdraw(matches, why)) return true
     const task = this.#queue.remove(matches)
     if (task) this.#refuse(task, why)
     return task !== undefined
@@ -232,6 +233,7 @@ export class DatabaseWriter implements LongWriteHost {
   /** As `withdraw`, for all tasks that `matches`, by default all. */
   failQueue(why: Failure, matches: (task: WriterTask) => boolean = () => true): void {
     this.long?.withdraw(matches, why)
+    this.importChecks.withdraw(matches, why)
     for (const task of this.#queue.drain()) {
       if (matches(task)) this.#refuse(task, why)
       else this.#queue.push(task)
@@ -314,8 +316,7 @@ export class DatabaseWriter implements LongWriteHost {
 
   #mayRun(task: WriterTask): boolean {
     if (this.services.leadership.term === 0) return false
-    // A transaction must not show rows that can still be aborted. An import can only be aborted
-    // alone.
+    // A transaction must not show rows that can still be aborted.
     return (task.kind === 'execute' && this.services.pipeline) || this.#speculation.isEmpty
   }
 
@@ -396,7 +397,7 @@ export class DatabaseWriter implements LongWriteHost {
     // The command that cancels it may still be on its way.
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
-    if (task.kind !== 'import' && startsInThread(this, task)) return this.#move(task)
+    if (startsInThread(this, task)) return this.#move(task)
     const startedMs = scheduler.clock.nowMs()
     running.begin(task.requestId, this.database, task.principal)
     if (task.kind !== 'execute') running.protect()
@@ -433,17 +434,14 @@ export class DatabaseWriter implements LongWriteHost {
         else this.conclude(task, outcome)
         return this.#writer.endRequest()
       }
-      case 'import': {
-        if (task.failure) return this.reportExecuted(task.requestId, failedOutcome(task.failure))
-        const outcome = importDatabase(this.services, this.store, this.database, task.file)
-        return this.conclude(task, outcome)
-      }
+      case 'import':
+        return this.reportExecuted(task.requestId, failedOutcome(task.failure!))
       case 'begin':
         return this.onBegun(task, beginShortSession(this, task, this.#writer.connection))
     }
   }
 
-  #move(task: ExecuteTask | BeginTask): void {
+  #move(task: WriterTask): void {
     this.long = new LongWrite(this, task)
   }
 

@@ -14,7 +14,7 @@ import type { EncodeDraftPartCommand, EndDraftCommand } from '../protocol/replic
 import { failedOutcome, isMaintenance, type WriteOutcome } from './batch-execution.ts'
 import type { StepOutcome } from './transaction-statements.ts'
 import type { TransactionHost, TransactionSession } from './write-transaction.ts'
-import type { BeginTask, ExecuteTask, WriterTask } from './writer-queue.ts'
+import type { BeginTask, WriterTask } from './writer-queue.ts'
 import type { Concluded, LongWriteSetup } from './write-thread-messages.ts'
 import type { ThreadUser, WriteThread } from './write-threads.ts'
 
@@ -26,7 +26,7 @@ export interface LongWriteHost extends TransactionHost {
   /** The transaction of the write has begun in its thread. */
   onBegun(task: BeginTask, session: TransactionSession): void
   /** The outcome is a speculative commit of the store by now, or a draft. */
-  conclude(task: ExecuteTask, outcome: WriteOutcome): void
+  conclude(task: WriterTask, outcome: WriteOutcome): void
   /** Ends the open transaction and the long write. */
   interrupt(why: Failure): void
   onLongWriteEnd(): void
@@ -43,13 +43,36 @@ const ENDED = failure('TRANSACTION_LOST', 'the transaction has ended')
 /** Maintenance of a larger database is not tried in the SQL worker. */
 const SMALL_DATABASE_PAGES = 2048
 
-export function startsInThread(host: LongWriteHost, task: ExecuteTask | BeginTask): boolean {
+export function startsInThread(host: LongWriteHost, task: WriterTask): boolean {
+  if (task.kind === 'import') return !task.failure
   if (task.kind === 'begin') {
     const { long, principal = 0 } = task
     return long === 'always' || (long === 'if free' && host.services.threads.hasRoomFor(principal))
   }
   if (task.needsThread) return true
   return isMaintenance(task.writes[0]!) && host.store.pageCount > SMALL_DATABASE_PAGES
+}
+
+/** What a write thread needs to run a task on the database of `host`. */
+export function setupOf(host: LongWriteHost, task: WriterTask): LongWriteSetup {
+  const { services, database, name, store } = host
+  const { sizeLimits, limits, leadership } = services
+  return {
+    store: store.address,
+    name,
+    owner: { database, principal: task.principal ?? 0 },
+    pagesMax: sizeLimits.of(database),
+    writtenMax: leadership.allowsDrafts ? Infinity : limits.transactionPagesMax,
+    timeLimit: timeLimitOf(task, limits.longWriteTimeLimitMs),
+  }
+}
+
+/** The replica ends an import that makes no progress. */
+function timeLimitOf(task: WriterTask, tokenMs: number): TimeLimit {
+  const askedMs =
+    task.kind === 'begin' ? task.time?.durationMs : task.kind === 'execute' && task.timeoutMs
+  const ms = Math.min(askedMs ? askedMs + CALLER_GRACE_MS : Infinity, WEEK_MS)
+  return task.principal && tokenMs < ms ? { ms: tokenMs, name: 'longWriteTimeLimitMs' } : { ms }
 }
 
 /** `long`: that of the database, which may be a later write than the command means. */
@@ -72,7 +95,7 @@ export function handleDraftCommand(
 export class LongWrite implements ThreadUser, TransactionSession {
   isStarted = false
   readonly principal: number
-  readonly task: ExecuteTask | BeginTask
+  readonly task: WriterTask
   readonly #host: LongWriteHost
   /** The requests that have no answer yet. */
   readonly #pending = new Set<number>()
@@ -84,7 +107,7 @@ export class LongWrite implements ThreadUser, TransactionSession {
   /** The pages from here on were compared with their hashes, if a draft removes them. */
   #verifiedFrom = Infinity
 
-  constructor(host: LongWriteHost, task: ExecuteTask | BeginTask) {
+  constructor(host: LongWriteHost, task: WriterTask) {
     this.principal = task.principal ?? 0
     this.task = task
     this.#host = host
@@ -121,7 +144,7 @@ export class LongWrite implements ThreadUser, TransactionSession {
     this.#thread = thread
     const task = this.task
     const { requestId } = task
-    const setup = this.#setup()
+    const setup = setupOf(this.#host, task)
     if (task.kind === 'begin') {
       return thread.ask({ kind: 'begin', requestId, setup }, (answer) => {
         if (answer.failure) return this.stop(answer.failure)
@@ -129,8 +152,11 @@ export class LongWrite implements ThreadUser, TransactionSession {
         this.#host.onBegun(task, this)
       })
     }
-    const command = { requestId, setup, batch: task.writes[0]!, refusal: this.#refusal() }
-    thread.ask({ kind: 'execute', ...command }, (answer) =>
+    const work =
+      task.kind === 'import'
+        ? ({ kind: 'import', file: task.file } as const)
+        : ({ kind: 'execute', batch: task.writes[0]!, refusal: this.#refusal() } as const)
+    thread.ask({ requestId, setup, ...work }, (answer) =>
       this.#take(requestId, answer, (outcome) => this.#host.conclude(task, outcome)),
     )
   }
@@ -205,28 +231,6 @@ export class LongWrite implements ThreadUser, TransactionSession {
       scheduler.atSliceEnd(() => report({ kind: 'refused', requestId, failure: why }))
     }
     this.#pending.clear()
-  }
-
-  #setup(): LongWriteSetup {
-    const { services, database, name, store } = this.#host
-    const { sizeLimits, limits, leadership } = services
-    return {
-      store: store.address,
-      name,
-      owner: { database, principal: this.principal },
-      pagesMax: sizeLimits.of(database),
-      writtenMax: leadership.allowsDrafts ? Infinity : limits.transactionPagesMax,
-      timeLimit: this.#timeLimit(),
-    }
-  }
-
-  #timeLimit(): TimeLimit {
-    const task = this.task
-    const askedMs = task.kind === 'begin' ? task.time?.durationMs : task.timeoutMs
-    const ms = Math.min(askedMs ? askedMs + CALLER_GRACE_MS : Infinity, WEEK_MS)
-    const { longWriteTimeLimitMs } = this.#host.services.limits
-    const isLimited = this.principal !== 0 && longWriteTimeLimitMs < ms
-    return isLimited ? { ms: longWriteTimeLimitMs, name: 'longWriteTimeLimitMs' } : { ms }
   }
 
   #refusal(): Failure | undefined {

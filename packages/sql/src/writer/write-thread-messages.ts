@@ -5,6 +5,7 @@ import type {
   RequestOwner,
   SlowStatementReport,
   SqlTimeReport,
+  UploadedFile,
 } from '../protocol/request-messages.ts'
 import type { WriteOutcome } from './batch-execution.ts'
 import type { StepOutcome } from './transaction-statements.ts'
@@ -28,9 +29,11 @@ interface Request {
   readonly refusal?: Failure | undefined
 }
 
-/** Commands of the SQL worker to a write thread. `execute` or `begin` starts a write, and `end` follows it. */
+/** Commands of the SQL worker to a write thread. One with a `setup` starts a write, and `end` follows it. */
 export type WriteThreadCommand =
   | (Request & { kind: 'execute'; setup: LongWriteSetup; batch: StatementBatch })
+  | (Request & { kind: 'check'; setup: LongWriteSetup; file: UploadedFile })
+  | (Request & { kind: 'import'; setup: LongWriteSetup; file: UploadedFile })
   | (Request & { kind: 'begin'; setup: LongWriteSetup })
   | (Request & { kind: 'step'; statement: Statement })
   | (Request & { kind: 'commit' })
@@ -46,6 +49,9 @@ export interface Concluded {
 /** The answer to each kind of command. Answers come in the order of their commands. */
 export interface WriteThreadAnswers {
   readonly execute: Concluded
+  readonly check: { readonly failure?: Failure }
+  /** Of a file that has passed its check. */
+  readonly import: Concluded
   readonly begin: { readonly failure?: Failure }
   readonly step: StepOutcome
   readonly commit: Concluded

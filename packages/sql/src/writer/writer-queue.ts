@@ -1,7 +1,7 @@
 import type { Failure, StatementBatch } from '@quorumlite/wire'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { Contention } from '../execution/transaction-deadline.ts'
-import type { BeginCommand, FromStream } from '../protocol/request-messages.ts'
+import type { BeginCommand, FromStream, UploadedFile } from '../protocol/request-messages.ts'
 
 /** A request that waits for the writer of a database. */
 export type WriterTask = (
@@ -21,7 +21,7 @@ export type WriterTask = (
   | {
       readonly kind: 'import'
       readonly requestId: number
-      readonly file: Uint8Array
+      readonly file: UploadedFile
       /** The file did not pass its check. The task only records that. */
       readonly failure?: Failure | undefined
     }
@@ -33,6 +33,7 @@ export type WriterTask = (
   }
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
+export type ImportTask = Extract<WriterTask, { kind: 'import' }>
 export type BeginTask = Extract<WriterTask, { kind: 'begin' }>
 
 const COMPACT_AT = 1024

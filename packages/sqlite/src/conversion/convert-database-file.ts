@@ -1,12 +1,14 @@
 // Copies a database file into one that a page store can hold. VACUUM cannot do that: it keeps the
 // text encoding and the reserved bytes, and renumbers rows.
+import type { ScratchFile } from '../engine/scratch-files.ts'
 import { SqliteError } from '../errors.ts'
 import { PAGE_BYTES } from '../module/abi.ts'
 import { loadModule } from '../module/instantiate.ts'
 import { Runtime } from '../module/runtime.ts'
-import { MemoryDatabase } from './memory-database.ts'
+import { FileDatabase } from './file-database.ts'
 
 const SQLITE_CORRUPT = 11
+const CACHE_PAGES = 16_384
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid']
 
 /** A row of sqlite_schema. */
@@ -19,24 +21,37 @@ interface SchemaEntry {
 }
 
 /**
- * Returns a file with UTF-8 text and pages of 4096 bytes without reserved bytes. It has the same
- * schema text, rows, rowids, sequences, `user_version`, `application_id` and `auto_vacuum`. Takes
- * memory of about four times the size of the file.
+ * Writes a file with UTF-8 text and pages of 4096 bytes without reserved bytes, and returns its size.
+ * It has the same schema text, rows, rowids, sequences, `user_version`, `application_id` and
+ * `auto_vacuum`. The memory that it takes does not depend on the size.
  *
- * @param file of any page size and encoding; not in WAL mode
- * @throws SqliteError if the file is damaged, or its tables need a collation or function that is not built in
- * @example
- * await client.importDatabase('main', await convertDatabaseFile(readFileSync('utf16.db')))
+ * @param from has `bytes`, of any page size and encoding; not in WAL mode
+ * @param to is empty
+ * @throws what the files throw; SqliteError if `from` is damaged, or its tables need a collation or
+ * function that is not built in
  */
-export async function convertDatabaseFile(file: Uint8Array): Promise<Uint8Array> {
+export async function convertDatabaseFile(
+  from: ScratchFile,
+  bytes: number,
+  to: ScratchFile,
+): Promise<number> {
   const runtime = new Runtime({ module: await loadModule(), monotonicMs: () => 0 })
-  const source = new MemoryDatabase(runtime, file)
+  try {
+    return convert(new FileDatabase(runtime, from, bytes), new FileDatabase(runtime, to, 0))
+  } catch (error) {
+    throw runtime.scratch.failure ?? error
+  }
+}
+
+function convert(source: FileDatabase, target: FileDatabase): number {
   // The copy of a damaged file could be intact, and lack rows.
   const finding = source.run('PRAGMA quick_check(1)')[0]![0]!
   if (finding !== 'ok') throw new SqliteError(finding, { code: SQLITE_CORRUPT })
 
-  const target = new MemoryDatabase(runtime)
   target.run(`PRAGMA page_size = ${PAGE_BYTES}`)
+  target.run('PRAGMA journal_mode = OFF')
+  // Indexes are filled in the order of their tables.
+  target.run(`PRAGMA cache_size = ${CACHE_PAGES}`)
   for (const name of ['auto_vacuum', 'user_version', 'application_id']) {
     target.run(`PRAGMA ${name} = ${source.run(`PRAGMA ${name}`)[0]![0]}`)
   }
@@ -52,10 +67,10 @@ export async function convertDatabaseFile(file: Uint8Array): Promise<Uint8Array>
   // After the rows, so that no trigger runs, and the tables behind virtual tables are ordinary ones.
   target.run('PRAGMA writable_schema = ON')
   for (const entry of entries) if (entry.tree === 'none') copyEntry(source, target, entry, '0')
-  return target.toFile()
+  return Number(target.run('PRAGMA page_count')[0]![0]) * PAGE_BYTES
 }
 
-function readSchema(source: MemoryDatabase): SchemaEntry[] {
+function readSchema(source: FileDatabase): SchemaEntry[] {
   const withoutRowid = new Set(source.run('SELECT name FROM pragma_table_list WHERE wr').flat())
   return source
     .run('SELECT rowid, type, name, rootpage FROM sqlite_schema ORDER BY rowid')
@@ -69,7 +84,7 @@ function readSchema(source: MemoryDatabase): SchemaEntry[] {
  * Returns the root pages of empty b-trees, and leaves sqlite_schema empty and writable. The original
  * CREATE statements are not run: SQLite reads some that it would refuse, such as those of its own tables.
  */
-function createTrees(target: MemoryDatabase, entries: readonly SchemaEntry[]): string[] {
+function createTrees(target: FileDatabase, entries: readonly SchemaEntry[]): string[] {
   for (const [i, { tree }] of entries.entries()) {
     target.run(`CREATE TABLE t${i} ${tree === 'table' ? '(x)' : '(x PRIMARY KEY) WITHOUT ROWID'}`)
   }
@@ -80,8 +95,8 @@ function createTrees(target: MemoryDatabase, entries: readonly SchemaEntry[]): s
 }
 
 function copyEntry(
-  source: MemoryDatabase,
-  target: MemoryDatabase,
+  source: FileDatabase,
+  target: FileDatabase,
   { rowid }: SchemaEntry,
   root: string,
 ): void {
@@ -93,8 +108,8 @@ function copyEntry(
 }
 
 function copyTables(
-  source: MemoryDatabase,
-  target: MemoryDatabase,
+  source: FileDatabase,
+  target: FileDatabase,
   entries: readonly SchemaEntry[],
 ): void {
   const tables = entries.filter(({ type }) => type === 'table')
@@ -114,7 +129,7 @@ function copyTables(
   target.run('COMMIT')
 }
 
-function copyRows(source: MemoryDatabase, target: MemoryDatabase, table: SchemaEntry): void {
+function copyRows(source: FileDatabase, target: FileDatabase, table: SchemaEntry): void {
   const name = quote(table.name)
   const all = source.run(`PRAGMA table_xinfo(${name})`)
   // The last field is not 0 for generated columns.

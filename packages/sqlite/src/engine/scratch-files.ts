@@ -14,6 +14,8 @@ export interface ScratchFile {
 export class ScratchHandles {
   /** What a file has thrown. All later operations fail as well, so that nothing incomplete is committed. */
   failure: unknown = undefined
+  /** Is used instead of a new file, once. */
+  next: ScratchFile | undefined = undefined
   readonly #create: () => ScratchFile
   readonly #open = new Map<number, ScratchFile>()
   #lastHandle = 0
@@ -25,7 +27,7 @@ export class ScratchHandles {
   /** Also closes the files of a connection that was abandoned. */
   reset(): void {
     for (const handle of this.#open.keys()) this.#close(handle)
-    this.failure = undefined
+    this.failure = this.next = undefined
     this.#lastHandle = 0
   }
 
@@ -40,7 +42,10 @@ export class ScratchHandles {
         })
     return {
       scratch_open: (): number =>
-        this.#attempt(() => this.#open.set(++this.#lastHandle, this.#create())) && this.#lastHandle,
+        this.#attempt(() => {
+          this.#open.set(++this.#lastHandle, this.next ?? this.#create())
+          this.next = undefined
+        }) && this.#lastHandle,
       scratch_read: transfer('read'),
       scratch_write: transfer('write'),
       scratch_close: (handle: number): void => this.#close(handle),

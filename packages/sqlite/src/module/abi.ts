@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 13
+export const ABI_VERSION = 14
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -43,7 +43,6 @@ export const QL_PARAM_COUNT = 100_012
 export const QL_PARAM_MALFORMED = 100_013
 export const QL_ROW_TOO_BIG = 100_014
 export const QL_NOT_A_DATABASE = 100_015
-export const QL_NO_IMPORT = 100_016
 /** SQLITE_IOERR_DATA */
 export const QL_UNREADABLE = 8202
 
@@ -135,6 +134,7 @@ export interface Exports {
   ql_remote_open(name: Pointer, address: Pointer, id: number, out: Pointer): number
 
   ql_overlay_attach(db: Pointer, pagesMax: number, writtenMax: number, hasJournal: number): number
+  ql_overlay_use_file(pageCount: number, keepsPin: number): number
   ql_overlay_discard(): void
   ql_overlay_info(out: Pointer): void
   ql_overlay_encode(onBlank: number, pagesMax: number, entry: Pointer): number
@@ -152,10 +152,6 @@ export interface Exports {
   ql_stage_part(store: Pointer, part: Pointer, length: number): number
   ql_stage_apply(store: Pointer, header: Pointer, length: number, flags: number): number
   ql_stage_drop(store: Pointer): void
-  ql_import_begin(store: Pointer): number
-  ql_import_put(store: Pointer, pgno: number, page: Pointer): number
-  ql_import_finish(store: Pointer, pageCount: number): number
-  ql_import_cancel(store: Pointer): void
 
   ql_open(store: Pointer, flags: number, out: Pointer): number
   ql_conn_setup(connection: Pointer, flags: number): number

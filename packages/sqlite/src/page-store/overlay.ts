@@ -1,6 +1,7 @@
 // Writes on top of a store of another engine, without changing it: see "Write threads" in
 // wasm/include/quorumlite.h.
 import type { Connection } from '../connection/connection.ts'
+import type { ScratchFile } from '../engine/scratch-files.ts'
 import { ScratchError, SqliteError } from '../errors.ts'
 import {
   ENTRY_HEADER_BYTES,
@@ -19,6 +20,16 @@ export interface OverlayOptions {
   readonly writtenMax: number
   /** Without a journal, nothing can be rolled back, and the overlay has to be discarded after any error. */
   readonly hasJournal: boolean
+  /** A database file that replaces the content, instead of a transaction. */
+  readonly file?: OverlayFile | undefined
+}
+
+export interface OverlayFile {
+  /** In rollback mode, with the page size of a store. It is only read. */
+  readonly content: ScratchFile
+  readonly pageCount: number
+  /** `query`: the connection reads the file, and the store may change meanwhile. `encode`: its pages count as written. */
+  readonly use: 'query' | 'encode'
 }
 
 export interface OverlayChanges {
@@ -34,23 +45,27 @@ const U32_MAX = 2 ** 32 - 1
 
 /** One transaction on the version that was committed when it began. Its pages are in a scratch file. */
 export class Overlay implements Disposable {
-  /** Has the profile `writer`. Running out of any space is a SqliteError with `isSizeLimit`. */
+  /** Has the profile `writer`, or `reader` on a file. Running out of any space is a SqliteError with `isSizeLimit`. */
   readonly connection: Connection
   readonly #runtime: Runtime
 
   /** Throws SqliteError, PageStoreError, ScratchError. */
-  constructor(store: WasmPageStore, { pagesMax, writtenMax, hasJournal }: OverlayOptions) {
-    const connection = store.connect({ view: 'committed', profile: 'writer' })
+  constructor(store: WasmPageStore, { pagesMax, writtenMax, hasJournal, file }: OverlayOptions) {
+    const connection = store.connect({ view: 'committed', profile: file ? 'reader' : 'writer' })
     this.connection = connection
     this.#runtime = store.runtime
     store.runtime.interrupts.begin()
+    store.runtime.scratch.next = file?.content
     try {
-      const code = store.runtime.exports.ql_overlay_attach(
+      const { exports } = store.runtime
+      let code = exports.ql_overlay_attach(
         connection.usePointer(),
         Math.min(pagesMax, U32_MAX),
         Math.min(writtenMax, U32_MAX),
         Number(hasJournal),
       )
+      if (code === SQLITE_OK && file)
+        code = exports.ql_overlay_use_file(file.pageCount, Number(file.use === 'encode'))
       if (code !== SQLITE_OK) throw this.#error(code, 'begin to write')
     } catch (error) {
       this[Symbol.dispose]()

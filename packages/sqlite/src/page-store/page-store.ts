@@ -64,7 +64,6 @@ export interface PageStore extends Disposable {
   applyStaged(header: Uint8Array, options?: ApplyOptions): void
   /** Discards the staged fragments, if any. */
   dropStaged(): void
-  beginImport(): ImportWriter
   restore(): RestoreWriter
   /** Makes a root the first version of an empty store. Reads no page. Throws PageStoreError. */
   openRoot(root: Uint8Array, pageCount: number, checksum: string): void
@@ -124,7 +123,7 @@ export interface StoreInfo {
   readonly dirtyPages: number
   /** Pages that exist only for pinned versions. */
   readonly heldPages: number
-  /** Whether a write transaction or an import is open. */
+  /** Whether a write transaction is open. */
   readonly writing: boolean
   readonly maxPages: number
   readonly maxTransactionBytes: number
@@ -156,20 +155,6 @@ export interface CommitFragments {
   next(): Uint8Array | undefined
   /** Available after the last fragment. */
   readonly header: Uint8Array
-}
-
-/** Replaces the whole content by the pages of a database file, as one speculative version. */
-export interface ImportWriter {
-  /** Pages of 4096 bytes, in any order. Missing pages are zeros. */
-  put(pgno: number, page: Uint8Array): void
-  /**
-   * Creates the version. Closes each connection that would see the new content, because its schema
-   * or text encoding may differ. Throws PageStoreError UNSUPPORTED_DATABASE_FILE; the import stays
-   * open then.
-   */
-  finish(pageCount: number): void
-  /** Discards the import; the store is unchanged. */
-  cancel(): void
 }
 
 /** Fills an empty store with pages, which stay in memory until it gets a root. To cancel, dispose the store. */

@@ -1,55 +1,10 @@
-// Writes pages into a store without SQL: an import replaces the content as one commit, a restore
-// fills an empty store.
+// Fills an empty store with pages, without SQL.
 import assert from 'node:assert'
-import { type ClosedReason, ClosedError, PageStoreError } from '../errors.ts'
+import { PageStoreError } from '../errors.ts'
 import { type Pointer, HASH_BYTES, PAGE_BYTES, QL_PAGE_DAMAGED, SQLITE_OK } from '../module/abi.ts'
 import type { Runtime } from '../module/runtime.ts'
 import { copyIn, pageStoreError } from './page-store-error.ts'
-import type { ImportWriter, RestoreWriter, StoreHandle } from './page-store.ts'
-
-export class WasmImport implements ImportWriter {
-  readonly #store: StoreHandle
-  readonly #onEnd: (finished: boolean) => void
-  #closed: ClosedReason | undefined
-
-  constructor(store: StoreHandle, onEnd: (finished: boolean) => void) {
-    this.#store = store
-    this.#onEnd = onEnd
-    const code = store.runtime.exports.ql_import_begin(store.usePointer())
-    if (code !== SQLITE_OK) throw pageStoreError(code, 'begin an import')
-  }
-
-  put(pgno: number, page: Uint8Array): void {
-    const store = this.#use()
-    const address = writePage(this.#store.runtime, page)
-    const code = this.#store.runtime.exports.ql_import_put(store, pgno, address)
-    if (code !== SQLITE_OK) throw pageStoreError(code, `import page ${pgno}`)
-  }
-
-  finish(pageCount: number): void {
-    const code = this.#store.runtime.exports.ql_import_finish(this.#use(), pageCount)
-    if (code !== SQLITE_OK) throw pageStoreError(code, 'finish the import')
-    this.#closed = 'disposed'
-    this.#onEnd(true)
-  }
-
-  cancel(): void {
-    if (this.#closed !== undefined) return
-    this.#store.runtime.exports.ql_import_cancel(this.#use())
-    this.#closed = 'disposed'
-    this.#onEnd(false)
-  }
-
-  /** Called when the store has cancelled the import, or is closed. */
-  invalidate(reason: ClosedReason): void {
-    this.#closed ??= reason
-  }
-
-  #use(): Pointer {
-    if (this.#closed !== undefined) throw new ClosedError('import', this.#closed)
-    return this.#store.usePointer()
-  }
-}
+import type { RestoreWriter, StoreHandle } from './page-store.ts'
 
 export class WasmRestore implements RestoreWriter {
   readonly #store: StoreHandle

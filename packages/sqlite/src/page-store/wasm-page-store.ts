@@ -24,13 +24,12 @@ import { copyIn, pageStoreError } from './page-store-error.ts'
 import type {
   ApplyOptions,
   EncodedCommit,
-  ImportWriter,
   PageStore,
   RestoreWriter,
   StoreHandle,
   StoreInfo,
 } from './page-store.ts'
-import { WasmImport, WasmRestore } from './page-writers.ts'
+import { WasmRestore } from './page-writers.ts'
 import { type PinnedVersion, WasmPinnedVersion } from './pinned-version.ts'
 
 /** The engine that the store belongs to. */
@@ -51,9 +50,6 @@ export class WasmPageStore implements StoreHandle {
   readonly #pins = new Set<WasmPinnedVersion>()
   #pointer: Pointer
   #closed: ClosedReason | undefined
-  #import: WasmImport | undefined
-  /** Speculative versions that imports created. */
-  #importedVersions: number[] = []
 
   constructor(runtime: Runtime, pointer: Pointer, name: string, owner: PageStoreOwner) {
     this.runtime = runtime
@@ -162,18 +158,10 @@ export class WasmPageStore implements StoreHandle {
   publish(count: number): void {
     const published = this.runtime.exports.ql_publish(this.usePointer(), count)
     assert(published === count, 'all published versions exist')
-    if (this.#importedVersions.length === 0) return
-    const { committedVersion } = this
-    const later = this.#importedVersions.filter((version) => version > committedVersion)
-    if (later.length < this.#importedVersions.length) this.#closeConnections('committed')
-    this.#importedVersions = later
   }
 
   abort(): void {
     this.runtime.exports.ql_abort(this.usePointer())
-    this.#import?.invalidate('aborted')
-    this.#import = undefined
-    this.#importedVersions = []
     for (const connection of this.#connections)
       if (connection.sawAbortedVersion) connection.close('aborted')
   }
@@ -209,15 +197,11 @@ export class WasmPageStore implements StoreHandle {
     const code = exports[apply](store, copyIn(heap, bytes, operation), bytes.length, flags)
     heap.trimScratch()
     if (code !== SQLITE_OK) throw pageStoreError(code, operation)
+    // Release 0.2.0 marks its imports.
     const isImport = ((bytes[1] ?? 0) & ENTRY_FLAG_IMPORT) !== 0
     if (!isImport) return
     this.#closeConnections('committed')
     this.#closeConnections('speculative')
-  }
-
-  beginImport(): ImportWriter {
-    this.#import = new WasmImport(this, (finished) => this.#endImport(finished))
-    return this.#import
   }
 
   restore(): RestoreWriter {
@@ -303,7 +287,6 @@ export class WasmPageStore implements StoreHandle {
 
   [Symbol.dispose](): void {
     if (this.#closed !== undefined) return
-    this.#import?.invalidate('disposed')
     for (const connection of this.#connections) connection.close('disposed')
     for (const pin of this.#pins) pin.close('disposed')
     this.#closed = 'disposed'
@@ -316,13 +299,6 @@ export class WasmPageStore implements StoreHandle {
     if (this.#closed !== undefined) throw new ClosedError(`store ${this.name}`, this.#closed)
     this.runtime.assertOpen()
     return this.#pointer
-  }
-
-  #endImport(finished: boolean): void {
-    this.#import = undefined
-    if (!finished) return
-    this.#importedVersions.push(this.speculativeVersion)
-    this.#closeConnections('speculative')
   }
 
   #closeConnections(view: 'committed' | 'speculative'): void {

@@ -1,6 +1,6 @@
 const BLOCK_BYTES = 4096
 
-/** The scratch files of write threads, in memory. They are sparse, and take free space until they are closed. */
+/** The scratch files of write threads and uploads, in memory. They are sparse, and take free space until they are closed. */
 export class SimulatedScratchDisk {
   openFiles = 0
   usedBytes = 0
@@ -8,6 +8,8 @@ export class SimulatedScratchDisk {
   peakBytes = 0
   /** Called before each operation, which fails if it throws. */
   onOperation: ((operation: 'create' | 'read' | 'write') => void) | undefined
+  readonly #uploads = new Map<number, (into: Uint8Array, offset: number) => void>()
+  #lastUpload = 0
   readonly #capacityBytes: () => number
 
   constructor(capacityBytes: () => number = () => Infinity) {
@@ -48,6 +50,29 @@ export class SimulatedScratchDisk {
         this.usedBytes -= blocks.size * BLOCK_BYTES
       },
     }
+  }
+
+  async createUpload(): Promise<{
+    readonly id: number
+    write(bytes: Uint8Array, offset: number): Promise<void>
+    freeBytes(): Promise<number>
+    close(): Promise<void>
+  }> {
+    const file = this.create()
+    const id = ++this.#lastUpload
+    this.#uploads.set(id, (into, offset) => file.read(into, offset))
+    return {
+      id,
+      write: async (bytes, offset) => file.write(bytes, offset),
+      freeBytes: async () => this.freeBytes(),
+      close: async () => void (this.#uploads.delete(id) && file.close()),
+    }
+  }
+
+  readUpload(id: number, into: Uint8Array, offset: number): void {
+    const read = this.#uploads.get(id)
+    if (!read) throw Object.assign(new Error('EBADF: bad file descriptor'), { code: 'EBADF' })
+    read(into, offset)
   }
 
   #allocate(): Uint8Array {

@@ -10,6 +10,7 @@ export type {
   Begun,
   Done,
   ExportChunk,
+  ImportProgress,
   Joined,
   Rows,
   SessionOpened,

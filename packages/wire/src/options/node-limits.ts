@@ -90,12 +90,12 @@ export const EXPERIMENTAL_LIMITS = {
   requestBytesMax: [times(1 / 32, 'memoryBytesMax', 32 * MIB), MIB] as Setting,
   /** Writes that wait at the leader. All those of one session have to fit. */
   pendingWritesMax: [16_384, OUTSTANDING_REQUESTS_MAX] as Setting,
-  /** Their size. It has to exceed `importBytesMax`, or an import would keep other writes out. */
+  /** Their size. It has to exceed `importBytesMax`, or a large write would keep other writes out. */
   pendingBytesMax: [2 * TRANSACTION_BYTES_MAX, 1] as Setting,
-  /** One upload, such as a database file. It becomes one transaction. */
+  /** One upload in memory: a large write, or a file from a driver of release 0.2.0. */
   importBytesMax: [TRANSACTION_BYTES_MAX, 1, TRANSACTION_BYTES_MAX] as Setting,
-  /** Run time of the check of an imported file. */
-  importCheckMs: [20_000, 1, DAY] as Setting,
+  /** Files of one principal with a token on the leader's disk, until they are loaded. */
+  scratchBytesPerPrincipalMax: [4 * GIB, 1] as Setting,
   /** Uploads to a node besides the largest, until their writes are answered. */
   uploadBytesMax: [times(1 / 16, 'memoryBytesMax'), 1] as Setting,
   /** An upload that gets no data for this time is discarded. */

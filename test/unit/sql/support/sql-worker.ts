@@ -155,6 +155,14 @@ export class TestWorker implements Disposable {
     return requestId
   }
 
+  /** Uploads a file, and posts its import. Returns the requestId. */
+  async importFile(bytes: Uint8Array, principal: number = 0): Promise<number> {
+    const upload = await this.scratch.createUpload()
+    await upload.write(bytes, 0)
+    const file = { id: upload.id, bytes: bytes.length, pagesRead: new Int32Array(1) }
+    return this.request({ kind: 'import', database: MAIN, file, principal })
+  }
+
   /** Runs all work that is due without advancing the clock. */
   async runPending(): Promise<void> {
     await this.clock.advance(0)

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { MANY_VIEWS, SLOW_CHECK, fileOf } from '../../../../bench/src/hostile/slow-files.ts'
-import { openLeaderWithReaders } from '../support/reader-services.ts'
-import { MAIN, outcomeOf, type TestWorkerOptions } from '../support/sql-worker.ts'
+import { MAIN, openLeader, outcomeOf, type TestWorkerOptions } from '../support/sql-worker.ts'
 
 const PATIENT = { importCompileMs: 60_000 }
 
@@ -9,8 +8,8 @@ async function refusalOf(
   script: string,
   limits: TestWorkerOptions['limits'] = PATIENT,
 ): Promise<string | undefined> {
-  using worker = (await openLeaderWithReaders({ limits })).worker
-  const requestId = worker.request({ kind: 'import', database: MAIN, file: await fileOf(script) })
+  using worker = await openLeader({ limits, realTime: true })
+  const requestId = await worker.importFile(await fileOf(script), 7)
   await worker.clock.advance(20)
   const { error } = outcomeOf(worker.answer(requestId, 'executed'))
   if (error) expect(error.code).toBe('UNSUPPORTED_DATABASE_FILE')
@@ -36,8 +35,8 @@ test.each([
   expect(await refusalOf(script)).toBeUndefined()
 })
 
-test('refuses a slow CHECK', async () => {
-  expect(await refusalOf(SLOW_CHECK, { importCheckMs: 100 })).toMatch(
+test('refuses a slow CHECK of a client with a token', async () => {
+  expect(await refusalOf(SLOW_CHECK, { longWriteTimeLimitMs: 100 })).toMatch(
     'checking it takes longer than 100 ms',
   )
 })
@@ -49,12 +48,44 @@ test('refuses a schema that takes too long to read', async () => {
 })
 
 test('writes do not wait for a check, and a check does not outlive its term', async () => {
-  using worker = (await openLeaderWithReaders({ limits: PATIENT })).worker
-  const requestId = worker.request({ kind: 'import', database: MAIN, file: await fileOf('') })
+  using worker = await openLeader({ limits: PATIENT, threadDelayMs: () => 5 })
+  const requestId = await worker.importFile(await fileOf(''))
   await worker.result('CREATE TABLE meanwhile (v)')
   expect(worker.answers(requestId)).toEqual([])
   worker.lead(0)
   worker.lead(2)
   await worker.clock.advance(20)
   expect(worker.refusal(requestId).code).toBe('NOT_LEADER')
+})
+
+test.each([
+  ['NOT_EXECUTED', (blocked: number) => ({ kind: 'withdrawBlocked', blocked }) as const],
+  ['ABORTED', (requestId: number) => ({ kind: 'cancel', requestId }) as const],
+  ['DATABASE_NOT_FOUND', () => ({ kind: 'dropDatabase', database: MAIN }) as const],
+])('a check ends with %s, and imports nothing', async (code, toCommand) => {
+  using worker = await openLeader({ limits: PATIENT, threadDelayMs: () => 5 })
+  const requestId = await worker.importFile(await fileOf(''))
+  worker.post(toCommand(requestId))
+  await worker.clock.advance(100)
+  expect(worker.refusal(requestId).code).toBe(code)
+})
+
+test('a check leaves its thread to the holder of the writer', async () => {
+  using worker = await openLeader({
+    limits: { ...PATIENT, writeThreads: 1 },
+    threadDelayMs: () => 5,
+  })
+  const requestId = await worker.importFile(await fileOf(''))
+  const begin = worker.request({
+    kind: 'begin',
+    transaction: 1,
+    database: MAIN,
+    readOnly: false,
+    long: 'always',
+  })
+  await worker.clock.advance(100)
+  worker.answer(begin, 'begun')
+  worker.request({ kind: 'rollback', transaction: 1 })
+  await worker.clock.advance(100)
+  expect(outcomeOf(worker.answer(requestId, 'executed')).error).toBeUndefined()
 })

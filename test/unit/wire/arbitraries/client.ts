@@ -129,7 +129,10 @@ export const clientRequest: Arbitrary<ClientRequest> = fc.record({
     changeRole: fc.record({ nodeId: natural, role, force: flag }),
     removeNode: fc.record({ nodeId: natural, force: flag }),
     transferLeadership: fc.record({ nodeId: natural }),
-    importChunk: fc.record({ upload: natural, offset: natural, data: bytes }),
+    importChunk: fc.record(
+      { upload: natural, offset: natural, data: bytes, database: text },
+      { requiredKeys: ['upload', 'offset', 'data'] },
+    ),
     waitFor: fc.record({ position }),
     export: fc.record({
       database: text,
@@ -215,6 +218,7 @@ export const clientResponse: Arbitrary<ClientResponse> = fc.record({
     activity: fc.record({ records: list(activityRecord), omitted: natural }),
     cancelOutcome: fc.record({ outcome: text }),
     tokenUses: fc.record({ uses: list(fc.record({ id: text, atMs: natural, address: text })) }),
+    importProgress: fc.record({ isReplicating: flag, pagesDone: natural, pagesTotal: natural }),
     stepResult: bytes,
     resultPart: bytes,
     databases: fc.record({

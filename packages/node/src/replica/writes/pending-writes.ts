@@ -266,8 +266,7 @@ export class PendingWrites {
 }
 
 function sizeOf(operation: WriteOperation): number {
-  if (operation.kind === 'execute') return operation.writes.statements.length
-  return operation.kind === 'import' ? operation.file.length : 0
+  return operation.kind === 'execute' ? operation.writes.statements.length : 0
 }
 
 function waiterOfOne({ respond, position }: Waiter, of: number): Waiter[] {

@@ -1,3 +1,4 @@
+import type { UploadedFile } from '@quorumlite/sql'
 import type { AccessChange, EncodedWrites } from '@quorumlite/wire'
 
 /** The client stream on which a write arrived. Streams take turns at the writer of a database. */
@@ -28,7 +29,7 @@ type Action =
       readonly writes: EncodedWrites
       readonly timeoutMs?: number
     } & FromClient)
-  | ({ readonly kind: 'import'; readonly database: string; readonly file: Uint8Array } & FromClient)
+  | { readonly kind: 'import'; readonly database: string; readonly file: UploadedFile }
   | { readonly kind: 'createDatabase'; readonly name: string; readonly ifNotExists: boolean }
   | { readonly kind: 'dropDatabase'; readonly name: string; readonly ifExists: boolean }
   | {

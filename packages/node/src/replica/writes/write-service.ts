@@ -242,6 +242,11 @@ export class WriteService {
     })
   }
 
+  /** See `DraftProposer.requireRoom`. */
+  requireRoom(pages: number): Promise<void> {
+    return this.#options.drafts.requireRoom(pages)
+  }
+
   /** Creates a database without a client's request. An existing one of this name stays as it is. */
   async createInternally(name: string): Promise<void> {
     const request = { session: 0, sequenceNumber: 0, lowWatermark: 0 }

@@ -37,8 +37,10 @@ export function authorize(
         needsSession(principal, value.request.session, sessions)
       )
     case 'openSession':
-    case 'importChunk':
       return needsWriter(principal)
+    case 'importChunk':
+      if (value.database === undefined) return needsWriter(principal)
+      return needsRole(principal, 'admin', value.database)
     case 'commit':
       // A read-only transaction has no session.
       return value.request.session === 0

@@ -4,6 +4,7 @@ import type { Replica } from '../../replica/replica.ts'
 import { PrincipalQuota, UNLIMITED_PRINCIPAL } from './principal-quota.ts'
 import { Quota } from './quota.ts'
 import { SessionQuota } from './session-quota.ts'
+import type { UploadDisk } from './upload-disk.ts'
 import { UploadQuota } from './uploads.ts'
 
 /** The resources that all clients of this node share. See docs/limits.md. */
@@ -12,6 +13,7 @@ export class ClientQuotas {
   readonly unreadBytes: Quota
   readonly openReads: Quota
   readonly uploads: UploadQuota
+  readonly files: UploadDisk
   readonly sessions: SessionQuota
   readonly connections: PrincipalQuota
   readonly relayedStreams: PrincipalQuota
@@ -20,13 +22,14 @@ export class ClientQuotas {
   readonly #uploadsByPrincipal = new Map<number, UploadQuota>()
   readonly #replica: Replica
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, files: UploadDisk) {
     const { limits } = replica
     this.#replica = replica
     this.requestBytes = new Quota('requestBytes', 'bytes of unanswered requests', limits)
     this.unreadBytes = new Quota('unreadBytes', 'bytes of unread responses', limits)
     this.openReads = new Quota('openReads', 'open read transactions, streams and exports', limits)
     this.uploads = new UploadQuota('uploadBytesMax', limits.uploadBytesMax)
+    this.files = files
     this.sessions = new SessionQuota(replica)
     this.connections = new PrincipalQuota(
       'connectionsPerPrincipalMax',
@@ -65,6 +68,7 @@ export class ClientQuotas {
       this.unreadBytes,
       this.openReads,
       this.uploads,
+      this.files,
       this.connections,
       this.relayedStreams,
       this.requests,

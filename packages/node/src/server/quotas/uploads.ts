@@ -1,6 +1,11 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
 import { QuorumliteError, limitExceeded, type ImportChunk, type LimitUsage } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
+import { FileUpload } from './upload-disk.ts'
+
+interface Request {
+  whenAnswered(then: () => void): void
+}
 
 /** Buffers double up to this size. */
 const SMALL_UPLOAD_BYTES_MAX = 4 << 20
@@ -90,15 +95,25 @@ export class UploadQuota {
   }
 }
 
-/** Files and large requests that a client uploads on one stream, in consecutive chunks. They are kept until they are taken, or stop growing. */
+/**
+ * What a client uploads on one stream, in consecutive chunks: large requests in memory, and files on
+ * disk. They are kept until they are taken, or stop growing.
+ */
 export class Uploads {
   readonly #quotas: readonly UploadQuota[]
   readonly #limits: NodeLimits
   readonly #clock: Clock
+  readonly #createFile: () => FileUpload
   /** An expired one keeps its number, so that the client learns what has happened to it. */
-  readonly #uploads = new Map<number, Upload | 'expired'>()
+  readonly #uploads = new Map<number, Upload | FileUpload | 'expired'>()
 
-  constructor(shared: readonly UploadQuota[], limits: NodeLimits, clock: Clock) {
+  constructor(
+    shared: readonly UploadQuota[],
+    createFile: () => FileUpload,
+    limits: NodeLimits,
+    clock: Clock,
+  ) {
+    this.#createFile = createFile
     this.#clock = clock
     this.#quotas = [
       new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesPerStreamMax),
@@ -107,38 +122,68 @@ export class Uploads {
     this.#limits = limits
   }
 
-  /** A chunk at offset 0 replaces what was uploaded under the same number. @throws QuorumliteError if a limit is exceeded; TIMEOUT if the upload has expired */
-  append({ upload: id, offset, data }: ImportChunk): void {
+  /**
+   * A chunk at offset 0 replaces what was uploaded under the same number. For a file, it returns a
+   * promise that resolves when the chunk is on disk.
+   *
+   * @throws QuorumliteError if a limit is exceeded; TIMEOUT if the upload has expired
+   */
+  append({ upload: id, offset, data, database }: ImportChunk): Promise<void> | undefined {
+    const isFile = database !== undefined
     if (offset === 0) this.#discard(id)
-    const upload = this.#find(id) ?? this.#begin(id)
+    const upload = this.#find(id) ?? this.#begin(id, isFile)
+    if (isFile !== upload instanceof FileUpload)
+      throw new QuorumliteError('INVALID_ARGUMENT', 'only some chunks name a database')
     if (offset !== upload.bytes) {
       throw new QuorumliteError('INVALID_ARGUMENT', `chunk at ${offset}, expected ${upload.bytes}`)
+    }
+    if (upload instanceof FileUpload) {
+      if (offset === 0 || data.length > 0) this.#renew(id, upload)
+      return upload.append(data)
     }
     const { importBytesMax } = this.#limits
     if (upload.bytes + data.length > importBytesMax) {
       const message = `the upload is larger than ${importBytesMax} bytes`
-      const hint = 'Send less at once: the limit applies to imported files and to large writes.'
+      const hint = 'Send less at once. A larger database file needs a newer driver.'
       throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message, { hint })
     }
-    if (data.length === 0) return
+    if (data.length === 0) return undefined
     for (const quota of this.#quotas) quota.check(upload, data.length)
     upload.append(data)
     for (const quota of this.#quotas) quota.add(upload, data.length)
     this.#renew(id, upload)
+    return undefined
   }
 
   /** Removes and returns the whole upload. It counts until `request` is answered. @throws QuorumliteError INVALID_ARGUMENT, TIMEOUT */
-  take(id: number, request: { whenAnswered(then: () => void): void }): Uint8Array<ArrayBuffer> {
+  take(id: number, request: Request): Uint8Array<ArrayBuffer> {
+    const upload = this.#take(id, request)
+    if (upload instanceof Upload) return upload.content
+    throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is a database file`)
+  }
+
+  /** As `take`. Drivers of release 0.2.0 upload files into memory. */
+  takeFile(id: number, request: Request): { file: FileUpload; wasInMemory: boolean } {
+    const upload = this.#take(id, request)
+    if (upload instanceof FileUpload) return { file: upload, wasInMemory: false }
+    const file = this.#createFile()
+    request.whenAnswered(() => file.close())
+    // `finish` rejects, too.
+    file.append(upload.content).catch(() => undefined)
+    return { file, wasInMemory: true }
+  }
+
+  close(): void {
+    for (const id of this.#uploads.keys()) this.#discard(id)
+  }
+
+  #take(id: number, request: Request): Upload | FileUpload {
     const upload = this.#find(id)
     if (!upload) throw new QuorumliteError('INVALID_ARGUMENT', `upload ${id} is not on this stream`)
     upload.expiry?.cancel()
     this.#uploads.delete(id)
     request.whenAnswered(() => this.#release(upload))
-    return upload.content
-  }
-
-  close(): void {
-    for (const id of this.#uploads.keys()) this.#discard(id)
+    return upload
   }
 
   #discard(id: number): void {
@@ -149,7 +194,7 @@ export class Uploads {
     this.#release(upload)
   }
 
-  #find(id: number): Upload | undefined {
+  #find(id: number): Upload | FileUpload | undefined {
     const upload = this.#uploads.get(id)
     if (upload !== 'expired') return upload
     const message = `the upload got no data for ${this.#limits.uploadIdleMs} ms, and was discarded`
@@ -157,7 +202,7 @@ export class Uploads {
     throw limitExceeded('TIMEOUT', 'uploadIdleMs', message, { hint })
   }
 
-  #renew(id: number, upload: Upload): void {
+  #renew(id: number, upload: Upload | FileUpload): void {
     upload.expiry?.cancel()
     upload.expiry = this.#clock.setTimer(this.#limits.uploadIdleMs, () => {
       this.#release(upload)
@@ -165,16 +210,17 @@ export class Uploads {
     })
   }
 
-  #release(upload: Upload): void {
+  #release(upload: Upload | FileUpload): void {
+    if (upload instanceof FileUpload) return upload.close()
     for (const quota of this.#quotas) quota.release(upload)
   }
 
-  #begin(id: number): Upload {
+  #begin(id: number, isFile: boolean): Upload | FileUpload {
     if (this.#uploads.size >= this.#limits.uploadsPerStreamMax) {
       const message = `${this.#uploads.size} uploads are in progress on this stream`
       throw limitExceeded('TOO_MANY_REQUESTS', 'uploadsPerStreamMax', message)
     }
-    const upload = new Upload(this.#limits.importBytesMax)
+    const upload = isFile ? this.#createFile() : new Upload(this.#limits.importBytesMax)
     this.#uploads.set(id, upload)
     return upload
   }

@@ -1,16 +1,21 @@
 import { closeSync, openSync, readSync, statfsSync, unlinkSync, writeSync } from 'node:fs'
+import { open, statfs, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ScratchFile } from '@quorumlite/sqlite'
-import type { ScratchDisk } from './scratch-files.ts'
+import type { ScratchDisk, UploadFile } from './scratch-files.ts'
 
 /**
  * Scratch files in a directory. Each is unlinked as soon as it is open, so the system frees it when
  * its thread or its process ends. `thread` keeps the names of threads apart.
  */
-export function directoryScratchDisk(directory: string, thread: number): ScratchDisk {
+export function directoryScratchDisk(directory: string, thread: number | 'upload'): ScratchDisk {
   let count = 0
+  const nextPath = (): string => join(directory, `scratch-${thread}-${++count}`)
   return {
-    create: () => createFile(join(directory, `scratch-${thread}-${++count}`)),
+    create: () => createFile(nextPath()),
+    createUpload: () => createUpload(directory, nextPath()),
+    // The threads of a process share its file descriptors.
+    readUpload: (fd, into, offset) => transfer(readSync, fd, into, offset),
     freeBytes: () => {
       const { bavail, bsize } = statfsSync(directory)
       return bavail * bsize
@@ -21,16 +26,34 @@ export function directoryScratchDisk(directory: string, thread: number): Scratch
 function createFile(path: string): ScratchFile {
   const fd = openSync(path, 'w+', 0o600)
   unlinkSync(path)
-  const transfer = (call: typeof readSync, bytes: Uint8Array, offset: number): void => {
-    for (let done = 0; done < bytes.length;) {
-      const count = call(fd, bytes, done, bytes.length - done, offset + done)
-      if (count === 0) throw new Error(`${path} ends at byte ${offset + done}`)
-      done += count
-    }
-  }
   return {
-    read: (into, offset) => transfer(readSync, into, offset),
-    write: (bytes, offset) => transfer(writeSync as typeof readSync, bytes, offset),
+    read: (into, offset) => transfer(readSync, fd, into, offset),
+    write: (bytes, offset) => transfer(writeSync as typeof readSync, fd, bytes, offset),
     close: () => closeSync(fd),
+  }
+}
+
+async function createUpload(directory: string, path: string): Promise<UploadFile> {
+  const file = await open(path, 'w+', 0o600)
+  await unlink(path).catch(async (cause: unknown) => {
+    await file.close()
+    throw cause
+  })
+  return {
+    id: file.fd,
+    async write(bytes, offset) {
+      for (let done = 0; done < bytes.length;)
+        done += (await file.write(bytes, done, bytes.length - done, offset + done)).bytesWritten
+    },
+    freeBytes: () => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
+    close: () => file.close(),
+  }
+}
+
+function transfer(call: typeof readSync, fd: number, bytes: Uint8Array, offset: number): void {
+  for (let done = 0; done < bytes.length;) {
+    const count = call(fd, bytes, done, bytes.length - done, offset + done)
+    if (count === 0) throw new Error(`the file ends at byte ${offset + done}`)
+    done += count
   }
 }

@@ -5,6 +5,19 @@ import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
 export interface ScratchDisk {
   create(): ScratchFile
   freeBytes(): number
+  /** For the replica, which must not wait for the disk. */
+  createUpload(): Promise<UploadFile>
+  /** For write threads. After the file was closed, it throws or reads other bytes. */
+  readUpload(id: number, into: Uint8Array, offset: number): void
+}
+
+/** A scratch file that one thread writes, and others read by its `id`. */
+export interface UploadFile {
+  readonly id: number
+  write(bytes: Uint8Array, offset: number): Promise<void>
+  /** Of its disk. */
+  freeBytes(): Promise<number>
+  close(): Promise<void>
 }
 
 /** The free space is read again after this many written bytes. */

@@ -35,7 +35,7 @@ export function startInlineWriteThread(
   const [port, its] = createInlinePorts<WriteThreadCommand, WriteThreadReport>(clock, portDelayMs)
   const own = engine.createLocalReader(reader, aboveReserve(disk, limits.diskReserveBytes))
   own.defineFunctions(functions)
-  new WriteThreadService({ port: its, engine: own, clock, limits, reader, signals })
+  new WriteThreadService({ port: its, engine: own, disk, clock, limits, reader, signals })
   let onEnded: (cause: Error) => void
   const terminate = (): void => {
     its.close()

@@ -22,4 +22,4 @@ const engine = await openReader(data, {
 })
 engine.defineFunctions(await importFunctionsLater(data.functions))
 const port = createThreadPort<never, never>(parentPort, systemClock)
-new WriteThreadService({ port, engine, clock: systemClock, limits, reader, signals })
+new WriteThreadService({ port, engine, disk, clock: systemClock, limits, reader, signals })

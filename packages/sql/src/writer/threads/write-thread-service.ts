@@ -1,9 +1,11 @@
+import assert from 'node:assert'
 import type { Clock, Port } from '@quorumlite/runtime'
 import {
   ClosedError,
   PageStoreError,
   ScratchError,
   type Overlay,
+  type OverlayFile,
   type ReaderEngine,
   type ReaderStore,
 } from '@quorumlite/sqlite'
@@ -21,13 +23,16 @@ import {
 } from '@quorumlite/wire'
 import { failure, toStatementFailure, type CapacityErrors } from '../../execution/errors.ts'
 import { RequestTimer } from '../../execution/request-timer.ts'
-import { ResultBudget, transferable } from '../../execution/result-encoding.ts'
+import { encodeDone, ResultBudget, transferable } from '../../execution/result-encoding.ts'
 import { RunningRequest } from '../../execution/running-request.ts'
 import { reportSlowStatements } from '../../execution/slow-statements.ts'
 import { threadOfReader, ThreadSignals } from '../../execution/thread-signals.ts'
+import { checkContent } from '../../import/content-check.ts'
+import { checkSize, countPages } from '../../import/sqlite-file.ts'
+import type { UploadedFile } from '../../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, isVacuum, type WriteOutcome } from '../batch-execution.ts'
 import { TransactionStatements } from '../transaction-statements.ts'
-import { scratchError } from './scratch-files.ts'
+import { scratchError, type ScratchDisk } from './scratch-files.ts'
 import type {
   Concluded,
   LongWriteSetup,
@@ -40,6 +45,7 @@ export interface WriteThreadServiceOptions {
   readonly port: Port<WriteThreadReport, WriteThreadCommand>
   /** With scratch files. */
   readonly engine: ReaderEngine
+  readonly disk: ScratchDisk
   readonly clock: Clock
   readonly limits: NodeLimits
   /** The number that `attachReader` returned. */
@@ -133,6 +139,15 @@ export class WriteThreadService implements CapacityErrors {
         })
         return this.#conclude(outcome)
       }
+      case 'check': {
+        const failure = this.#attempt(() => this.#check(command.setup, command.file))
+        return failure ? { failure } : {}
+      }
+      case 'import': {
+        const failure = this.#attempt(() => this.#openFile(command.setup, command.file, 'encode'))
+        const done = { result: encodeDone(), failed: false }
+        return this.#conclude(failure ? failedOutcome(failure) : done)
+      }
       case 'begin': {
         const failure = this.#attempt(() => {
           const { connection } = this.#open(command.setup, true)
@@ -160,11 +175,40 @@ export class WriteThreadService implements CapacityErrors {
     }
   }
 
-  #open({ store, pagesMax, writtenMax, timeLimit }: LongWriteSetup, hasJournal: boolean): Overlay {
+  #open(setup: LongWriteSetup, hasJournal: boolean, file?: OverlayFile): Overlay {
+    const { store, pagesMax, writtenMax, timeLimit } = setup
     const { engine } = this.#options
     engine.setTimeLimit(timeLimit.ms, timeLimit.name)
     this.#store = engine.open(store)
-    return (this.#overlay = this.#store.beginOverlay({ pagesMax, writtenMax, hasJournal }))
+    return (this.#overlay = this.#store.beginOverlay({ pagesMax, writtenMax, hasJournal, file }))
+  }
+
+  #openFile(setup: LongWriteSetup, file: UploadedFile, use: OverlayFile['use']): Overlay {
+    const read = (into: Uint8Array, offset: number): void => {
+      this.#options.disk.readUpload(file.id, into, offset)
+      if (use === 'query') Atomics.add(file.pagesRead, 0, 1)
+    }
+    const first = new Uint8Array(Math.min(file.bytes, PAGE_BYTES))
+    try {
+      read(first, 0)
+    } catch (cause) {
+      throw scratchError(cause)
+    }
+    const pageCount = countPages(first, file.bytes)
+    checkSize(pageCount, setup.pagesMax)
+    const write = (): never => assert.fail('an uploaded file is only read')
+    return this.#open(setup, true, { content: { read, write, close() {} }, pageCount, use })
+  }
+
+  #check(setup: LongWriteSetup, file: UploadedFile): void {
+    const { engine, clock, limits } = this.#options
+    const overlay = this.#openFile(setup, file, 'query')
+    try {
+      checkContent(engine, overlay.connection, clock, setup.timeLimit, limits.importCompileMs)
+    } catch (error) {
+      // The file is not to blame for the disk.
+      throw overlay.scratchFailure === undefined ? error : scratchError(overlay.scratchFailure)
+    }
   }
 
   /** For work that runs no statement of the client. The database may have been dropped meanwhile. */

@@ -1,7 +1,12 @@
-import { type Client, splitStatements } from '@quorumlite/client'
+import {
+  type Client,
+  type ImportFile,
+  type ImportOptions,
+  splitStatements,
+} from '@quorumlite/client'
 import { importFunctions, inspectFunctions } from '@quorumlite/node'
 import { createEngine, exportDatabase, isDatabaseFile } from '@quorumlite/sqlite'
-import { QuorumliteError } from '@quorumlite/wire'
+import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { databaseName } from '../../parsers.ts'
@@ -9,13 +14,17 @@ import { readCommitted } from '../../../load/read-committed.ts'
 import { toImportable } from '../../../load/read-database-file.ts'
 import { LocalScript } from '../../local-script.ts'
 import { toJson } from '../../output.ts'
+import { describeProgress } from '../../size.ts'
 import { decodeLines } from '../../utf8-lines.ts'
+
+/** A script and its database are held in memory. */
+const SCRIPT_BYTES_MAX = 256 * 1024 * 1024
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
     .description(`Replaces the content of database NAME, in one write, by that of an SQLite file
-or an SQL script. The file is read as SQLite would, with its -wal or -journal file, and is not
-changed. A script is run locally first, to create such a file.
+or an SQL script. The file may have any size. It is read as SQLite would, with its -wal or -journal
+file, and is not changed. A script, of up to 256 MiB, is run locally first, to create such a file.
 The database is created if it does not exist. One that has tables is replaced only with --replace.
 An empty file is refused.`)
     .argument('<FILE>')
@@ -26,22 +35,26 @@ An empty file is refused.`)
       if (database === undefined) throw usage('--db NAME is missing')
       const image = await readImage(file, functions)
       await using client = await connectBy(options, { database })
-      await loadImage(client, database, image, options.replace === true)
+      await loadImage(client, database, image, options.replace === true, {
+        signal: io.signal,
+        onProgress: ({ phase, bytes }) => io.progress(describeProgress(phase, bytes, image.size)),
+      })
       const tables = await countTables(client, database)
       io.out(
         options.json
-          ? toJson({ database, bytes: image.length, tables })
-          : `${database}: ${tables} tables, ${image.length} bytes`,
+          ? toJson({ database, bytes: image.size, tables })
+          : `${database}: ${tables} tables, ${image.size} bytes`,
       )
     })
 }
 
-/** Imports the bytes of a database file. @throws QuorumliteError DATABASE_EXISTS if it has tables and `replace` is not set */
+/** Imports a database file. @throws QuorumliteError DATABASE_EXISTS if it has tables and `replace` is not set */
 export async function loadImage(
   client: Client,
   database: string,
-  image: Uint8Array,
+  image: ImportFile,
   replace: boolean,
+  options?: ImportOptions,
 ): Promise<void> {
   const known = await client.databases()
   const exists = known.some(({ name }) => name === database)
@@ -50,15 +63,26 @@ export async function loadImage(
       hint: 'Load into another database, or use --replace to delete its content.',
     })
   }
-  await client.importDatabase(database, image)
+  await client.importDatabase(database, image, options)
 }
 
-/** The bytes of a database file, or of the database that a script creates. */
-export async function readImage(file: string, functions?: string): Promise<Uint8Array> {
-  const bytes = readCommitted(file)
-  return isDatabaseFile(bytes)
-    ? toImportable(bytes)
-    : runScript(decodeLines(bytes, file), functions)
+/** A database file, or the database that a script creates. */
+export async function readImage(file: string, functions?: string): Promise<ImportFile> {
+  const content = await readCommitted(file)
+  if (isDatabaseFile(content.read(0, PAGE_BYTES))) return toImportable(content)
+  if (content.size > SCRIPT_BYTES_MAX) {
+    const message = `${file} is no SQLite file, and a script can have at most 256 MiB`
+    const hint = `Run it with the sqlite3 shell, and load that file, which may have any size: sqlite3 -bail load.db < ${file}`
+    throw new QuorumliteError('UNSUPPORTED_DATABASE_FILE', message, { hint })
+  }
+  return inMemory(await runScript(decodeLines(content.read(0, content.size), file), functions))
+}
+
+export function inMemory(image: Uint8Array): ImportFile {
+  async function* stream(): AsyncIterable<Uint8Array> {
+    yield image
+  }
+  return { size: image.length, stream }
 }
 
 /** Runs a script on an empty database in this process. Returns its file. */

@@ -19,7 +19,7 @@ export const define: DefineCommand = (command, io) => {
        quorumlite restore --connect ADDRESS --db NAME [--as NAME] [--replace] BACKUP
        quorumlite restore --check BACKUP`)
     .description(`With --data, founds a new cluster: run it on one machine, then start all nodes
-as usual, the others with empty directories. With --db, adds one database of up to 256 MiB to a
+as usual, the others with empty directories. With --db, adds one database to a
 running cluster. A damaged backup is refused before anything changes.`)
     .argument('<BACKUP>')
     .option('-d, --data <DIR>', 'the new directory of the first node')

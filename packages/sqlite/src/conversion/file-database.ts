@@ -1,5 +1,6 @@
-// A database in SQLite's own memory instead of a page store, so that it can have any page size and
+// A database in a file of the host instead of a page store, so that it can have any page size and
 // text encoding.
+import type { ScratchFile } from '../engine/scratch-files.ts'
 import { SqliteError } from '../errors.ts'
 import {
   type Exports,
@@ -15,15 +16,6 @@ import type { Runtime } from '../module/runtime.ts'
 /** The part of https://sqlite.org/c3ref/funclist.html that only this file calls. */
 interface Api extends Exports {
   sqlite3_open_v2(name: Pointer, out: Pointer, flags: number, vfs: Pointer): number
-  sqlite3_deserialize(
-    db: Pointer,
-    schema: Pointer,
-    data: Pointer,
-    bytes: bigint,
-    capacity: bigint,
-    flags: number,
-  ): number
-  sqlite3_serialize(db: Pointer, schema: Pointer, outBytes: Pointer, flags: number): Pointer
   sqlite3_prepare_v2(db: Pointer, sql: Pointer, bytes: number, out: Pointer, tail: Pointer): number
   sqlite3_step(statement: Pointer): number
   sqlite3_column_type(statement: Pointer, column: number): number
@@ -51,34 +43,29 @@ const SQLITE_INTEGER = 1
 const SQLITE_FLOAT = 2
 const SQLITE_TEXT = 3
 const SQLITE_BLOB = 4
+const SQLITE_OPEN_READONLY = 1
 const SQLITE_OPEN_READWRITE = 2
-const SQLITE_DESERIALIZE_READONLY = 4
 const SQLITE_STATIC = 0
 
 /** Its memory is freed with its runtime. All methods throw SqliteError. */
-export class MemoryDatabase {
+export class FileDatabase {
   readonly #api: Api
   readonly #heap: Heap
   readonly #db: Pointer
 
-  /** With `file`, which must not be in WAL mode, the database is read-only. Otherwise it is empty. */
-  constructor({ exports, heap }: Runtime, file?: Uint8Array) {
+  /** `file` has `bytes`, and must not be in WAL mode. Unless it is empty, it is only read. */
+  constructor({ exports, heap, scratch }: Runtime, file: ScratchFile, bytes: number) {
     const api = exports as Api
     this.#api = api
     this.#heap = heap
     const { out } = heap
-    const name = heap.writeText(':memory:').address
-    const code = api.sqlite3_open_v2(name, out, SQLITE_OPEN_READWRITE, 0)
+    const name = heap.writeText(`scratch:${bytes}`).address
+    scratch.next = file
+    const flags = bytes > 0 ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE
+    const code = api.sqlite3_open_v2(name, out, flags, 0)
     heap.refresh()
     this.#db = heap.u32(out)
     this.#check(code)
-    if (!file) return
-    const data = heap.allocate(file.length)
-    heap.u8.set(file, data)
-    const bytes = BigInt(file.length)
-    this.#check(
-      api.sqlite3_deserialize(this.#db, 0, data, bytes, bytes, SQLITE_DESERIALIZE_READONLY),
-    )
   }
 
   /** Runs one statement, and returns its rows with each value as text. NULL is an empty text. */
@@ -96,7 +83,7 @@ export class MemoryDatabase {
   }
 
   /** Runs `insert` for each row of `select` on `source`. No value is decoded, so none can change. */
-  copyFrom(source: MemoryDatabase, select: string, insert: string): void {
+  copyFrom(source: FileDatabase, select: string, insert: string): void {
     source.#withStatement(select, (from) =>
       this.#withStatement(insert, (to) => {
         const columns = this.#api.sqlite3_column_count(from)
@@ -107,14 +94,6 @@ export class MemoryDatabase {
         }
       }),
     )
-  }
-
-  toFile(): Uint8Array {
-    const heap = this.#heap
-    const data = this.#api.sqlite3_serialize(this.#db, 0, heap.out, 0) >>> 0
-    if (data === 0) throw outOfMemory()
-    heap.refresh()
-    return heap.readBytes(data, heap.u32(heap.out))
   }
 
   #bind(from: Pointer, column: number, to: Pointer): number {

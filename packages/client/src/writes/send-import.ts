@@ -1,0 +1,46 @@
+import { PAGE_BYTES, QuorumliteError, type ClientResponseBody } from '@quorumlite/wire'
+import type { ImportSource } from '../api/client.ts'
+import type { ImportOptions, ImportProgress } from '../api/options.ts'
+import { readOutcome, type RecordedOutcome } from '../connections/node-connection.ts'
+import { IMPORT_UPLOADS_MAX } from '../limits.ts'
+import type { SendWrite } from './exactly-once-requests.ts'
+import { toRereadable, withUpload } from './upload.ts'
+
+/** Returns a function that uploads a file and imports it. Its deadline starts again with each progress. */
+export function toSendImport(
+  database: string,
+  content: ImportSource,
+  { create = true, onProgress }: ImportOptions,
+): SendWrite {
+  const source = toRereadable(content)
+  let uploads = 0
+  return (connection, request, deadline, onSent) => {
+    let isCounted = false
+    const advance = (progress: ImportProgress): void => {
+      if (!isCounted) uploads++
+      isCounted = true
+      if (uploads <= IMPORT_UPLOADS_MAX) deadline.renew()
+      try {
+        onProgress?.(progress)
+      } catch (cause) {
+        // As after a signal, the error states the outcome.
+        deadline.end(new QuorumliteError('ABORTED', 'onProgress has thrown', { cause }))
+      }
+    }
+    const read = (answer: ClientResponseBody): RecordedOutcome | undefined => {
+      if (answer.kind !== 'importProgress') return readOutcome(answer)
+      const { isReplicating, pagesDone, pagesTotal } = answer.value
+      const phase = isReplicating ? 'replicating' : 'checking'
+      advance({ phase, bytes: pagesDone * PAGE_BYTES, bytesTotal: pagesTotal * PAGE_BYTES })
+      return undefined
+    }
+    const onStored = (bytes: number): void =>
+      advance({ phase: 'uploading', bytes, bytesTotal: source.size })
+    const file = { database, onStored }
+    return withUpload({ connection, purpose: 'writes', source, deadline, file }, (upload) => {
+      const operation = { kind: 'import' as const, value: { database, upload, create } }
+      const body = { kind: 'write' as const, value: { request, operation } }
+      return connection.requestStream(body, deadline, read, { onSent })
+    })
+  }
+}

@@ -1,0 +1,118 @@
+import { checkImportSize, type UploadedFile } from '@quorumlite/sql'
+import {
+  checkDatabaseName,
+  DRAFTS_CLUSTER_VERSION,
+  PAGE_BYTES,
+  QuorumliteError,
+  requireClusterVersion,
+  TRANSACTION_BYTES_MAX,
+  type ImportChunk,
+  type ImportProgress,
+  type ImportRequest,
+  type RequestKey,
+} from '@quorumlite/wire'
+import { notLeader } from '../replica/raft/not-leader.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { Respond } from '../replica/writes/pending-writes.ts'
+import type { Uploads } from './quotas/uploads.ts'
+import { checkRequestKey } from './request-validation.ts'
+import type { Responder } from './responder.ts'
+
+const PROGRESS_INTERVAL_MS = 250
+/** A client ends its import when it makes no progress. The node does so this much later, for clients that are gone. */
+const CALLER_GRACE_MS = 1_000
+
+/** The uploads of one client stream, and the imports that use them. */
+export class ImportHandler {
+  readonly #replica: Replica
+  readonly #uploads: Uploads
+
+  constructor(replica: Replica, uploads: Uploads) {
+    this.#replica = replica
+    this.#uploads = uploads
+  }
+
+  /** The answer waits for the disk, which so sets the pace of the client. */
+  append(chunk: ImportChunk, responder: Responder): void {
+    if (chunk.database !== undefined) this.#admit(chunk.database, chunk.offset + chunk.data.length)
+    const answer = (): void => responder.send({ kind: 'done', value: { position: undefined } })
+    const written = this.#uploads.append(chunk)
+    if (written) written.then(answer, (cause: unknown) => responder.fail(cause))
+    else answer()
+  }
+
+  /** `idleMs`: for how long it may make no progress; 0: no limit. If it rejects, it has not responded. */
+  async run(
+    request: RequestKey,
+    { database, upload, create }: ImportRequest,
+    idleMs: number,
+    responder: Responder,
+    respond: Respond,
+  ): Promise<void> {
+    const { state, writes } = this.#replica
+    const origin = responder.stream
+    const taken = this.#uploads.takeFile(upload, responder)
+    origin.attribute(responder, database, 'writes', taken.file.bytes)
+    checkRequestKey(request)
+    if (create) checkDatabaseName(database)
+    const file = await taken.file.finish()
+    const isMissing = create && !state.databases.find(database)
+    // Too little disk must not leave an empty database.
+    if (isMissing) await writes.requireRoom(Math.floor(file.bytes / PAGE_BYTES))
+    // Creating it first is idempotent: it needs no sequence number.
+    if (isMissing && !origin.hasLoginEnded) await writes.createInternally(database)
+    // The client may have lost its right meanwhile.
+    if (origin.hasLoginEnded)
+      throw new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
+    writes.submit(request, { kind: 'import', database, file, origin }, respond)
+    this.#watch(request, file, idleMs, responder, !taken.wasInMemory)
+    this.#replica.wake()
+  }
+
+  /** Refuses a file as soon as it is known that it cannot be imported here. */
+  #admit(name: string, bytes: number): void {
+    const { raft, state, writes } = this.#replica
+    if (raft.role !== 'leader') throw notLeader(raft, state)
+    // Before its term begins, the state of a leader may be outdated.
+    if (writes.term === 0) return
+    const { databases } = state
+    const pagesMax = databases.find(name)?.pagesMax || databases.defaultPagesMax
+    checkImportSize(Math.floor(bytes / PAGE_BYTES), pagesMax)
+    if (bytes > TRANSACTION_BYTES_MAX)
+      requireClusterVersion(state, DRAFTS_CLUSTER_VERSION, 'a file above 256 MiB')
+  }
+
+  /** Reports the progress of an import until it is answered, and withdraws it if there is none. */
+  #watch(
+    request: RequestKey,
+    file: UploadedFile,
+    idleMs: number,
+    responder: Responder,
+    reports: boolean,
+  ): void {
+    const { clock, writes } = this.#replica
+    const pagesTotal = Math.floor(file.bytes / PAGE_BYTES)
+    let lastSteps = 0
+    let advancedMs = clock.nowMs()
+    const look = (): void => {
+      timer = clock.setTimer(PROGRESS_INTERVAL_MS, look)
+      const draft = writes.draftOf(request)
+      const pagesRead = Atomics.load(file.pagesRead, 0) >>> 0
+      const steps = pagesRead + (draft?.pagesDone ?? 0)
+      if (steps > lastSteps) {
+        advancedMs = clock.nowMs()
+        // The check reads some pages several times.
+        const pagesDone = Math.min(draft?.pagesDone ?? pagesRead, pagesTotal)
+        const progress: ImportProgress = { isReplicating: !!draft, pagesDone, pagesTotal }
+        if (reports) responder.sendProgress(progress)
+      } else if (idleMs > 0 && clock.nowMs() - advancedMs > idleMs + CALLER_GRACE_MS) {
+        advancedMs = clock.nowMs()
+        writes.submit(request, { kind: 'outcome' }, () => undefined)
+        this.#replica.wake()
+      }
+      lastSteps = steps
+    }
+    let timer = clock.setTimer(PROGRESS_INTERVAL_MS, look)
+    responder.whenAnswered(() => timer.cancel())
+  }
+}

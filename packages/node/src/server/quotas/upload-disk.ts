@@ -1,0 +1,138 @@
+import type { Timer } from '@quorumlite/runtime'
+import { scratchError, type ScratchDisk, type UploadedFile, type UploadFile } from '@quorumlite/sql'
+import type { DiskQueue } from '@quorumlite/storage'
+import { limitExceeded, QuorumliteError, Tally, type LimitUsage } from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
+import { UNLIMITED_PRINCIPAL } from './principal-quota.ts'
+
+/** Each file takes a descriptor, so it counts as at least this part of the quota of its principal. */
+const FILE_SHARE_MIN = 1 / 64
+
+/** The scratch space of the files that clients upload to this node. */
+export class UploadDisk {
+  readonly #disk: ScratchDisk
+  readonly #queue: DiskQueue
+  readonly #limits: NodeLimits
+  readonly #byPrincipal = new Tally<number>()
+  #last: Promise<unknown> = Promise.resolve()
+  /** Of all files. */
+  writtenBytes = 0
+
+  constructor(disk: ScratchDisk, queue: DiskQueue, limits: NodeLimits) {
+    this.#disk = disk
+    this.#queue = queue
+    this.#limits = limits
+  }
+
+  /** One operation at a time, in the order of the calls: uploads must leave threads for the storage. */
+  run<T>(operation: (disk: ScratchDisk) => Promise<T>): Promise<T> {
+    const result = this.#last.then(() => this.#queue.run('untimed', () => operation(this.#disk)))
+    this.#last = result.catch(() => undefined)
+    return result
+  }
+
+  /** A file of `principal` that has counted as `before` now has `bytes`. Returns what it counts as. @throws QuorumliteError TOO_MANY_REQUESTS */
+  charge(principal: number, before: number, bytes: number): number {
+    if (principal === UNLIMITED_PRINCIPAL) return 0
+    const bytesMax = this.#limits.scratchBytesPerPrincipalMax
+    const charged = Math.max(bytes, Math.ceil(bytesMax * FILE_SHARE_MIN))
+    if (this.#byPrincipal.of(principal) - before + charged > bytesMax) {
+      const message = `the files that this principal loads would take more than ${bytesMax} bytes on the leader`
+      const hint = 'Load fewer files at a time, or this one with the cluster secret.'
+      // Uploads that do not fit together would all start again, for ever.
+      const options = { hint, retryable: before === 0 && charged <= bytesMax }
+      throw limitExceeded('TOO_MANY_REQUESTS', 'scratchBytesPerPrincipalMax', message, options)
+    }
+    this.#byPrincipal.add(principal, charged - before)
+    return charged
+  }
+
+  release(principal: number, charged: number): void {
+    if (charged > 0) this.#byPrincipal.add(principal, -charged)
+  }
+
+  /**
+   * The pages of the files need as much space again when they are loaded. So uploads take at most
+   * half of what is above the reserve, and never stop the writes of others.
+   */
+  async requireRoom(file: UploadFile, bytes: number): Promise<void> {
+    const { diskReserveBytes } = this.#limits
+    if (diskReserveBytes === 0) return
+    const roomBytes = (await file.freeBytes()) - diskReserveBytes
+    if (this.writtenBytes + 2 * bytes <= roomBytes) return
+    const message = `the disk of the leader has no room for the file and its pages: after ${this.writtenBytes} uploaded bytes, ${Math.max(0, roomBytes)} are free above its reserve`
+    const hint = 'Nothing was changed. A load needs twice the size of its file on that disk.'
+    throw limitExceeded('DISK_LOW', 'diskReserveBytes', message, { hint })
+  }
+
+  usage(): LimitUsage {
+    const max = this.#limits.scratchBytesPerPrincipalMax
+    return { name: 'scratchBytesPerPrincipalMax', used: this.#byPrincipal.most, max }
+  }
+}
+
+/** A database file on its way to disk. */
+export class FileUpload {
+  /** With those that are not written yet. */
+  bytes = 0
+  /** Set until the upload is taken. */
+  expiry: Timer | undefined
+  readonly #disk: UploadDisk
+  readonly #principal: number
+  #file: UploadFile | undefined
+  #writtenBytes = 0
+  #charged = 0
+  #failure: QuorumliteError | undefined
+
+  constructor(disk: UploadDisk, principal: number) {
+    this.#disk = disk
+    this.#principal = principal
+  }
+
+  /** Resolves when `data` is written. After a failure, all later calls reject, too. @throws as `UploadDisk.charge` */
+  append(data: Uint8Array): Promise<void> {
+    if (this.#failure) throw this.#failure
+    this.#charged = this.#disk.charge(this.#principal, this.#charged, this.bytes + data.length)
+    this.bytes += data.length
+    return this.#withFile(async (file) => {
+      await this.#disk.requireRoom(file, data.length)
+      await file.write(data, this.#writtenBytes)
+      this.#writtenBytes += data.length
+      this.#disk.writtenBytes += data.length
+    })
+  }
+
+  /** Resolves when all is written. */
+  finish(): Promise<UploadedFile> {
+    const pagesRead = new Int32Array(new SharedArrayBuffer(4))
+    return this.#withFile(async ({ id }) => ({ id, bytes: this.bytes, pagesRead }))
+  }
+
+  close(
+    why: QuorumliteError = new QuorumliteError('UNAVAILABLE', 'the upload was discarded'),
+  ): void {
+    if (this.#failure) return
+    this.#failure = why
+    this.#disk.release(this.#principal, this.#charged)
+    // The content is of no use any more, so an error loses nothing.
+    void this.#disk
+      .run(async () => {
+        this.#disk.writtenBytes -= this.#writtenBytes
+        await this.#file?.close()
+      })
+      .catch(() => undefined)
+  }
+
+  #withFile<T>(use: (file: UploadFile) => Promise<T>): Promise<T> {
+    return this.#disk.run(async (disk) => {
+      if (this.#failure) throw this.#failure
+      try {
+        return await use((this.#file ??= await disk.createUpload()))
+      } catch (cause) {
+        const error = scratchError(cause)
+        this.close(error)
+        throw error
+      }
+    })
+  }
+}

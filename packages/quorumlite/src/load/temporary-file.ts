@@ -1,0 +1,45 @@
+import { randomUUID } from 'node:crypto'
+import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { ScratchFile } from '@quorumlite/sqlite'
+import { QuorumliteError } from '@quorumlite/wire'
+
+const unused = new FinalizationRegistry(closeSync)
+
+/** A file without a name. It ends with `close`, with the process, or when nothing refers to it. */
+export class TemporaryFile implements ScratchFile {
+  readonly #fd: number
+
+  constructor() {
+    const path = join(tmpdir(), `quorumlite-${randomUUID()}`)
+    this.#fd = attempt(() => openSync(path, 'wx+', 0o600))
+    unused.register(this, this.#fd, this)
+    unlinkSync(path)
+  }
+
+  /** Leaves what is beyond its end. */
+  read(into: Uint8Array, offset: number): void {
+    for (let done = 0, count = 1; done < into.length && count > 0; done += count)
+      count = attempt(() => readSync(this.#fd, into, done, into.length - done, offset + done))
+  }
+
+  write(bytes: Uint8Array, offset: number): void {
+    for (let done = 0; done < bytes.length;)
+      done += attempt(() => writeSync(this.#fd, bytes, done, bytes.length - done, offset + done))
+  }
+
+  close(): void {
+    if (unused.unregister(this)) closeSync(this.#fd)
+  }
+}
+
+function attempt(operation: () => number): number {
+  try {
+    return operation()
+  } catch (cause) {
+    const message = `a temporary file in ${tmpdir()} failed: ${(cause as Error).message}`
+    const hint = 'Converting a file takes about its size there. TMPDIR names another directory.'
+    throw new QuorumliteError('DISK_FULL', message, { cause, hint })
+  }
+}
