@@ -24,7 +24,8 @@ export class TwoReleases {
   private constructor(OldCluster: typeof InlineCluster) {
     const options: InlineClusterOptions = {
       seed: 1,
-      node: { limits: LIMITS },
+      // A new node would found the cluster at a version that the old release cannot join.
+      node: { limits: { ...LIMITS, clusterVersionMax: 2 } },
       fanOut: 8,
       observer: {
         onTransport: () => undefined,
