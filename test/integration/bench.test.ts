@@ -23,7 +23,7 @@ function bench(...args: readonly string[]): { status: number | null; out: string
 test('help lists every suite', () => {
   const { status, out } = bench('--help')
   expect(status).toBe(0)
-  const listed = [...out.matchAll(/^ {2}(\w+) {2,}/gm)].map(([, name]) => `${name}.ts`)
+  const listed = [...out.matchAll(/^ {2}([a-z][\w-]*) {2,}/gm)].map(([, name]) => `${name}.ts`)
   const files = readdirSync(new URL('../../bench/src/suites', import.meta.url))
   expect(listed.toSorted()).toEqual(files.toSorted())
 })

@@ -108,7 +108,7 @@ describe.each(OLDER_AND_NEWER)('format %i', (format) => {
       const row = (await rows.get(key))!
       const view = new DataView(row.buffer, row.byteOffset)
       const at = 56 + view.getUint32(48, true) + view.getUint32(52, true)
-      expect([row[at], row[at + 1]]).toEqual([0x08, 4])
+      expect([row[at], row[at + 1]]).toEqual([0x08, 5])
       row[at + 1] = format
       await rows.put(key, seal(key, row))
     })

@@ -1,6 +1,6 @@
 // The LevelDB of the blocks. All threads of a node use one instance of it, each by a handle of its own.
 
-import { ClassicLevel } from 'classic-level'
+import type { ClassicLevel } from 'classic-level'
 
 import { BlockPages } from './block-pages.ts'
 import { readBlockSync } from './block-store.ts'
@@ -18,7 +18,9 @@ const OPEN_FILES_MAX = 74
 export async function openBlockLevel(
   location: string,
 ): Promise<ClassicLevel<Uint8Array, Uint8Array>> {
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(location, {
+  // A process that only connects to a cluster needs no native addon.
+  const addon = await import('classic-level')
+  const level = new addon.ClassicLevel<Uint8Array, Uint8Array>(location, {
     keyEncoding: 'view',
     valueEncoding: 'view',
     maxOpenFiles: OPEN_FILES_MAX,

@@ -138,10 +138,18 @@ export const WRITE_LIMITS: LimitCases = {
   },
   memoryBytesMax: {
     ...lowered('memoryBytesMax', 48 << 20),
-    exceed: (scene) => insertMib(scene, 48),
+    // Any other write would move to a write thread.
+    exceed: ({ cluster, client }) =>
+      cluster.run(
+        client.transaction(async (tx) => {
+          for (let mib = 0; mib < 48; mib++)
+            await tx.execute('insert into t values (zeroblob(1 << 20))')
+        }),
+      ),
   },
   databaseBytesMax: {
-    value: DATABASE_PAGES_MAX * PAGE_BYTES,
+    // The page names the round number, less one page.
+    value: (DATABASE_PAGES_MAX + 1) * PAGE_BYTES,
     async exceed(scene) {
       await scene.cluster.run(clusterOf(scene.client).setSizeLimit(1 << 20))
       await insertMib(scene, 1)
