@@ -21,6 +21,7 @@ beforeEach(() => {
     commitIndex: 5,
     appliedIndex: 5,
     publishedIndex: 5,
+    durableIndex: Infinity,
     pageTransfers: 0,
     isReplacingDatabases: false,
   }
@@ -60,6 +61,16 @@ test('an apply loop that stands still beside a working disk and SQL worker is st
   expect(run(5)).toBeUndefined()
   expect(run(1)).toBe('apply loop')
   expect(run(1, () => apply.publishedIndex++)).toBeUndefined()
+})
+
+test('the apply loop may wait for a long append, for as long as the disk advances', () => {
+  Object.assign(apply, { commitIndex: 9, durableIndex: 5 })
+  disk.progress = 0
+  for (let ms = 0; ms < 60_000; ms += TICK_MS) {
+    disk.progress++
+    expect(run(TICK_MS / 1_000)).toBeUndefined()
+  }
+  expect(run(6)).toBe('disk')
 })
 
 test('a pause of the apply loop is progress for as long as its checkpoint advances', () => {

@@ -22,6 +22,8 @@ export interface ApplyProgress {
   /** Of the state machine. The SQL worker has been sent all changes up to it. */
   readonly appliedIndex: number
   readonly publishedIndex: number
+  /** The last entry on disk. Later ones cannot be applied yet. */
+  readonly durableIndex: number
   /** Grows while a checkpoint is written: applying may wait for it. */
   readonly pageTransfers: number
   /** A snapshot or a repair replaces the databases. Nothing is published meanwhile. */
@@ -146,8 +148,9 @@ export class StallDetector {
     const isBehind = commitIndex > publishedIndex
     this.#published.tick(isBehind ? publishedIndex : undefined)
     // A worker that has not answered the ping runs a long statement, or is stalled itself. Entries
-    // are applied only when the disk has them.
-    const waitsForOtherPart = this.#isPinging || this.#disk.ms > 0
+    // are applied only when the disk has them, and one append of a backlog has many records.
+    const waitsForAppend = publishedIndex >= progress.durableIndex && disk.progress !== undefined
+    const waitsForOtherPart = this.#isPinging || this.#disk.ms > 0 || waitsForAppend
     if (!isBehind || progress.isReplacingDatabases) this.#apply.tick(undefined)
     else this.#apply.tick(publishedIndex + pageTransfers, waitsForOtherPart)
 

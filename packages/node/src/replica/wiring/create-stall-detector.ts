@@ -1,14 +1,14 @@
-import type { DiskQueue } from '@quorumlite/storage'
 import { StallDetector } from '../../monitoring/stall-detector.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
 import type { ReplicaContext } from '../raft/replica-context.ts'
 import type { ReplicaCore } from './replica-core.ts'
+import type { ReplicaOptions } from './replica-options.ts'
 
 /** Connects the detector to the components whose progress it watches. */
 export function createStallDetector(
   { nodeId, timing, onEvent }: ReplicaContext,
   { raft, state, sql, published, checkpointer, blank }: ReplicaCore,
-  disk: DiskQueue,
+  { disk, storage }: Pick<ReplicaOptions, 'disk' | 'storage'>,
   databases: DatabaseAvailability,
 ): StallDetector {
   return new StallDetector({
@@ -20,6 +20,7 @@ export function createStallDetector(
       commitIndex: raft.commit,
       appliedIndex: state.appliedIndex,
       publishedIndex: published.index,
+      durableIndex: storage.lastIndex(),
       pageTransfers: checkpointer.metrics.checkpointRunning ? disk.writes : 0,
       isReplacingDatabases: databases.state !== 'serving' || databases.corruption !== undefined,
     }),

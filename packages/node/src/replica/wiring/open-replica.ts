@@ -80,7 +80,7 @@ interface Parts {
 /** Writes, reads, and messages of peers. */
 function buildRequests(
   context: ReplicaContext,
-  { network, disk, openReader }: ReplicaOptions,
+  { network, disk, storage, openReader }: ReplicaOptions,
   core: ReplicaCore,
 ) {
   const { raft, state, sql, loop, published, checkpointer, diskSpace, blank } = core
@@ -107,7 +107,7 @@ function buildRequests(
   const readIndexes = new ReadIndexBatcher(raft, clock, firstContext, timing.electionTimeoutMs)
   const points = new PointReads({ sql, clock, openReader, onFailure })
   const messages = new RaftMessageReceiver({ group, raft, loop, network, clock, onFailure })
-  const stalls = createStallDetector(context, core, disk, databases)
+  const stalls = createStallDetector(context, core, { disk, storage }, databases)
   return { databases, diskSpace, proposals, epochs, writes, readIndexes, points, messages, stalls }
 }
 
