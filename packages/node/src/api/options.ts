@@ -35,9 +35,9 @@ export interface RaftTiming {
 
 export const DEFAULT_TIMING: RaftTiming = { tickMs: 50, heartbeatMs: 100, electionTimeoutMs: 1_000 }
 
-/** Progress of a start. */
+/** Progress of the conversion of a data directory of release 0.2, at its first start. */
 export interface StartProgress {
-  /** Pages that are loaded into memory. */
+  /** Pages that are converted so far. */
   readonly pages: number
   readonly pagesTotal: number
 }
@@ -96,7 +96,7 @@ export interface NodeOptions extends AddressOptions {
   readonly signal?: AbortSignal
   /** Called when the node has not been ready for two seconds, and again when the reason changes. Without this and `logger`: a process warning after 30 s. */
   readonly onWaiting?: (reason: string) => void
-  /** Called repeatedly while the node loads its pages. Afterwards it replays the log. */
+  /** Called repeatedly while the node converts a data directory of release 0.2. Other starts do not call it. */
   readonly onProgress?: (progress: StartProgress) => void
   /**
    * Called for events that matter to an operator: leaders, members, snapshots, slow statements,

@@ -49,7 +49,7 @@ export const define: DefineCommand = (command, io) => {
       keyGeneration: options.keyGeneration,
       limits: toLimits(options),
       onProgress: ({ pages, pagesTotal }) =>
-        io.progress(`loading: ${pages} of ${pagesTotal} pages`),
+        io.progress(`converting: ${pages} of ${pagesTotal} pages`),
       logger: createLogger(options, io),
       metrics: options.metrics,
       exposeUsage: options.exposeUsage ?? false,
