@@ -185,6 +185,58 @@ describe('in a cluster', () => {
     await expectRows(2)
   })
 
+  describe('a load into a new name', () => {
+    const names = async (): Promise<string[]> =>
+      (await cluster.run(client.databases())).map(({ name }) => name)
+
+    async function expectNoTrace(): Promise<void> {
+      expect(await names()).toEqual(['main'])
+      const isGone = (i: number): boolean => replica(i).state.databases.stored().length === 1
+      await cluster.until(() => cluster.running().every(isGone), 'the drop')
+    }
+
+    test('leaves no database if its file is damaged, and the name is free at once', async () => {
+      const damaged = Uint8Array.from(file).fill(0xff, 4096, 8192)
+      expect(await cluster.run(load(damaged, {}, 'new'))).toBe('UNSUPPORTED_DATABASE_FILE')
+      await expectNoTrace()
+      const again = load(damaged, {}, 'new').then(() => load(file, {}, 'new'))
+      expect(await cluster.run(again)).toBe('ok')
+      await cluster.run(load(damaged, {}, 'copy').then(() => client.copyDatabase('new', 'copy')))
+      expect(await names()).toEqual(['main', 'new', 'copy'])
+    })
+
+    test.each([false, true])(
+      'shows none until it ends; the leader crashes: %s',
+      async (crashes) => {
+        const abort = new AbortController()
+        const loading = load(file, { signal: abort.signal }, 'new')
+        await cluster.until(() => parts() > 0, 'the draft')
+        const write = client.database('new').execute('create table u (x)')
+        expect(await cluster.run(Promise.allSettled([write, client.databases()]))).toMatchObject([
+          { reason: { code: 'DATABASE_NOT_FOUND' } },
+          { value: [{ name: 'main' }] },
+        ])
+        if (crashes) cluster.crash(leader, 'suffix')
+        abort.abort()
+        expect(await cluster.run(loading)).not.toBe('ok')
+        await cluster.awaitLeader()
+        await expectNoTrace()
+      },
+    )
+
+    test('succeeds beside one that fails, and after a change of the leader', async () => {
+      const loading = load(file, {}, 'new')
+      await cluster.until(() => parts() > 0, 'the draft')
+      expect(await cluster.run(load(new Uint8Array(9), {}, 'new'))).not.toBe('ok')
+      expect(await cluster.run(loading)).toBe('ok')
+      const next = load(file, {}, 'next')
+      await cluster.until(() => parts() > 0, 'the draft')
+      cluster.crash(leader, 'suffix')
+      expect(await cluster.run(next)).toBe('ok')
+      expect(await names()).toEqual(['main', 'new', 'next'])
+    })
+  })
+
   test('an upload ends as soon as it exceeds the quota of a token or the size limit', async () => {
     const tenant = await cluster.connect({
       secret: undefined,

@@ -1543,6 +1543,7 @@ export interface AdoptDraft {
 
 export declare const AdoptDraft: MessageCodec<AdoptDraft>
 
+/** Drops a draft, or a database if it is still provisional. */
 export interface DropDraft {
   readonly draft: number
 }
@@ -1599,6 +1600,8 @@ export interface CreateDatabase {
   readonly request: RequestKey
   /** An existing database of that name is a success that changes nothing. */
   readonly ifNotExists: boolean
+  /** From cluster version 3 on: see DatabaseState. */
+  readonly provisional?: boolean | undefined
 }
 
 export declare const CreateDatabase: MessageCodec<CreateDatabase>
@@ -1698,6 +1701,8 @@ export interface DatabaseState {
   readonly family: number
   /** Size limit; 0: the default applies. */
   readonly pagesMax: number
+  /** It was created for a load, and only that finds it by its name until its first commit. */
+  readonly provisional?: boolean | undefined
 }
 
 export declare const DatabaseState: MessageCodec<DatabaseState>

@@ -11421,6 +11421,7 @@ export const CreateDatabase = {
     if (m.request != null) RequestKey.encode(m.request, w.uint32(26).fork(), q + 1).ldelim()
     if (m.ifNotExists != null && m.ifNotExists !== false) w.uint32(32).bool(m.ifNotExists)
     if (m.checksum != null && m.checksum.length) w.uint32(42).bytes(m.checksum)
+    if (m.provisional != null && m.provisional !== false) w.uint32(48).bool(m.provisional)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -11473,6 +11474,12 @@ export const CreateDatabase = {
           if (u !== 0) break
           if ((v = r.bool())) m.ifNotExists = v
           else m.ifNotExists = false
+          continue
+        }
+        case 6: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.provisional = v
+          else delete m.provisional
           continue
         }
       }
@@ -12026,6 +12033,7 @@ export const DatabaseState = {
       (typeof m.pagesMax === 'object' ? m.pagesMax.low || m.pagesMax.high : m.pagesMax !== 0)
     )
       w.uint32(64).uint64(m.pagesMax)
+    if (m.provisional != null && m.provisional !== false) w.uint32(72).bool(m.provisional)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -12097,6 +12105,12 @@ export const DatabaseState = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.pagesMax = v
           else m.pagesMax = 0
+          continue
+        }
+        case 9: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.provisional = v
+          else delete m.provisional
           continue
         }
       }

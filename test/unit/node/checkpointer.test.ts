@@ -62,7 +62,7 @@ function setUp(): {
 
 test('a checkpoint deletes the pages of a database that was dropped', async () => {
   const { state, done, failures, pin, checkpoint } = setUp()
-  state.databases.drop('b')
+  state.databases.drop(state.databases.find('b')!)
   pin([1])
   await checkpoint()
   expect(failures).toEqual([])

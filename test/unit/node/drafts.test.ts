@@ -6,7 +6,7 @@ import {
   storedDatabases,
   type AdoptDraft,
 } from '@quorumlite/wire'
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { encodeBackup } from '../../../packages/node/src/replica/checkpoint/encode-backup.ts'
 import {
   StateMachine,
@@ -157,6 +157,44 @@ test('the state keeps four intervals that cover all adoptions of a database, unt
   expect(intervals.join(' ')).toBe('0,11 12,15 16,19 20,23')
   append({ kind: 'dropDatabase', value: { name: 'a', request: key(0, 0), ifExists: true } })
   expect(state.databases.encodeDrafts().adoptions).toEqual([])
+})
+
+describe('a provisional database', () => {
+  const createNew = (provisional: boolean, request = key(0, 0)): ApplyResult => {
+    const blank = { page1: new Uint8Array(4096), checksum: new Uint8Array(8) }
+    const value = { name: 'new', ...blank, request, ifNotExists: provisional, provisional }
+    return append({ kind: 'createDatabase', value })
+  }
+  let id: number
+
+  beforeEach(() => {
+    id = state.databases.nextId
+    createNew(true)
+    createNew(true)
+    state.restore(state.encode())
+  })
+
+  test('is stored, but not found, listed or backed up, until it is dropped', () => {
+    expect(state.databases.stored().map((each) => each.id)).toEqual([target, id])
+    expect([state.databases.find('new'), state.databases.list().length]).toEqual([undefined, 1])
+    const copy = { source: 'a', name: 'new', request: key(0, 0), ifNotExists: false }
+    expect(append({ kind: 'copyDatabase', value: copy }).kind).toBe('none')
+    const backupBytes = (): number =>
+      encodeBackup({ checkpoint: { state: state.encode() } } as never).bytesTotal
+    const before = backupBytes()
+    expect(append({ kind: 'dropDraft', value: { draft: id } }).kind).toBe('dropped')
+    expect([state.databases.stored().length, backupBytes()]).toEqual([1, before])
+  })
+
+  test.each<[string, () => unknown]>([
+    ['a commit', () => commit(id, key(session, 2), 0)],
+    ['a creation', () => createNew(false, key(session, 2))],
+  ])('survives a late drop after %s', (_, confirm) => {
+    confirm()
+    state.restore(state.encode())
+    append({ kind: 'dropDraft', value: { draft: id } })
+    expect(state.databases.find('new')).toMatchObject({ id })
+  })
 })
 
 test('cluster version 3 lifts the default size limit', () => {

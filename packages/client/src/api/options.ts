@@ -203,7 +203,7 @@ export interface DropDatabaseOptions extends OperationOptions {
 }
 
 export interface ImportOptions extends OperationOptions {
-  /** Creates the database if it does not exist. Default: true. */
+  /** Creates the database if it does not exist, and the import succeeds. Before cluster version 3, a failed import leaves it empty. Default: true. */
   readonly create?: boolean
   /** For how long the import may make no progress. Default: ten minutes. `signal` can limit its duration. */
   readonly timeoutMs?: number

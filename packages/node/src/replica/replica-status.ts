@@ -59,7 +59,7 @@ export function describeStatus(sources: StatusSources, withoutDatabases: boolean
     voterTarget: state.members.voterTarget,
     roleSettings: roleSettingsOf(state.members, sources.timing),
     roleChanges: withoutDatabases ? [] : state.members.roleChanges,
-    databases: withoutDatabases ? [] : state.databases.encode(),
+    databases: withoutDatabases ? [] : state.databases.list(),
     databasePagesMax: state.databases.defaultPagesMax,
     peers: peers
       .filter((peer) => peer.id !== id)

@@ -56,15 +56,22 @@ export class ImportHandler {
     checkRequestKey(request)
     if (create) checkDatabaseName(database)
     const file = await taken.file.finish()
-    const isMissing = create && !state.databases.find(database)
-    // Too little disk must not leave an empty database.
-    if (isMissing) await writes.requireRoom(Math.floor(file.bytes / PAGE_BYTES))
-    // Creating it first is idempotent: it needs no sequence number.
-    if (isMissing && !origin.hasLoginEnded) await writes.createInternally(database)
-    // The client may have lost its right meanwhile.
-    if (origin.hasLoginEnded)
-      throw new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
-    writes.submit(request, { kind: 'import', database, file, origin }, respond)
+    writes.provisional.hold(database)
+    try {
+      // Creating it first is idempotent: it needs no sequence number. Release 0.2 has no provisional databases.
+      if (create && !state.databases.find(database) && !origin.hasLoginEnded)
+        await writes.createInternally(database, state.databases.allowsLarge)
+      // The client may have lost its right meanwhile.
+      if (origin.hasLoginEnded)
+        throw new QuorumliteError('UNAVAILABLE', 'the stream of the request was closed')
+    } catch (error) {
+      writes.provisional.release(database)
+      throw error
+    }
+    writes.submit(request, { kind: 'import', database, file, create, origin }, (...outcome) => {
+      writes.provisional.release(database)
+      respond(...outcome)
+    })
     this.#watch(request, file, idleMs, responder, !taken.wasInMemory)
     this.#replica.wake()
   }

@@ -124,7 +124,7 @@ export class ReadHandler {
 
   #listDatabases(): ResponseBody {
     const { state, reads } = this.#replica
-    const databases = state.databases.encode()
+    const databases = state.databases.list()
     const { defaultPagesMax: databasePagesMax } = state.databases
     const position = reads.positionAt(state.appliedIndex)
     return { kind: 'databases', value: { databases, databasePagesMax, position } }

@@ -14,6 +14,7 @@ const CHUNK_RECORDS = Math.floor(EXPORT_CHUNK_BYTES_MAX / BACKUP_RECORD_BYTES)
 /** Turns a checkpoint into the bytes that `BackupRequest` describes. Pages are read from disk when their chunk is needed. */
 export function encodeBackup(pinned: PinnedCheckpoint): EncodedBackup {
   const state = StateMachine.decode(pinned.checkpoint.state)
+  for (const database of state.databases.provisional.values()) state.databases.drop(database)
   const head = encodeHead(state)
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < head.length; at += EXPORT_CHUNK_BYTES_MAX)

@@ -23,6 +23,8 @@ export interface Database {
   readonly family: number
   /** Its own size limit in pages; 0: the default limit of the cluster. */
   pagesMax: number
+  /** It was created for a load, which may still fail. */
+  provisional?: boolean | undefined
 }
 
 /** A database without a name, in which a large commit is built until its target adopts it. */
@@ -36,11 +38,13 @@ const NONE: readonly Draft[] = []
 
 /**
  * The databases of a group, by id and by name. Changes only when entries are applied. Ids are never
- * reused. Drafts are left out wherever a method does not name them.
+ * reused. Drafts are left out wherever a method does not name them. A provisional database has
+ * an id and pages, but is neither listed nor found by its name until its first commit.
  */
 export class DatabaseCatalog {
   readonly #byId = new Map<number, Database>()
   readonly #byName = new Map<string, Database>()
+  readonly #provisional = new Map<string, Database>()
   readonly #drafts = new Map<number, Draft>()
   readonly #adoptions = new Map<number, readonly Adoption[]>()
   #endedDrafts = NONE
@@ -69,9 +73,21 @@ export class DatabaseCatalog {
     return this.#pageCount
   }
 
-  create(name: string, checksum: string, createdIndex: number): Database {
-    const family = this.#nextId
-    return this.#add({ name, checksum, pageCount: 1, createdIndex, family, pagesMax: 0 })
+  /** By name. */
+  get provisional(): ReadonlyMap<string, Database> {
+    return this.#provisional
+  }
+
+  create(name: string, checksum: string, createdIndex: number, provisional = false): Database {
+    const content = { checksum, pageCount: 1, createdIndex, family: this.#nextId, pagesMax: 0 }
+    return this.#add({ name, ...content, ...(provisional && { provisional }) })
+  }
+
+  /** Makes a provisional database an ordinary one. */
+  confirm(database: Database): void {
+    delete database.provisional
+    this.#provisional.delete(database.name)
+    this.#byName.set(database.name, database)
   }
 
   /** Adds a database with the present content and size limit of `source`. */
@@ -80,16 +96,14 @@ export class DatabaseCatalog {
     return this.#add({ name, checksum, pageCount, createdIndex, family, pagesMax })
   }
 
-  drop(name: string): Database | undefined {
-    const database = this.#byName.get(name)
-    if (!database) return undefined
-    this.#byName.delete(name)
+  drop(database: Database): void {
+    this.#byName.delete(database.name)
+    this.#provisional.delete(database.name)
     this.#byId.delete(database.id)
     this.#pageCount -= database.pageCount
     this.#adoptions.delete(database.id)
     for (const draft of this.#drafts.values())
       if (draft.target === database.id) this.endDraft(draft)
-    return database
   }
 
   /** Adds a draft with the content of `target`, or with one page of `blankChecksum`. */
@@ -139,6 +153,7 @@ export class DatabaseCatalog {
   /** A commit has changed the pages of a database or of a draft. */
   change(database: Database, pageCount: number, checksum: string): void {
     if (database.name !== '') this.#pageCount += pageCount - database.pageCount
+    if (database.provisional) this.confirm(database)
     database.sequence++
     database.pageCount = pageCount
     database.checksum = checksum
@@ -180,6 +195,11 @@ export class DatabaseCatalog {
     return [...this.#byId.values()].map((database) => ({ ...database }))
   }
 
+  /** What clients see. */
+  list(): DatabaseState[] {
+    return this.encode().filter(({ provisional }) => !provisional)
+  }
+
   static decode(
     states: readonly DatabaseState[],
     nextId: number,
@@ -209,6 +229,7 @@ export class DatabaseCatalog {
   #put(database: Database): void {
     this.#byId.set(database.id, database)
     this.#pageCount += database.pageCount
-    this.#byName.set(database.name, database)
+    const names = database.provisional ? this.#provisional : this.#byName
+    names.set(database.name, database)
   }
 }

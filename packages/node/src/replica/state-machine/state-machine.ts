@@ -206,11 +206,8 @@ export class StateMachine {
         return this.#beginDraft(entry, payload.body.value)
       case 'adoptDraft':
         return this.#adoptDraft(entry, payload.body.value)
-      case 'dropDraft': {
-        const draft = this.databases.getDraft(payload.body.value.draft)
-        if (draft) this.databases.endDraft(draft)
-        return NONE
-      }
+      case 'dropDraft':
+        return this.#dropDraft(payload.body.value.draft)
       case 'raiseClusterVersion':
         this.#setClusterVersion(Math.max(this.clusterVersion, payload.body.value.version))
         return { kind: 'limited', database: 0, pagesMax: this.databases.defaultPagesMax }
@@ -315,13 +312,23 @@ export class StateMachine {
     return { kind: 'adopted', database, draft }
   }
 
+  #dropDraft(id: number): ApplyResult {
+    const draft = this.databases.getDraft(id)
+    if (draft) this.databases.endDraft(draft)
+    const database = this.databases.get(id)
+    return database?.provisional ? this.#dropDatabase(database) : NONE
+  }
+
   #create(entry: Entry, create: CreateDatabase): ApplyResult {
     const reason = this.#whyNotNew(create.request)
     if (reason) return { kind: 'rejected', reason }
-    const result = this.#resultWithoutCreation(create)
+    // A provisional database is blank, so it can be the new one.
+    const blank = this.databases.provisional.get(create.name)
+    if (blank && !create.provisional) this.databases.confirm(blank)
+    const result = blank ? EMPTY_RESULT : this.#resultWithoutCreation(create)
     if (result) return this.#completeUnchanged(entry, create.request, result)
     const checksum = checksumToHex(create.checksum)
-    const database = this.databases.create(create.name, checksum, entry.index)
+    const database = this.databases.create(create.name, checksum, entry.index, create.provisional)
     this.#complete(entry, create.request, EMPTY_RESULT)
     return { kind: 'created', database, page1: create.page1.slice() }
   }
@@ -365,18 +372,24 @@ export class StateMachine {
     if (this.databases.find(request.name)) {
       return request.ifNotExists ? EMPTY_RESULT : failed('DATABASE_EXISTS', request.name)
     }
+    if (this.databases.provisional.has(request.name)) return failed('DATABASE_EXISTS', request.name)
     return this.databases.size < DATABASES_MAX ? undefined : failed('TOO_MANY_DATABASES', '')
   }
 
   #drop(entry: Entry, drop: DropDatabase): ApplyResult {
     const reason = this.#whyNotNew(drop.request)
     if (reason) return { kind: 'rejected', reason }
-    const database = this.databases.drop(drop.name)
+    const database = this.databases.find(drop.name)
     if (!database) {
       const result = drop.ifExists ? EMPTY_RESULT : failed('DATABASE_NOT_FOUND', drop.name)
       return this.#completeUnchanged(entry, drop.request, result)
     }
     this.#complete(entry, drop.request, EMPTY_RESULT)
+    return this.#dropDatabase(database)
+  }
+
+  #dropDatabase(database: Database): ApplyResult {
+    this.databases.drop(database)
     this.fragments.discard(database.id)
     this.access.onDropped(database.name)
     return { kind: 'dropped', database }

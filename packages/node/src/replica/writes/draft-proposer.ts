@@ -58,12 +58,6 @@ export class DraftProposer {
     for (const transfer of this.#running) transfer.wake()
   }
 
-  /** @throws QuorumliteError DISK_LOW if a commit of so many pages would be a draft, and a member has no room for it */
-  async requireRoom(pages: number): Promise<void> {
-    const { members, limits } = this.#options
-    if (pages > limits.transactionPagesMax) await members.requireRoom(pages)
-  }
-
   /** `fail` is called if the write has changed nothing, and must not run again by itself. */
   async propose(
     write: PendingWrite,

@@ -14,10 +14,13 @@ export function encodeMetadataOperation(
 ): EntryPayload['body'] {
   switch (operation.kind) {
     case 'createDatabase': {
-      const { name, ifNotExists } = operation
+      const { name, ifNotExists, provisional = false } = operation
       const checksum = checksumFromHex(blank.blankChecksum)
       const page1 = blank.blankPage1
-      return { kind: 'createDatabase', value: { name, page1, request, ifNotExists, checksum } }
+      return {
+        kind: 'createDatabase',
+        value: { name, page1, request, ifNotExists, checksum, provisional },
+      }
     }
     case 'dropDatabase': {
       const { name, ifExists } = operation

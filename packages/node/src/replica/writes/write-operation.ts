@@ -29,8 +29,18 @@ type Action =
       readonly writes: EncodedWrites
       readonly timeoutMs?: number
     } & FromClient)
-  | { readonly kind: 'import'; readonly database: string; readonly file: UploadedFile }
-  | { readonly kind: 'createDatabase'; readonly name: string; readonly ifNotExists: boolean }
+  | {
+      readonly kind: 'import'
+      readonly database: string
+      readonly file: UploadedFile
+      readonly create: boolean
+    }
+  | {
+      readonly kind: 'createDatabase'
+      readonly name: string
+      readonly ifNotExists: boolean
+      readonly provisional?: boolean
+    }
   | { readonly kind: 'dropDatabase'; readonly name: string; readonly ifExists: boolean }
   | {
       readonly kind: 'copyDatabase'

@@ -33,6 +33,7 @@ import {
   type PendingWrites,
   type Respond,
 } from './pending-writes.ts'
+import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import type { WriteOperation } from './write-operation.ts'
 import type { WriterEpochs } from './writer-epochs.ts'
@@ -64,6 +65,7 @@ export type WriteProgress = 'held' | number | 'proposed'
 export class WriteService {
   /** Ids of the interactive transactions that hold or wait for a writer. A change of the leader rolls them back. */
   readonly openTransactions: Set<number> = new Set()
+  readonly provisional: ProvisionalDatabases
   readonly #options: WriteServiceOptions
   /** In the order of their arrival. */
   readonly #held = new Set<PendingWrite>()
@@ -72,6 +74,7 @@ export class WriteService {
 
   constructor(options: WriteServiceOptions) {
     this.#options = options
+    this.provisional = new ProvisionalDatabases(options)
   }
 
   /** Accepts new writes. */
@@ -157,6 +160,7 @@ export class WriteService {
 
   tick(): void {
     this.#options.drafts.tick()
+    this.provisional.dropAbandoned()
   }
 
   /**
@@ -242,15 +246,10 @@ export class WriteService {
     })
   }
 
-  /** See `DraftProposer.requireRoom`. */
-  requireRoom(pages: number): Promise<void> {
-    return this.#options.drafts.requireRoom(pages)
-  }
-
   /** Creates a database without a client's request. An existing one of this name stays as it is. */
-  async createInternally(name: string): Promise<void> {
+  async createInternally(name: string, provisional = false): Promise<void> {
     const request = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
-    const operation = { kind: 'createDatabase', name, ifNotExists: true } as const
+    const operation = { kind: 'createDatabase', name, ifNotExists: true, provisional } as const
     await this.proposeInternal(encodeMetadataOperation(operation, request, this.#options.blank))
   }
 
@@ -330,7 +329,9 @@ export class WriteService {
 
   #runIn(name: string, write: PendingWrite, toCommand: (database: number) => WriteCommand): void {
     const { state, commits } = this.#options
-    const database = state.databases.find(name)
+    const creates = write.operation.kind === 'import' && write.operation.create
+    const database =
+      state.databases.find(name) ?? (creates && state.databases.provisional.get(name))
     if (database) return this.#execute(write, toCommand(database.id))
     const message = `there is no database '${name}'`
     commits.reject(write, new QuorumliteError('DATABASE_NOT_FOUND', message))
