@@ -43,10 +43,6 @@ int poll_answer;
 double ql_import_now(void) { return 1.79e12; }
 int64_t polls_left = -1;
 int ql_import_poll(void) { return poll_answer || (polls_left >= 0 && polls_left-- == 0); }
-int ql_import_scratch_open(void) { return 0; }
-int ql_import_scratch_read(int handle, void *out, int bytes, double offset) { return (void)handle, (void)out, (void)bytes, (void)offset, 0; }
-int ql_import_scratch_write(int handle, const void *in, int bytes, double offset) { return (void)handle, (void)in, (void)bytes, (void)offset, 0; }
-void ql_import_scratch_close(int handle) { (void)handle; }
 void ql_import_random(void *out, int bytes) {
   for (int i = 0; i < bytes; i++) ((uint8_t *)out)[i] = (uint8_t)(xorshift(&import_state) >> 24);
 }

@@ -36,6 +36,7 @@ static const struct {
     {"snapshots", test_snapshots},   {"entries", test_entries}, {"imports", test_imports},
     {"checkpoints", test_checkpoints}, {"fork", test_fork}, {"faults", test_faults}, {"stress", run_stress},
     {"sharing", test_sharing},       {"misses", test_misses}, {"model", run_model}, {"threads", run_threads},
+    {"overlay", test_overlay},
 };
 
 int main(int argc, char **argv) {

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Compiles the page store natively with the address and undefined-behaviour sanitizers, and runs the tests in this folder.
 # Usage: native.sh [--seed N] [--rounds N] [rules binding authorizer snapshots entries imports checkpoints fork faults stress sharing
-#                  misses model threads]
+#                  misses model threads overlay]
 #        native.sh --races [--seed N] [--rounds N]: only the test of threads, with the thread sanitizer
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -36,12 +36,17 @@ if [ ! -f "$sqlite_object" ]; then
   mv "$sqlite_object.part" "$sqlite_object"
 fi
 
-mkdir -p build
-sources=()
-for source in src/*/*.c; do
-  case "$source" in src/memory/alloc.c | src/memory/memlib.c) ;; *) sources+=("$source") ;; esac
-done
-"$compiler" -std=c11 -D_GNU_SOURCE -O1 "${sanitize[@]}" -Wall -Wextra -Werror -DQL_TEST -Iinclude -Isrc -I.cache/sqlite \
-  "${sources[@]}" test/*.c "$sqlite_object" -lm -ldl -lpthread -o "$binary"
+# Objects are named by a hash of their inputs, so a planted bug costs the compilation of one file.
+flags=(-std=c11 -D_GNU_SOURCE -O1 "${sanitize[@]}" -Wall -Wextra -Werror -DQL_TEST -Iinclude -Isrc -I.cache/sqlite)
+common=$({ echo "$key ${flags[*]}"; cat include/*.h src/*/*.h test/*.h; } | sha256sum | cut -c1-16)
+mkdir -p build/native
+objects=()
+while read -r hash source; do
+  case "$source" in src/memory/alloc.c | src/memory/memlib.c) continue ;; esac
+  object=build/native/$common-${hash:0:16}.o
+  [ -f "$object" ] || "$compiler" "${flags[@]}" -c "$source" -o "$object"
+  objects+=("$object")
+done < <(sha256sum src/*/*.c test/*.c)
+"$compiler" "${sanitize[@]}" "${objects[@]}" "$sqlite_object" -lm -ldl -lpthread -o "$binary"
 
 UBSAN_OPTIONS=print_stacktrace=1 ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=0 TSAN_OPTIONS=halt_on_error=1 "$binary" "$@"

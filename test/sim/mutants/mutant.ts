@@ -8,30 +8,47 @@ export interface Edit {
   readonly replace: string
 }
 
+/** A test of vitest, or one of `wasm/test`. */
+export interface NamedTest {
+  /** Path from the root of the repository. */
+  readonly file: string
+  /** Its name, or a part of it, as the file spells it. */
+  readonly name: string
+}
+
 /** One planted bug. */
 export interface Mutant {
   readonly name: string
-  /** The layer of the simulator that should find it. */
-  readonly layer: LayerName
+  /** The layer of the simulator, or the test, that has to find it. */
+  readonly finder: LayerName | NamedTest
   readonly edits: readonly Edit[]
 }
 
+/** `file` is in `packages`, or in `wasm/src` if it is C. */
 type Place = readonly [file: string, find: string, replace: string]
 
-/** A bug is one change, or several if the same rule is implemented in several places. */
-export function mutantsOf(
-  layer: LayerName,
-  mutants: Readonly<Record<string, Place | readonly Place[]>>,
-): Mutant[] {
+/** By name. A bug is one change, or several if the same rule is implemented in several places. */
+type Bugs = Readonly<Record<string, Place | readonly Place[]>>
+
+export function mutantsOf(finder: Mutant['finder'], mutants: Bugs): Mutant[] {
   return Object.entries(mutants).map(([name, places]) => {
     const list = isOne(places) ? [places] : places
     const edits = list.map(([file, find, replace]) => ({
-      file: `packages/${file}`,
+      file: `${isC(file) ? 'wasm/src' : 'packages'}/${file}`,
       find,
       replace,
     }))
-    return { name, layer, edits }
+    return { name, finder, edits }
   })
+}
+
+/** Bugs by the names of the tests in `file` that have to find them. */
+export function mutantsOfTests(file: string, tests: Readonly<Record<string, Bugs>>): Mutant[] {
+  return Object.entries(tests).flatMap(([name, bugs]) => mutantsOf({ file, name }, bugs))
+}
+
+export function isC(file: string): boolean {
+  return /\.[ch]$/.test(file)
 }
 
 function isOne(places: Place | readonly Place[]): places is Place {

@@ -1,52 +1,81 @@
 // Planted bugs in the roots of the SQL worker, the checkpoints on top of them, and the pauses that bound dirty pages.
 
-import { type Mutant, mutantsOf } from './mutant.ts'
+import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
 
 const APPLIER = 'node/src/replica/apply/applier.ts'
 const CHECKPOINTER = 'node/src/replica/checkpoint/checkpointer.ts'
 const ROOTS = 'node/src/replica/checkpoint/shared-roots.ts'
 const MUST_PAUSE = 'return !queue.hasRoom && state.isAtCommitBoundary && epochs.term === 0'
 
-export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = mutantsOf('full', {
-  'the roots of the SQL worker are collected': [
-    ROOTS,
-    'retainRoots(answer.roots)',
-    'retainRoots([])',
-  ],
-  'the roots of the SQL worker are released before its answer': [
-    ROOTS,
-    '    this.#unanswered++\n',
-    '    this.#unanswered++\n    for (const { roots } of this.#retained.splice(0)) roots?.[Symbol.dispose]()\n',
-  ],
-  'the roots of a checkpoint are not given to the SQL worker': [
-    CHECKPOINTER,
-    'await roots.unpin(pin, written)',
-    'await roots.unpin(pin, written.slice(1))',
-  ],
-  'a checkpoint of a fork does not begin with the root of its pages': [
-    CHECKPOINTER,
-    '      for (const { database, root } of versions) writer.setRoot(database, root)\n',
-    '',
-  ],
-  'a new fork shares the blocks of a source that has changed': [
-    'node/src/replica/checkpoint/checkpoint-plan.ts',
-    'versions.get(origin.database) !== origin.version',
-    '!versions.has(origin.database)',
-  ],
-  'a follower pauses inside a fragmented commit': [
-    APPLIER,
-    MUST_PAUSE,
-    MUST_PAUSE.replace('state.isAtCommitBoundary', 'state.appliedIndex > 0'),
-  ],
-  'a leader pauses its own commits': [APPLIER, MUST_PAUSE, MUST_PAUSE.replace('=== 0', '>= 0')],
-  'a follower does not pause when its memory is full': [
-    'node/src/replica/apply/apply-queue.ts',
-    "this.#isMemoryFull = level === 'full'",
-    "this.#isMemoryFull &&= level === 'full'",
-  ],
-  'writers do not wait when the memory is full': [
-    'sql/src/databases/page-memory.ts',
-    "return this.#level === 'full' || this.#isStarved",
-    'return this.#isStarved',
-  ],
-})
+export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf('full', {
+    'the roots of the SQL worker are collected': [
+      ROOTS,
+      'retainRoots(answer.roots)',
+      'retainRoots([])',
+    ],
+    'the roots of the SQL worker are released before its answer': [
+      ROOTS,
+      '    this.#unanswered++\n',
+      '    this.#unanswered++\n    for (const { roots } of this.#retained.splice(0)) roots?.[Symbol.dispose]()\n',
+    ],
+    'the roots of a checkpoint are not given to the SQL worker': [
+      CHECKPOINTER,
+      'await roots.unpin(pin, written)',
+      'await roots.unpin(pin, written.slice(1))',
+    ],
+    'a checkpoint of a fork does not begin with the root of its pages': [
+      CHECKPOINTER,
+      '      for (const { database, root } of versions) writer.setRoot(database, root)\n',
+      '',
+    ],
+    'a new fork shares the blocks of a source that has changed': [
+      'node/src/replica/checkpoint/checkpoint-plan.ts',
+      'versions.get(origin.database) !== origin.version',
+      '!versions.has(origin.database)',
+    ],
+    'a follower pauses inside a fragmented commit': [
+      APPLIER,
+      MUST_PAUSE,
+      MUST_PAUSE.replace('state.isAtCommitBoundary', 'state.appliedIndex > 0'),
+    ],
+    'a leader pauses its own commits': [APPLIER, MUST_PAUSE, MUST_PAUSE.replace('=== 0', '>= 0')],
+    'a follower does not pause when its memory is full': [
+      'node/src/replica/apply/apply-queue.ts',
+      "this.#isMemoryFull = level === 'full'",
+      "this.#isMemoryFull &&= level === 'full'",
+    ],
+    'writers do not wait when the memory is full': [
+      'sql/src/databases/page-memory.ts',
+      "return this.#level === 'full' || this.#isStarved",
+      'return this.#isStarved',
+    ],
+  }),
+  ...mutantsOfTests('test/integration/page-memory.test.ts', {
+    'commits until its checkpoint has ended': {
+      'the replay at a start does not pause': [
+        APPLIER,
+        MUST_PAUSE,
+        `${MUST_PAUSE} && this.#options.raft.leader > 0`,
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/unit/sql/point-reads.test.ts', {
+    'a point read leaves a page that is only on disk to the SQL worker': {
+      'a point read fails at a page that is only on disk': [
+        'sql/src/reader/point-reader.ts',
+        'if (error instanceof ParameterError || isUnreadable(error))',
+        'if (isUnreadable(error)) throw error\nif (error instanceof ParameterError)',
+      ],
+    },
+  }),
+  ...mutantsOfTests('test/unit/node/local-databases.test.ts', {
+    'a point read never reads the disk': {
+      'a point read of the embedded driver reads the disk': [
+        'node/src/host/local-databases.ts',
+        'this.#engine.setPageSource(undefined)',
+        '',
+      ],
+    },
+  }),
+]

@@ -4,9 +4,6 @@
  */
 export const RARE: ReadonlySet<string> = new Set([
   'a configuration change from before a snapshot is applied after it',
-  'a checkpoint forgets its drafts',
-  'a checkpoint with an open draft covers the pages that are adopted later',
-  'a snapshot lacks the pages of a draft',
   'a crash loses a committed configuration change',
   'a new leader keeps match indexes of an earlier term',
   'a follower commits entries beyond those of the append',
@@ -21,13 +18,4 @@ export const RARE: ReadonlySet<string> = new Set([
   'a session read does not wait for its position',
   'ids of dropped databases are reused',
   'only one of several coalesced writes is recorded',
-  'a failed sync of blocks is treated as success',
-  'the blocks of a transfer are collected',
-  'the blocks of a staged snapshot are collected',
-  'the blocks that an unfinished root began with are collected',
-  'a pass collects the blocks below a damaged map',
-  'roots are stored before their blocks',
-  'a start ignores the highest block',
-  'a pass collects blocks that were appended after it took the roots',
-  'a range is sent as shared although its blocks differ',
 ])

@@ -1,4 +1,4 @@
-// Measures how many of the planted bugs the simulator finds.
+// Measures how many of the planted bugs the simulator and the tests find.
 
 import { SeededRandom } from '../random.ts'
 import { BLOCK_MUTANTS } from './blocks.ts'
@@ -6,8 +6,10 @@ import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
+import { LONG_WRITE_MUTANTS } from './long-writes.ts'
 import type { Mutant } from './mutant.ts'
 import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
+import { PAGE_TABLE_MUTANTS } from './page-table.ts'
 import { RARE } from './rare.ts'
 import { RECOVERY_MUTANTS } from './recovery.ts'
 import { MutantWorkspace, type Verdict } from './workspace.ts'
@@ -17,20 +19,19 @@ export const MUTANTS: readonly Mutant[] = [
   ...FULL_MUTANTS,
   ...BLOCK_MUTANTS,
   ...PAGE_MEMORY_MUTANTS,
+  ...PAGE_TABLE_MUTANTS,
+  ...LONG_WRITE_MUTANTS,
   ...DRAFT_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,
 ]
 
-/** Number of seeds for each bug, unless the time limit ends earlier. */
-const SEEDS_MAX = { core: 100_000, full: 1_500, formation: 1_500, recovery: 1_500 }
-
 export interface MutantOptions {
   readonly first: number
   readonly jobs: number
-  /** Number of random bugs, without the rare ones. All bugs, including the rare ones, if undefined. */
+  /** Number of random bugs, of those that the simulator finds within seconds. All bugs if undefined. */
   readonly sample: number | undefined
-  /** Only bugs whose name contains this text. */
+  /** Only bugs whose name, layer or test file contains this text. */
   readonly only: string
   /** Real time for each bug. */
   readonly limitMs: number
@@ -40,8 +41,7 @@ export async function runMutants(options: MutantOptions): Promise<number> {
   const { first, jobs, limitMs, sample, only } = options
   const random = new SeededRandom(first)
   const matching = MUTANTS.filter(
-    ({ name, layer }) =>
-      `${layer}: ${name}`.includes(only) && (sample === undefined || !RARE.has(name)),
+    (mutant) => titleOf(mutant).includes(only) && (sample === undefined || isQuick(mutant)),
   )
   const drawn = matching.map((mutant) => [random.next(), mutant] as const)
   const chosen = drawn.sort((a, b) => a[0] - b[0]).slice(0, sample)
@@ -49,11 +49,10 @@ export async function runMutants(options: MutantOptions): Promise<number> {
   using workspace = new MutantWorkspace(process.cwd())
   const verdicts: Verdict[] = []
   for (const [, mutant] of chosen) {
-    const trial = { seeds: SEEDS_MAX[mutant.layer], first, jobs, limitMs }
-    const verdict = await workspace.try(mutant, trial)
+    const verdict = await workspace.try(mutant, { first, jobs, limitMs })
     verdicts.push(verdict)
-    const { outcome, reason } = verdict
-    console.log(`${outcome}: ${mutant.layer}: ${mutant.name} (${verdict.seeds} seeds)`)
+    const { outcome, seeds, reason } = verdict
+    console.log(`${outcome}: ${titleOf(mutant)}${seeds === undefined ? '' : ` (${seeds} seeds)`}`)
     if (reason !== '') console.log(`  ${reason.slice(0, 200)}`)
   }
   const killed = verdicts.filter(({ outcome }) => outcome === 'killed').length
@@ -61,4 +60,13 @@ export async function runMutants(options: MutantOptions): Promise<number> {
   console.log(`${killed} of ${verdicts.length} planted bugs found`)
   for (const { mutant, outcome } of survivors) console.log(`  ${outcome}: ${mutant.name}`)
   return verdicts.length > 0 && survivors.length === 0 ? 0 : 1
+}
+
+function titleOf({ name, finder }: Mutant): string {
+  return `${typeof finder === 'string' ? finder : finder.file}: ${name}`
+}
+
+/** Samples measure the simulator, which has other seeds in each run. A named test always does the same. */
+function isQuick({ name, finder }: Mutant): boolean {
+  return typeof finder === 'string' && !RARE.has(name)
 }

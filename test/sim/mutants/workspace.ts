@@ -14,38 +14,56 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Mutant, plant } from './mutant.ts'
+import type { LayerName } from '../layers.ts'
+import { isC, type Mutant, type NamedTest, plant } from './mutant.ts'
+import { runTest, type TestResult } from './run-test.ts'
 
 export interface Verdict {
   readonly mutant: Mutant
-  readonly outcome: 'killed' | 'survived' | 'does not compile'
-  /** Number of seeds up to the one that found the bug. */
-  readonly seeds: number
+  readonly outcome: 'killed' | 'survived' | 'does not compile' | 'its test does not pass without it'
+  /** Number of seeds of the simulator up to the one that found the bug. */
+  readonly seeds?: number
   /** The first error. */
   readonly reason: string
 }
 
 export interface Trial {
-  readonly seeds: number
   readonly first: number
   readonly jobs: number
   /** No seed is started after so much real time. */
   readonly limitMs: number
 }
 
+/** Number of seeds for each bug, unless the time limit ends earlier. */
+const SEEDS_MAX = { core: 100_000, full: 1_500, formation: 1_500, recovery: 1_500 }
+
+const FOR_SIMULATOR = ['packages', 'tsconfig.base.json', 'package.json', 'test/sim/dist']
+const FOR_VITEST = ['test', 'bench', 'vitest.config.ts']
+/** With its caches, which spare the compilation of SQLite and of unchanged files. */
+const FOR_NATIVE_TESTS = ['wasm']
+
 export class MutantWorkspace implements Disposable {
   readonly #root: string
   readonly #copy: string
+  readonly #copied = new Set<string>()
+  /** The results of tests without a bug, by file and name. */
+  readonly #baselines = new Map<string, TestResult>()
 
   /** `root` is a repository in which everything is built, including the simulator. */
   constructor(root: string) {
     this.#root = root
     this.#copy = mkdtempSync(join(tmpdir(), 'quorumlite-mutants-'))
-    const isOurs = (path: string): boolean => !path.endsWith('node_modules')
-    for (const each of ['packages', 'tsconfig.base.json', 'package.json', 'test/sim/dist']) {
-      cpSync(join(root, each), join(this.#copy, each), { recursive: true, filter: isOurs })
-    }
+    this.#add(FOR_SIMULATOR)
     this.#linkModules()
+  }
+
+  #add(paths: readonly string[]): void {
+    const filter = (path: string): boolean => !path.endsWith('node_modules')
+    for (const path of paths) {
+      if (this.#copied.has(path)) continue
+      this.#copied.add(path)
+      cpSync(join(this.#root, path), join(this.#copy, path), { recursive: true, filter })
+    }
   }
 
   /** Links third-party packages to those of the repository, and our own ones to the copy. */
@@ -66,20 +84,38 @@ export class MutantWorkspace implements Disposable {
   }
 
   async try(mutant: Mutant, trial: Trial): Promise<Verdict> {
-    const files = new Set(mutant.edits.map(({ file }) => file))
-    const sources = [...files].map((file) => [file, this.#read(file)] as const)
-    for (const edit of mutant.edits) this.#write(edit.file, plant(this.#read(edit.file), edit))
+    const { finder } = mutant
+    if (typeof finder !== 'string') return this.#test(mutant, finder)
     try {
+      using _planted = this.#plant(mutant)
       const compiled = this.#compile(mutant)
-      if (compiled !== '') {
-        return { mutant, outcome: 'does not compile', seeds: 0, reason: compiled }
-      }
-      const { seeds, reason } = await this.#simulate(mutant, trial)
+      if (compiled !== '') return { mutant, outcome: 'does not compile', reason: compiled }
+      const { seeds, reason } = await this.#simulate(finder, trial)
       return { mutant, outcome: reason === '' ? 'survived' : 'killed', seeds, reason }
     } finally {
-      for (const [file, source] of sources) this.#write(file, source)
       this.#compile(mutant)
     }
+  }
+
+  /** Tests run from the sources. One that fails anyway would seem to find every bug. */
+  #test(mutant: Mutant, test: NamedTest): Verdict {
+    this.#add(isC(test.file) ? FOR_NATIVE_TESTS : FOR_VITEST)
+    const key = `${test.file} ${test.name}`
+    const baseline = this.#baselines.get(key) ?? runTest(this.#copy, test)
+    this.#baselines.set(key, baseline)
+    if (baseline.outcome !== 'passed')
+      return { mutant, outcome: 'its test does not pass without it', reason: baseline.reason }
+    using _planted = this.#plant(mutant)
+    const { outcome, reason } = runTest(this.#copy, test)
+    if (outcome === 'passed') return { mutant, outcome: 'survived', reason: '' }
+    return { mutant, outcome: outcome === 'failed' ? 'killed' : 'does not compile', reason }
+  }
+
+  /** Disposing the result restores the sources. */
+  #plant({ edits }: Mutant): Disposable {
+    const sources = new Map(edits.map(({ file }) => [file, this.#read(file)]))
+    for (const edit of edits) this.#write(edit.file, plant(this.#read(edit.file), edit))
+    return { [Symbol.dispose]: () => sources.forEach((source, file) => this.#write(file, source)) }
   }
 
   #read(file: string): string {
@@ -101,10 +137,10 @@ export class MutantWorkspace implements Disposable {
     return status === 0 ? '' : stdout
   }
 
-  #simulate({ layer }: Mutant, trial: Trial): Promise<Pick<Verdict, 'seeds' | 'reason'>> {
-    const { seeds, first, jobs, limitMs } = trial
+  #simulate(layer: LayerName, trial: Trial): Promise<{ seeds: number; reason: string }> {
+    const { first, jobs, limitMs } = trial
     const limit = Math.ceil(limitMs / 1000)
-    const options = { layer, seeds, seed: first, jobs, 'seconds-limit': limit }
+    const options = { layer, seeds: SEEDS_MAX[layer], seed: first, jobs, 'seconds-limit': limit }
     const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)])
     const command = ['test/sim/dist/sim/main.js', ...args, '--fail-fast']
     const child = spawn(process.execPath, command, { cwd: this.#copy })

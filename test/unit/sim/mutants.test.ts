@@ -16,8 +16,9 @@ describe('planted bugs', () => {
   })
 
   test.each(MUTANTS.map((mutant) => [mutant.name, mutant] as const))(
-    'can be planted: %s',
-    (_name, { edits }) => {
+    'can be planted, and their tests exist: %s',
+    (_name, { edits, finder }) => {
+      if (typeof finder !== 'string') expect(read(finder.file)).toContain(finder.name)
       for (const edit of edits) expect(plant(read(edit.file), edit)).not.toBe(read(edit.file))
     },
   )

@@ -110,6 +110,21 @@ describe('a reader engine', () => {
     expect(pagesInMemory()).toBe(0)
   })
 
+  test('delays no eviction while it reads the disk', () => {
+    expect(value(openReader(store), 'SELECT length(v) FROM t WHERE rowid = 1')).toBe(3000)
+    const left: number[] = []
+    reader.setPageSource({
+      read(...args) {
+        engine.evictPages(2 ** 30)
+        left.push(pagesInMemory())
+        return disk.read(...args)
+      },
+    })
+    expect(pagesInMemory()).toBeGreaterThan(0)
+    expect(value(remote, `SELECT length(v) FROM t WHERE rowid = ${ROWS}`)).toBe(3000)
+    expect(new Set(left)).toEqual(new Set([0]))
+  })
+
   test('keeps the root of its snapshot in use', () => {
     const rootsInUse = (): unknown[] => engine.rootsInUse().map(([position]) => position)
     const cursor = remote.cached('SELECT length(v) FROM t')

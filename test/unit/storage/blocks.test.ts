@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { cp, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 
 import type { BlockLevel, PageMap, PageWrite } from '@quorumlite/pages'
 import {
@@ -104,6 +105,19 @@ describe.each(['checkpoint', 'snapshot'] as const)('the roots of a %s', (kind) =
       outcomes.add(fill)
     }
     expect([...outcomes]).toEqual([1, 2])
+  })
+
+  it('wait for a slow sync of their blocks', async () => {
+    const { disk, group } = await prepare()
+    disk.onStep = async ({ kind: step }) => {
+      if (step !== 'sync') return
+      disk.onStep = undefined
+      // The other LevelDB ends what it has begun.
+      await setImmediate()
+      disk.crash('all')
+    }
+    await REPLACEMENTS[kind](group, filled(2)).catch(() => undefined)
+    await expectCheckpoint(await restart(disk), 1)
   })
 
   it('keep the roots that they replace alive until they are synced', async () => {
