@@ -6,12 +6,6 @@ import { BlockPages } from './block-pages.ts'
 import { readBlockSync } from './block-store.ts'
 
 /**
- * The least that LevelDB accepts: 64 tables. It maps open tables into memory, so that its default of
- * 1,000 would add a second copy of the databases to the resident size of the process.
- */
-const OPEN_FILES_MAX = 74
-
-/**
  * The first handle opens the files, and **has to be closed last**, also if threads are terminated:
  * classic-level 3.0 frees LevelDB's block cache with it, which the other handles still use.
  */
@@ -23,8 +17,10 @@ export async function openBlockLevel(
   const level = new addon.ClassicLevel<Uint8Array, Uint8Array>(location, {
     keyEncoding: 'view',
     valueEncoding: 'view',
-    maxOpenFiles: OPEN_FILES_MAX,
     multithreading: true,
+    // They are mapped, and need no file descriptors. A read that has to open its table takes six
+    // times as long.
+    maxOpenFiles: 1_000,
   })
   await level.open()
   return level

@@ -24,6 +24,11 @@ const NO_CENSUS: Census = { below: 1, liveBlocks: 0, referencedPages: 0 }
 const GARBAGE_RATIO = 1 / 4
 /** From this share on, a pass takes no pauses: what is written meanwhile stays until the next one. */
 const LATE_RATIO = 1 / 3
+/**
+ * A range with a smaller share of garbage is left to a later pass, unless this one was requested: to
+ * free one block, LevelDB writes all blocks around it again. A load would be written twice.
+ */
+const SWEPT_RATIO_MIN = 1 / 32
 // In multiples of the fan-out, so that tests with small maps need few blocks.
 /** 1 MiB. */
 const GARBAGE_BLOCKS_MIN = 2
@@ -72,8 +77,8 @@ export class GarbageCollector {
       const { live, releases } = this.#blocks
       this.#checkedReleases = releases
       if (!this.#isRequested && !this.#isDue(live, this.#census)) return
+      this.#pass = this.#run(live, this.#isRequested ? 0 : SWEPT_RATIO_MIN)
       this.#isRequested = false
-      this.#pass = this.#run(live)
     }
     if ((await this.#pass.next()).done) this.#pass = undefined
   }
@@ -87,11 +92,11 @@ export class GarbageCollector {
     return written + dropped >= Math.max(blocksMin, last.liveBlocks * GARBAGE_RATIO)
   }
 
-  async *#run(live: LiveBlocks): AsyncGenerator<void> {
+  async *#run(live: LiveBlocks, ratioMin: number): AsyncGenerator<void> {
     const marks = new BlockSet()
     // The blocks below a damaged map block are unknown, and would count as garbage.
     const isComplete = yield* this.#mark(live, marks)
-    if (isComplete) yield* this.#sweep(live, marks)
+    if (isComplete) yield* this.#sweep(live, marks, ratioMin)
     const referencedPages = countReferencedPages(live)
     this.#census = { below: live.below, liveBlocks: marks.size, referencedPages }
     if (isComplete) await this.#blocks.write(new Map([[CENSUS_BLOCK, encodeCensus(this.#census)]]))
@@ -117,14 +122,14 @@ export class GarbageCollector {
     return true
   }
 
-  async *#sweep({ below }: LiveBlocks, marks: BlockSet): AsyncGenerator<void> {
+  async *#sweep({ below }: LiveBlocks, marks: BlockSet, ratioMin: number): AsyncGenerator<void> {
     const blocks = this.#blocks
     const limit = SWEPT_PER_STEP * blocks.fanOut
     for (let from = CENSUS_BLOCK + 1; from < below;) {
       const found = await blocks.list(from, below, limit)
       if (found?.length === 0) break
       const garbage = found?.filter((block) => !marks.has(block)) ?? []
-      if (garbage.length > 0) {
+      if (garbage.length > (found?.length ?? 0) * ratioMin) {
         await blocks.write(new Map(garbage.map((block) => [block, undefined])))
         await blocks.compact(garbage[0]!, garbage.at(-1)!)
       }

@@ -26,6 +26,7 @@ async function batchesOf(databases: readonly ChangedDatabase[]): Promise<string[
     sql,
     clock: createVirtualClock(),
     pagesPerBatch: 4,
+    isUrgent: () => false,
     assertWanted: () => undefined,
   }
   const batches: string[][] = []

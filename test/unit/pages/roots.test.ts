@@ -58,6 +58,31 @@ it('BlockPages reads each map block once', () => {
   expect(reads).toBe(9 + 4)
 })
 
+it('a pass leaves a range with little garbage, unless it was requested', async () => {
+  const collector = new GarbageCollector(blocks)
+  const hasAfterPass = async (block: number): Promise<boolean> => {
+    while (collector.mayHaveWork) await collector.step()
+    return blocks.readSync(block) !== undefined
+  }
+  const pages = Array.from({ length: 400 }, (_, i) => ({
+    database: 1,
+    pgno: i + 1,
+    data: Uint8Array.of(0),
+    hash: new Uint8Array(8),
+  }))
+  const replaced = blocks.nextBlock + 300
+  {
+    using writer = new RootWriter(blocks, new Map())
+    await writer.write([...pages, pages[300]!])
+    blocks.retain((await writer.persist()).values())
+  }
+  expect(await hasAfterPass(replaced)).toBe(true)
+  // The pages of the first writer.
+  expect(await hasAfterPass(1)).toBe(false)
+  collector.request()
+  expect(await hasAfterPass(replaced)).toBe(false)
+})
+
 it('a writer retains the root of setRoot until it is disposed', async () => {
   const readAfterCollection = async (): Promise<number | undefined> => {
     const collector = new GarbageCollector(blocks)

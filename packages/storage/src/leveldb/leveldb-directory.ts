@@ -3,7 +3,7 @@
 // checks".
 
 import { statSync } from 'node:fs'
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { corrupted, locked } from '../errors.ts'
@@ -153,13 +153,6 @@ export async function fingerprint(location: string, ignoredPrefix?: string): Pro
   const names = (await list(location))
     .filter((name) => ignoredPrefix === undefined || !name.startsWith(ignoredPrefix))
     .sort()
-  const sizes = await Promise.all(
-    names.map((name) =>
-      stat(join(location, name)).then(
-        (found) => found.size,
-        () => -1,
-      ),
-    ),
-  )
+  const sizes = names.map((name) => statSync(join(location, name), { throwIfNoEntry: false })?.size)
   return JSON.stringify([names, sizes])
 }

@@ -18,6 +18,10 @@ export class BackgroundThrottle {
     this.#lateLog = lateLog
   }
 
+  get isUrgent(): boolean {
+    return this.#isUrgent
+  }
+
   start(): void {
     this.#isUrgent = false
     this.#log = 0

@@ -7,13 +7,15 @@ export interface ChangedPageSource {
   readonly sql: Pick<SqlClient, 'request'>
   readonly clock: Clock
   readonly pagesPerBatch: number
+  /** Whether others wait for the checkpoint, so that it takes no pauses between batches. */
+  readonly isUrgent: () => boolean
   /** Called after each answer of the SQL worker. Throws if the pages are not needed any more. */
   readonly assertWanted: () => void
 }
 
 /** An answer that takes longer came after a long statement. */
 const LATE_ANSWER_MS = 20
-const LATE_ANSWER_BATCHES = 4
+const LATE_BATCHES = 4
 
 /**
  * Reads the changed pages of pinned versions, in batches for the disk. A batch may have pages of
@@ -36,7 +38,7 @@ export async function* readChangedPages(
 }
 
 async function* readAnswers(
-  { sql, clock, pagesPerBatch, assertWanted }: ChangedPageSource,
+  { sql, clock, pagesPerBatch, isUrgent, assertWanted }: ChangedPageSource,
   pin: number,
   databases: readonly ChangedDatabase[],
 ): AsyncGenerator<readonly PageChange[]> {
@@ -47,8 +49,9 @@ async function* readAnswers(
     const range = { pin, database, sinceVersion, fromPgno, pagesMax }
     const pages = await sql.request({ kind: 'readPinnedPages', ...range }, 'pinnedPages')
     // When the SQL worker is busy, there are few answers. Larger ones keep the checkpoint ahead of
-    // the writes.
-    pagesMax = pagesPerBatch * (clock.nowMs() - startMs > LATE_ANSWER_MS ? LATE_ANSWER_BATCHES : 1)
+    // the writes. They also need fewer copies of the page map.
+    const isLate = isUrgent() || clock.nowMs() - startMs > LATE_ANSWER_MS
+    pagesMax = pagesPerBatch * (isLate ? LATE_BATCHES : 1)
     return pages
   }
   let position = 0

@@ -103,8 +103,13 @@ export class Checkpointer {
     this.#duration = options.metrics
       .histogram('checkpoint_duration_seconds', 'Time of a checkpoint, with its pauses.')
       .with()
-    const assertWanted = (): void => this.#assertNotSuspended()
-    this.#source = { sql, clock, pagesPerBatch: limits.checkpointPagesPerBatch, assertWanted }
+    this.#source = {
+      sql,
+      clock,
+      pagesPerBatch: limits.checkpointPagesPerBatch,
+      isUrgent: () => this.#throttle.isUrgent,
+      assertWanted: () => this.#assertNotSuspended(),
+    }
     sql.on('dirtyPages', ({ level }) => {
       this.#dirty = level
       this.#startIfDue()
