@@ -1,5 +1,6 @@
 // Loads and restores of files that are many times what a commit, an upload in memory and the page memory hold.
 
+import { buffer } from 'node:stream/consumers'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +9,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import type { SimulatedScratchDisk } from '@quorumlite/testing'
 import { backup, migrate, open, restoreDatabase } from 'quorumlite'
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { runScript } from '../../packages/quorumlite/src/cli/commands/data/load.ts'
+import { runScript } from '../../packages/quorumlite/src/cli/run-script.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 import { RawClient } from '../support/raw-client.ts'
 import { SEED } from '../support/seed.ts'
@@ -31,7 +32,7 @@ const FILL = `create table t (filler);
   select randomblob(3000) from n`
 
 let file: Uint8Array
-beforeAll(async () => void (file = await runScript(FILL)))
+beforeAll(async () => void (file = await buffer((await runScript(FILL)).stream())))
 
 describe('in a cluster', () => {
   let cluster: InlineCluster

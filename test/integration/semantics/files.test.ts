@@ -24,6 +24,31 @@ test('`load` and the shell refuse a script that is not UTF-8, with its line', as
   expect(await on.rows('select v from t')).toEqual([['Zürich']])
 })
 
+test('`load` runs a script in parts, whose ends may be within strings and triggers', async () => {
+  const lines = 'ü;\n'.repeat(100_000)
+  const line = 'ü'.repeat(400_000)
+  const script = `create table t (v);
+    begin;
+    insert into t values ('${lines}'), ('${line}');
+    create trigger once after insert on t begin ${'select 1;\n'.repeat(30_000)} end;
+    savepoint spilled;
+    update t set v = zeroblob(10000000);
+    rollback to spilled;
+    commit`
+  const file = join(directory, 'parts.sql')
+  writeFileSync(file, script)
+  const progress: number[] = []
+  const image = await readImage(file, undefined, (bytes, total) => progress.push(bytes / total))
+  expect(progress.length).toBeGreaterThan(3)
+  expect(progress.at(-1)).toBe(1)
+  await on.run(on.client.importDatabase(on.db.name, image))
+  expect(await on.rows('select v from t')).toEqual([[lines], [line]])
+
+  writeFileSync(file, Buffer.of(10, 0xfc), { flag: 'a' })
+  const number = script.split('\n').length + 1
+  await expect(readImage(file)).rejects.toThrow(`line ${number} of ${file} is not UTF-8`)
+})
+
 test('an export without a majority points to stale reads, which rescue the data', async () => {
   const { cluster } = on
   await on.execute("create table t as select 'to be rescued'")

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { splitStatements } from '@quorumlite/client'
 import { describe, expect, test } from 'vitest'
-import { runScript } from '../../../packages/quorumlite/src/cli/commands/data/load.ts'
+import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
 import { useCluster } from './support.ts'
 
 const on = useCluster({ seed: 35, nodes: 3 })

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { splitStatements } from '@quorumlite/client'
 import { dryRunMigrations } from 'quorumlite'
 import { describe, expect, test } from 'vitest'
-import { runScript } from '../../../packages/quorumlite/src/cli/commands/data/load.ts'
+import { runScript } from '../../../packages/quorumlite/src/cli/run-script.ts'
 import { EXPECTED, IN_BLOCKS, SCRIPT, STATE } from '../../support/temporary-script.ts'
 import { useCluster } from './support.ts'
 

@@ -1,5 +1,33 @@
 import { isUtf8 } from 'node:buffer'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { FileContent } from '../load/database-pages.ts'
+
+const PART_BYTES = 256 * 1024
+/** Half of what a string of JavaScript can hold. */
+const LINE_BYTES_MAX = 256 * 1024 * 1024
+const LINE_FEED = 10
+
+/** Reads a script in parts of whole lines. `onRead` gets the number of bytes so far. @throws as `decodeLines` */
+export function* readLines(
+  file: FileContent,
+  source: string,
+  onRead: (bytes: number) => void,
+): Iterable<string> {
+  for (let offset = 0, line = 1, length = PART_BYTES; offset < file.size;) {
+    const bytes = file.read(offset, length)
+    const end = offset + length < file.size ? bytes.lastIndexOf(LINE_FEED) + 1 : bytes.length
+    if (end === 0 && length >= LINE_BYTES_MAX) {
+      const message = `${source} is no SQLite file, and its line ${line} has more than 256 MiB`
+      throw new QuorumliteError('UNSUPPORTED_DATABASE_FILE', message)
+    }
+    length = end === 0 ? 2 * length : PART_BYTES
+    if (end === 0) continue
+    const lines = decodeLines(bytes.subarray(0, end), source, line)
+    yield lines
+    for (let at = -1; (at = lines.indexOf('\n', at + 1)) >= 0;) line++
+    onRead((offset += end))
+  }
+}
 
 /**
  * Decodes whole lines of a script. Node's decoders would replace invalid bytes, and so change the

@@ -70,13 +70,7 @@ async function convert(file: FileContent): Promise<FileContent> {
     close() {},
   }
   try {
-    const size = await convertDatabaseFile(source, file.size, target)
-    const read = (offset: number, length: number): Buffer => {
-      const bytes = Buffer.alloc(length)
-      target.read(bytes, offset)
-      return bytes
-    }
-    return { size, read }
+    return target.content(await convertDatabaseFile(source, file.size, target))
   } catch (cause) {
     target.close()
     if (!(cause instanceof SqliteError)) throw cause

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ScratchFile } from '@quorumlite/sqlite'
 import { QuorumliteError } from '@quorumlite/wire'
+import type { FileContent } from './database-pages.ts'
 
 const unused = new FinalizationRegistry(closeSync)
 
@@ -29,6 +30,16 @@ export class TemporaryFile implements ScratchFile {
       done += attempt(() => writeSync(this.#fd, bytes, done, bytes.length - done, offset + done))
   }
 
+  /** Its first `size` bytes. */
+  content(size: number): FileContent {
+    const read = (offset: number, length: number): Buffer => {
+      const bytes = Buffer.alloc(Math.min(length, size - offset))
+      this.read(bytes, offset)
+      return bytes
+    }
+    return { size, read }
+  }
+
   close(): void {
     if (unused.unregister(this)) closeSync(this.#fd)
   }
@@ -39,7 +50,8 @@ function attempt(operation: () => number): number {
     return operation()
   } catch (cause) {
     const message = `a temporary file in ${tmpdir()} failed: ${(cause as Error).message}`
-    const hint = 'Converting a file takes about its size there. TMPDIR names another directory.'
+    const hint =
+      'A script, or a file that is converted, takes about its size there. TMPDIR names another directory.'
     throw new QuorumliteError('DISK_FULL', message, { cause, hint })
   }
 }

@@ -1,6 +1,6 @@
 // Writes on top of a store of another engine, without changing it: see "Write threads" in
 // wasm/include/quorumlite.h.
-import type { Connection } from '../connection/connection.ts'
+import type { Connection, ConnectionProfile } from '../connection/connection.ts'
 import type { ScratchFile } from '../engine/scratch-files.ts'
 import { ScratchError, SqliteError } from '../errors.ts'
 import {
@@ -20,6 +20,8 @@ export interface OverlayOptions {
   readonly writtenMax: number
   /** Without a journal, nothing can be rolled back, and the overlay has to be discarded after any error. */
   readonly hasJournal: boolean
+  /** Default: `writer`, or `reader` on a file. */
+  readonly profile?: ConnectionProfile
   /** A database file that replaces the content, instead of a transaction. */
   readonly file?: OverlayFile | undefined
 }
@@ -45,13 +47,14 @@ const U32_MAX = 2 ** 32 - 1
 
 /** One transaction on the version that was committed when it began. Its pages are in a scratch file. */
 export class Overlay implements Disposable {
-  /** Has the profile `writer`, or `reader` on a file. Running out of any space is a SqliteError with `isSizeLimit`. */
+  /** Running out of any space is a SqliteError with `isSizeLimit`. */
   readonly connection: Connection
   readonly #runtime: Runtime
 
   /** Throws SqliteError, PageStoreError, ScratchError. */
-  constructor(store: WasmPageStore, { pagesMax, writtenMax, hasJournal, file }: OverlayOptions) {
-    const connection = store.connect({ view: 'committed', profile: file ? 'reader' : 'writer' })
+  constructor(store: WasmPageStore, options: OverlayOptions) {
+    const { pagesMax, writtenMax, hasJournal, file, profile = file ? 'reader' : 'writer' } = options
+    const connection = store.connect({ view: 'committed', profile })
     this.connection = connection
     this.#runtime = store.runtime
     store.runtime.interrupts.begin()

@@ -9,7 +9,7 @@ import { QuorumliteError } from '@quorumlite/wire'
 import { freeAddresses } from '../../free-addresses.ts'
 import type { CommandIo, DefineCommand } from '../command.ts'
 import { integer } from '../parsers.ts'
-import { inMemory, loadImage, readImage } from '../commands/data/load.ts'
+import { loadImage, readImage } from '../commands/data/load.ts'
 import { Display } from './display.ts'
 import { NodeProcess } from './node-process.ts'
 import { OrderStream, type OrdersDone } from './order-stream.ts'
@@ -112,7 +112,7 @@ class Demo {
   async #load(client: Client): Promise<void> {
     const { file, seed } = this.#settings
     this.#display.title(file ? `Loading ${file}` : `Loading a shop, generated from seed ${seed}`)
-    const image = file ? await readImage(file) : inMemory(await generateShop(seed))
+    const image = file ? await readImage(file) : await generateShop(seed)
     await loadImage(client, DATABASE, image, false)
     const database = client.database(DATABASE)
     await database.execute(CREATE_ORDERS)

@@ -1,5 +1,6 @@
+import type { ImportFile } from '@quorumlite/client'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
-import { runScript } from '../commands/data/load.ts'
+import { runScript } from '../run-script.ts'
 
 const CUSTOMERS = 4_000
 const PRODUCTS = 1_000
@@ -21,7 +22,7 @@ const THINGS = ['lamp', 'chair', 'kettle', 'notebook', 'scarf', 'clock', 'basket
 const KINDS = ['oak', 'brass', 'linen', 'blue', 'small', 'folding', 'glass', 'red', 'old']
 
 /** The file of a database with about ten thousand rows. The same seed creates the same rows. */
-export function generateShop(seed: number): Promise<Uint8Array> {
+export function generateShop(seed: number): Promise<ImportFile> {
   const random = createSeededRandom(seed)
   const pick = (words: readonly string[]): string =>
     words[randomInteger(random, 0, words.length - 1)]!

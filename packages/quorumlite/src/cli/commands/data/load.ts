@@ -1,30 +1,21 @@
-import {
-  type Client,
-  type ImportFile,
-  type ImportOptions,
-  splitStatements,
-} from '@quorumlite/client'
-import { importFunctions, inspectFunctions } from '@quorumlite/node'
-import { createEngine, exportDatabase, isDatabaseFile } from '@quorumlite/sqlite'
+import type { Client, ImportFile, ImportOptions } from '@quorumlite/client'
+import { isDatabaseFile } from '@quorumlite/sqlite'
 import { PAGE_BYTES, QuorumliteError } from '@quorumlite/wire'
 import { usage, type DefineCommand } from '../../command.ts'
 import { connectBy, withConnection } from '../../connection.ts'
 import { databaseName } from '../../parsers.ts'
 import { readCommitted } from '../../../load/read-committed.ts'
 import { toImportable } from '../../../load/read-database-file.ts'
-import { LocalScript } from '../../local-script.ts'
 import { toJson } from '../../output.ts'
+import { runScript } from '../../run-script.ts'
 import { describeProgress } from '../../size.ts'
-import { decodeLines } from '../../utf8-lines.ts'
-
-/** A script and its database are held in memory. */
-const SCRIPT_BYTES_MAX = 256 * 1024 * 1024
+import { readLines } from '../../utf8-lines.ts'
 
 export const define: DefineCommand = (command, io) => {
   withConnection(command)
     .description(`Replaces the content of database NAME, in one write, by that of an SQLite file
-or an SQL script. The file may have any size. It is read as SQLite would, with its -wal or -journal
-file, and is not changed. A script, of up to 256 MiB, is run locally first, to create such a file.
+or an SQL script. Both may have any size. The file is read as SQLite would, with its -wal or -journal
+file, and is not changed. A script is run locally first, to create such a file in TMPDIR.
 The database is created if it does not exist. One that has tables is replaced only with --replace.
 An empty file is refused.`)
     .argument('<FILE>')
@@ -33,7 +24,10 @@ An empty file is refused.`)
     .option('--functions <FILE>', 'a JavaScript module with the SQL functions that a script calls')
     .action(async (file, { db: database, functions, ...options }) => {
       if (database === undefined) throw usage('--db NAME is missing')
-      const image = await readImage(file, functions)
+      const image = await readImage(file, functions, (bytes, size) => {
+        if (io.signal.aborted) throw new QuorumliteError('ABORTED', 'the load was interrupted')
+        io.progress(describeProgress('script', bytes, size))
+      })
       await using client = await connectBy(options, { database })
       await loadImage(client, database, image, options.replace === true, {
         signal: io.signal,
@@ -67,66 +61,15 @@ export async function loadImage(
 }
 
 /** A database file, or the database that a script creates. */
-export async function readImage(file: string, functions?: string): Promise<ImportFile> {
+export async function readImage(
+  file: string,
+  functions?: string,
+  onScriptProgress?: (bytes: number, bytesTotal: number) => void,
+): Promise<ImportFile> {
   const content = await readCommitted(file)
   if (isDatabaseFile(content.read(0, PAGE_BYTES))) return toImportable(content)
-  if (content.size > SCRIPT_BYTES_MAX) {
-    const message = `${file} is no SQLite file, and a script can have at most 256 MiB`
-    const hint = `Run it with the sqlite3 shell, and load that file, which may have any size: sqlite3 -bail load.db < ${file}`
-    throw new QuorumliteError('UNSUPPORTED_DATABASE_FILE', message, { hint })
-  }
-  return inMemory(await runScript(decodeLines(content.read(0, content.size), file), functions))
-}
-
-export function inMemory(image: Uint8Array): ImportFile {
-  async function* stream(): AsyncIterable<Uint8Array> {
-    yield image
-  }
-  return { size: image.length, stream }
-}
-
-/** Runs a script on an empty database in this process. Returns its file. */
-export async function runScript(script: string, functions?: string): Promise<Uint8Array> {
-  using engine = await createEngine()
-  if (functions !== undefined)
-    engine.defineFunctions(await importFunctions(await inspectFunctions(functions)))
-  using store = engine.createStore('script')
-  const restore = store.restore()
-  restore.put(1, engine.blankPage1())
-  restore.finish(1)
-  using connection = store.connect({
-    view: 'speculative',
-    writable: true,
-    profile: 'unrestricted',
-  })
-  store.setMaxTransactionBytes(2 ** 31)
-  const local = new LocalScript(connection)
-  try {
-    for (const statement of splitStatements(script)) {
-      local.run(statement)
-      store.publish(store.speculativeCount)
-    }
-  } catch (cause) {
-    if (cause instanceof QuorumliteError) throw cause
-    const message = cause instanceof Error ? cause.message : String(cause)
-    throw new QuorumliteError('SQL_ERROR', `the script failed: ${message}`, { cause })
-  }
-  if (!connection.autocommit) {
-    throw new QuorumliteError('SQL_ERROR', 'the script ends inside a transaction')
-  }
-  // A failed backup leaves such a file, and loading it would delete everything.
-  if (!connection.cached('SELECT 1 FROM sqlite_schema').get()) {
-    throw new QuorumliteError(
-      'UNSUPPORTED_DATABASE_FILE',
-      'the file is empty, or a script that creates nothing',
-      {
-        hint: 'Check the program that wrote it. To empty a database, drop it and create it again.',
-      },
-    )
-  }
-  store.publish(store.speculativeCount)
-  using pin = store.pin()
-  return Buffer.concat([...exportDatabase(pin)])
+  const lines = readLines(content, file, (bytes) => onScriptProgress?.(bytes, content.size))
+  return runScript(lines, functions)
 }
 
 async function countTables(client: Client, database: string): Promise<number> {
