@@ -51,7 +51,7 @@ function held(): object[] {
       writing: infos.some(({ writing }) => writing),
       sqlRequests: replica.sql.pending,
       transactions: listener.transactions.count,
-      uploads: listener.quotas.uploads.bytes,
+      uploads: listener.quotas.uploads.quota.total,
     }
   })
 }

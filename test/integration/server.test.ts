@@ -205,11 +205,11 @@ describe('limits', () => {
     for (let upload = 2; upload <= 4; upload++)
       expect(await other.codeOf(chunk(upload, 0, 0))).toBe('done')
     expect(await other.codeOf(chunk(5, 0, 0))).toBe('TOO_MANY_REQUESTS')
-    expect(cluster.node(leader).server.listener.quotas.uploads.bytes).toBe(7_100)
+    expect(cluster.node(leader).server.listener.quotas.uploads.quota.total).toBe(7_100)
     client.channel.abort(new Error('gone'))
     other.channel.abort(new Error('gone'))
     await cluster.until(
-      () => cluster.node(leader).server.listener.quotas.uploads.bytes === 0,
+      () => cluster.node(leader).server.listener.quotas.uploads.quota.total === 0,
       'memory given back',
     )
   })

@@ -13,7 +13,7 @@ test('a reader cannot upload, and needs no upload for large parameters', async (
   expect(await raw.codeOf(chunk(1, 1000))).toBe('PERMISSION_DENIED')
   await raw.begin('shop', true)
   expect(await raw.codeOf(chunk(1, 1000))).toBe('PERMISSION_DENIED')
-  expect(cluster.node(0).server.listener.quotas.uploads.bytes).toBe(0)
+  expect(cluster.node(0).server.listener.quotas.uploads.quota.total).toBe(0)
 
   const reader = await connect(token)
   const params = [new Uint8Array(2 << 20)]
@@ -43,7 +43,7 @@ test('an upload expires unless it grows', async () => {
   await raw.ask(chunk(2, 0, 1000))
   await raw.ask(chunk(3, 1, 1000))
   await cluster.clock.advance(2000)
-  expect(uploads.bytes).toBe(1001)
+  expect(uploads.quota.total).toBe(1001)
   expect(await raw.codeOf(chunk(1, 1, 1000))).toBe('TIMEOUT')
   expect(await raw.codeOf(chunk(1, 1))).toBe('done')
 })

@@ -20,7 +20,6 @@ import { handleAdminRequest } from './admin-handler.ts'
 import { ClientActivity, type ClientTask } from './client-activity.ts'
 import type { ClientTurns } from './client-turns.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
-import { FileUpload } from './quotas/upload-disk.ts'
 import { Uploads } from './quotas/uploads.ts'
 import { ReadHandler } from './read-handler.ts'
 import { requestCountOf } from './request-validation.ts'
@@ -114,11 +113,10 @@ export class ClientConnection implements ActiveClient {
       unreadBytes: quotas.unreadBytes,
       unreadTimeoutMs: replica.limits.unreadTimeoutMs,
     })
-    const principal = login.principal.id
-    const createFile = (): FileUpload => new FileUpload(quotas.files, principal)
     this.#uploads = new Uploads(
-      quotas.uploadsOf(principal),
-      createFile,
+      this.#responses,
+      quotas.uploads,
+      quotas.files,
       replica.limits,
       replica.clock,
     )
@@ -218,7 +216,7 @@ export class ClientConnection implements ActiveClient {
 
   #admitOfPrincipal({ body }: ClientRequest, { count, stream }: Responder): void {
     // This request is counted already.
-    const refusal = this.#quotas.requests.refusal(stream.principal, -count)
+    const refusal = this.#quotas.requests.refusal(stream, 1 - count)
     if (refusal && (BEGINS_WORK.has(body.kind) || isWaitingStatus(body))) throw refusal
   }
 

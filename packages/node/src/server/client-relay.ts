@@ -11,13 +11,13 @@ import { limitExceeded, QuorumliteError, type RelayRequest } from '@quorumlite/w
 import type { PeerNetwork } from '../replica/raft/peer-network.ts'
 import type { Replica } from '../replica/replica.ts'
 import { SECRET_HOLDER, type Login } from './access/login.ts'
-import type { PrincipalQuota } from './quotas/principal-quota.ts'
+import type { Quota } from './quotas/quota.ts'
 
 /** Forwards the streams of clients that cannot reach another member, and accepts those that other members forward. */
 export class ClientRelay {
   readonly #replica: Replica
   readonly #network: PeerNetwork
-  readonly #quota: PrincipalQuota
+  readonly #quota: Quota
   readonly #acceptClient: (channel: Channel) => void
   #forwardedCount = 0
 
@@ -25,7 +25,7 @@ export class ClientRelay {
   constructor(
     replica: Replica,
     network: PeerNetwork,
-    quota: PrincipalQuota,
+    quota: Quota,
     acceptClient: (channel: Channel) => void,
   ) {
     this.#replica = replica
@@ -65,11 +65,11 @@ export class ClientRelay {
       const message = `node ${ownId} forwards ${RELAYED_STREAMS_MAX} client streams already`
       throw limitExceeded('TOO_MANY_REQUESTS', 'relayedStreamsMax', message)
     }
-    this.#quota.acquire(principal)
+    this.#quota.acquire({ principal })
     this.#forwardedCount++
     void client.closed.then(() => {
       this.#forwardedCount--
-      this.#quota.release(principal)
+      this.#quota.release({ principal })
     })
     const target = await this.#network.openStream(nodeId, RELAY_PROTOCOL)
     const { remotePeer: clientPeer, remoteAddress: clientAddress } = client

@@ -20,7 +20,6 @@ import type { WriteOrigin } from '../replica/writes/write-operation.ts'
 import type { Login } from './access/login.ts'
 import { redact } from './access/redaction.ts'
 import { type ClientTurns, StreamTasks } from './client-turns.ts'
-import type { PrincipalQuota } from './quotas/principal-quota.ts'
 import type { Quota } from './quotas/quota.ts'
 
 export type ResponseBody = ClientResponse['body']
@@ -154,7 +153,7 @@ export interface ResponseStreamOptions {
   readonly usage: Usage | undefined
   /** Only databases that exist get an account. */
   readonly hasDatabase: (name: string) => boolean
-  readonly requests: PrincipalQuota
+  readonly requests: Quota
   readonly unreadBytes: Quota
   readonly unreadTimeoutMs: number
 }
@@ -217,7 +216,7 @@ export class ResponseStream implements WriteOrigin {
     }
     const responder = new Responder(this, id, count, request, this.#options.clock.nowMs())
     for (let next = id; next < id + count; next++) this.#inFlight.set(next, responder)
-    this.#options.requests.add(this.principal, count)
+    this.#options.requests.add(this, count)
     return responder
   }
 
@@ -250,7 +249,7 @@ export class ResponseStream implements WriteOrigin {
       this.#options.unreadBytes.add(this, frame.length)
       this.#drained ??= this.#waitUntilDrained()
     }
-    if (isLast) this.#options.requests.release(this.principal, count)
+    if (isLast) this.#options.requests.release(this, count)
     if (isLast) for (let next = id; next < id + count; next++) this.#end(next, body)
     return this.#drained
   }

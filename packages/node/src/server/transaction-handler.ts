@@ -234,8 +234,7 @@ export class TransactionHandler {
     let count = 0
     for (const open of this.#open.values())
       if (open.database === database && !open.readOnly) count++
-    if (count < TRANSACTIONS_PER_STREAM_MAX)
-      return this.#quotas.transactions.acquire(this.#stream.principal)
+    if (count < TRANSACTIONS_PER_STREAM_MAX) return this.#quotas.transactions.acquire(this.#stream)
     const message = `${count} transactions of this client hold or wait for the database`
     throw limitExceeded('TOO_MANY_REQUESTS', 'transactionsPerStreamMax', message)
   }
@@ -349,7 +348,7 @@ export class TransactionHandler {
   #forget(transaction: number): void {
     const open = this.#open.get(transaction)
     if (open?.readOnly) this.#quotas.openReads.release(this.#stream, 1, open.database)
-    else if (open) this.#quotas.transactions.release(this.#stream.principal)
+    else if (open) this.#quotas.transactions.release(this.#stream)
     this.#open.delete(transaction)
     this.#replica.writes.openTransactions.delete(transaction)
     this.#registry.close(transaction)

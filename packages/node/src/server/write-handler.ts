@@ -23,7 +23,7 @@ import { authorizeWrite } from './access/authorization.ts'
 import type { Login } from './access/login.ts'
 import { peekBatch } from './activity-sql.ts'
 import { ImportHandler } from './import-handler.ts'
-import type { SessionQuota } from './quotas/session-quota.ts'
+import type { SessionOpener } from './quotas/session-opener.ts'
 import type { Uploads } from './quotas/uploads.ts'
 import { checkRequestKey, checkedSizeLimit } from './request-validation.ts'
 import type { Responder, ResponseBody } from './responder.ts'
@@ -43,11 +43,11 @@ const SESSION_TTL_MS_DEFAULT = 10 * 60_000
 export class WriteHandler {
   readonly #replica: Replica
   readonly #uploads: Uploads
-  readonly #sessions: SessionQuota
+  readonly #sessions: SessionOpener
   readonly #login: Login
   readonly #imports: ImportHandler
 
-  constructor(replica: Replica, uploads: Uploads, sessions: SessionQuota, login: Login) {
+  constructor(replica: Replica, uploads: Uploads, sessions: SessionOpener, login: Login) {
     this.#replica = replica
     this.#uploads = uploads
     this.#sessions = sessions

@@ -12,6 +12,10 @@ export class Tally<Key> {
     return [...this.#amounts.values()].reduce((a, b) => Math.max(a, b), 0)
   }
 
+  entries(): Iterable<[Key, number]> {
+    return this.#amounts.entries()
+  }
+
   of(key: Key): number {
     return this.#amounts.get(key) ?? 0
   }

@@ -9,7 +9,7 @@ import type { PeerNetwork } from '../../replica/raft/peer-network.ts'
 import { LINEARIZABLE } from '../../replica/reads/read-consistency.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { isExpired, isJoinToken } from '../../replica/state-machine/access-table.ts'
-import type { PrincipalQuota } from '../quotas/principal-quota.ts'
+import type { Quota } from '../quotas/quota.ts'
 import type { AuditLog, LoginFailure } from './audit-log.ts'
 import { SECRET_HOLDER, type Login, JOINING_NODE } from './login.ts'
 import type { Logins } from './logins.ts'
@@ -26,14 +26,14 @@ export class Authenticator {
   readonly #network: PeerNetwork
   readonly #logins: Logins
   readonly #audit: AuditLog
-  readonly #connections: PrincipalQuota
+  readonly #connections: Quota
 
   constructor(
     replica: Replica,
     network: PeerNetwork,
     logins: Logins,
     audit: AuditLog,
-    connections: PrincipalQuota,
+    connections: Quota,
   ) {
     this.#replica = replica
     this.#network = network
@@ -86,8 +86,8 @@ export class Authenticator {
     const { id } = isJoinToken(token)
       ? JOINING_NODE
       : this.#replica.state.access.principal(token.principal)!
-    this.#connections.acquire(id)
-    void channel.closed.then(() => this.#connections.release(id))
+    this.#connections.acquire({ principal: id })
+    void channel.closed.then(() => this.#connections.release({ principal: id }))
   }
 
   #verify(

@@ -1,88 +1,54 @@
 import type { LimitUsage } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { PrincipalQuota, UNLIMITED_PRINCIPAL } from './principal-quota.ts'
 import { Quota } from './quota.ts'
-import { SessionQuota } from './session-quota.ts'
+import { SessionOpener } from './session-opener.ts'
 import type { UploadDisk } from './upload-disk.ts'
-import { UploadQuota } from './uploads.ts'
+import { UploadMemory } from './uploads.ts'
 
 /** The resources that all clients of this node share. See docs/limits.md. */
 export class ClientQuotas {
   readonly requestBytes: Quota
   readonly unreadBytes: Quota
   readonly openReads: Quota
-  readonly uploads: UploadQuota
+  readonly connections: Quota
+  readonly relayedStreams: Quota
+  readonly requests: Quota
+  readonly transactions: Quota
+  readonly uploads: UploadMemory
   readonly files: UploadDisk
-  readonly sessions: SessionQuota
-  readonly connections: PrincipalQuota
-  readonly relayedStreams: PrincipalQuota
-  readonly requests: PrincipalQuota
-  readonly transactions: PrincipalQuota
-  readonly #uploadsByPrincipal = new Map<number, UploadQuota>()
+  readonly sessions: SessionOpener
   readonly #replica: Replica
 
   constructor(replica: Replica, files: UploadDisk) {
     const { limits } = replica
+    const quota = (resource: string, description: string, hasShares = false): Quota =>
+      new Quota(limits, resource, { description, hasShares })
     this.#replica = replica
-    this.requestBytes = new Quota('requestBytes', 'bytes of unanswered requests', limits)
-    this.unreadBytes = new Quota('unreadBytes', 'bytes of unread responses', limits)
-    this.openReads = new Quota('openReads', 'open read transactions, streams and exports', limits)
-    this.uploads = new UploadQuota('uploadBytesMax', limits.uploadBytesMax)
+    this.requestBytes = quota('requestBytes', 'bytes of unanswered requests', true)
+    this.unreadBytes = quota('unreadBytes', 'bytes of unread responses', true)
+    this.openReads = quota('openReads', 'open read transactions, streams and exports', true)
+    this.connections = quota('connections', 'connections to this node')
+    this.relayedStreams = quota('relayedStreams', 'streams that this node forwards')
+    this.requests = quota('requests', 'unanswered requests')
+    this.transactions = quota('transactions', 'write transactions')
+    this.uploads = new UploadMemory(limits)
     this.files = files
-    this.sessions = new SessionQuota(replica)
-    this.connections = new PrincipalQuota(
-      'connectionsPerPrincipalMax',
-      'connections to this node',
-      limits,
-    )
-    this.relayedStreams = new PrincipalQuota(
-      'relayedStreamsPerPrincipalMax',
-      'streams that this node forwards',
-      limits,
-    )
-    this.requests = new PrincipalQuota('requestsPerPrincipalMax', 'unanswered requests', limits)
-    this.transactions = new PrincipalQuota(
-      'transactionsPerPrincipalMax',
-      'write transactions',
-      limits,
-    )
-  }
-
-  /** The quotas that the uploads of a connected client share with others. */
-  uploadsOf(principal: number): UploadQuota[] {
-    if (principal === UNLIMITED_PRINCIPAL) return [this.uploads]
-    const quotas = this.#uploadsByPrincipal
-    for (const [id, { bytes }] of quotas) {
-      if (bytes === 0 && this.connections.usedBy(id) === 0) quotas.delete(id)
-    }
-    const limit = 'uploadBytesPerPrincipalMax'
-    const own = quotas.get(principal) ?? new UploadQuota(limit, this.#replica.limits[limit])
-    quotas.set(principal, own)
-    return [own, this.uploads]
+    this.sessions = new SessionOpener(replica)
   }
 
   usage(): LimitUsage[] {
-    const quotas = [
+    const usage = [
       this.requestBytes,
       this.unreadBytes,
       this.openReads,
-      this.uploads,
-      this.files,
+      this.uploads.quota,
+      this.files.quota,
       this.connections,
       this.relayedStreams,
       this.requests,
       this.transactions,
-    ]
-    const usage = quotas.flatMap((quota) => quota.usage())
-    usage.push({
-      name: 'uploadBytesPerPrincipalMax',
-      used: Math.max(
-        0,
-        ...[...this.#uploadsByPrincipal.values()].map((quota) => quota.usage().used),
-      ),
-      max: this.#replica.limits.uploadBytesPerPrincipalMax,
-    })
+    ].flatMap((quota) => quota.usage())
     return this.#replica.writes.isOpen ? [...usage, ...this.#leaderUsage()] : usage
   }
 

@@ -1,7 +1,14 @@
-import { Tally } from '@quorumlite/wire'
+import { Quota } from './quota.ts'
 
 /** Queries of one client stream that the SQL worker runs, or whose rows the client has not read. */
 export const QUERIES_PER_STREAM_MAX = 32
+
+const LIMITS = {
+  queriesMax: QUERIES_PER_STREAM_MAX,
+  queriesPerStreamMax: 2 * QUERIES_PER_STREAM_MAX,
+}
+/** Each stream has a quota of its own. */
+const USER = { id: 0, principal: 0 }
 
 /**
  * Lets further queries of a stream wait, in order: each running one holds a connection, a snapshot
@@ -11,12 +18,12 @@ export const QUERIES_PER_STREAM_MAX = 32
 export class QuerySlots {
   /** With the id of its database. */
   readonly #waiting = new Map<() => void, number>()
-  readonly #running = new Tally<number>()
+  readonly #running = new Quota(LIMITS, 'queries', { description: 'queries', hasShares: true })
 
   /** Calls `start` as soon as a slot is free. The slot is taken until `release`. */
   acquire(start: () => void, database: number): void {
-    if (!this.#hasSlot(database)) return void this.#waiting.set(start, database)
-    this.#running.add(database, 1)
+    if (!this.#running.hasRoom(USER, 1, database)) return void this.#waiting.set(start, database)
+    this.#running.add(USER, 1, database)
     start()
   }
 
@@ -26,16 +33,10 @@ export class QuerySlots {
   }
 
   release(released: number): void {
-    this.#running.add(released, -1)
+    this.#running.release(USER, 1, released)
     for (const [start, database] of this.#waiting) {
-      if (this.#hasSlot(database) && this.withdraw(start)) return this.acquire(start, database)
+      if (this.#running.hasRoom(USER, 1, database) && this.withdraw(start))
+        return this.acquire(start, database)
     }
-  }
-
-  #hasSlot(database: number): boolean {
-    const running = this.#running
-    if (running.total < QUERIES_PER_STREAM_MAX) return true
-    const share = running.shareOf(database, QUERIES_PER_STREAM_MAX)
-    return running.of(database) < share && running.total < 2 * QUERIES_PER_STREAM_MAX
   }
 }

@@ -1,98 +1,148 @@
+import assert from 'node:assert'
 import { limitExceeded, Tally, type LimitUsage, type QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
-import { PrincipalQuota } from './principal-quota.ts'
 
-/** A resource that has the limits `<name>Max`, `<name>PerPrincipalMax` and `<name>PerStreamMax`. */
-type Resource = 'requestBytes' | 'unreadBytes' | 'openReads'
-
-/** The ids of a client stream and of its principal. */
-export interface StreamIds {
-  readonly id: number
+/** Who uses a resource. It needs the fields for the scopes of that resource. */
+export interface QuotaUser {
+  /** Of the client stream. */
+  readonly id?: number
+  readonly peer?: string
   readonly principal: number
 }
 
-/** A stream may use this part of its own limit also when others have used up that of the node. */
-const GUARANTEED_RATIO = 1 / 32
-/** For resources that are not counted by database. */
-const ANY_DATABASE = 0
+/** The ids of a client stream and of its principal. */
+export type StreamIds = Required<Omit<QuotaUser, 'peer'>>
 
-/**
- * Counts a resource that client streams share. The limit of the node refuses only those who have
- * their fair share: it is divided equally between the principals that use the resource, and each
- * part between the databases in which that principal does.
- */
+/** A group of users with a common limit. Each user belongs to the one with the key `keyOf`, if any. */
+interface Scope {
+  readonly name: 'PerStreamMax' | 'PerClientMax' | 'PerPrincipalMax' | 'Max'
+  readonly subject: string
+  keyOf(user: QuotaUser): Key | undefined
+}
+
+type Key = number | string
+
+export interface QuotaOptions {
+  /** Follows an amount in error messages. */
+  readonly description: string
+  readonly hint?: string
+  /** Added to what the quota has counted in a group. */
+  readonly correction?: (scope: Scope) => (key: Key) => number
+  /**
+   * The limit of the node refuses only those who have their share: it is divided equally between
+   * the principals that use the resource, and each part between the databases in which they do.
+   */
+  readonly hasShares?: boolean
+}
+
+/** The id of the holders of the cluster secret. They are members, or have to act in an emergency. */
+const UNLIMITED_PRINCIPAL = 0
+
+const SCOPES: readonly Scope[] = [
+  { name: 'PerStreamMax', subject: 'this client has', keyOf: ({ id }) => id },
+  { name: 'PerClientMax', subject: 'this client has', keyOf: ({ peer }) => peer },
+  {
+    name: 'PerPrincipalMax',
+    subject: 'the clients of this principal have',
+    keyOf: ({ principal }) => (principal === UNLIMITED_PRINCIPAL ? undefined : principal),
+  },
+  { name: 'Max', subject: 'the clients of this node have', keyOf: () => 0 },
+]
+
+const PRINCIPAL_HINT = 'Use fewer at a time, or give each service a principal of its own.'
+/** With shares, a stream may use this part of its own limit also when that of the node is reached. */
+const GUARANTEED_RATIO = 1 / 32
+
+/** Counts a resource in each scope for which it has a limit: `openReadsPerStreamMax`, `openReadsMax` and so on. */
 export class Quota {
-  readonly #resource: Resource
-  readonly #description: string
-  readonly #totalMax: number
-  readonly #perStreamMax: number
-  readonly #perPrincipal: PrincipalQuota
-  readonly #byStream = new Tally<number>()
+  readonly #options: QuotaOptions
+  readonly #scopes: { scope: Scope; limit: keyof NodeLimits; max: number; used: Tally<Key> }[]
   readonly #databasesByPrincipal = new Map<number, Tally<number>>()
 
-  /** `description` follows an amount in error messages. */
-  constructor(resource: Resource, description: string, limits: NodeLimits) {
-    this.#resource = resource
-    this.#description = description
-    this.#totalMax = limits[`${resource}Max`]
-    this.#perStreamMax = limits[`${resource}PerStreamMax`]
-    this.#perPrincipal = new PrincipalQuota(`${resource}PerPrincipalMax`, description, limits)
+  constructor(limits: object, resource: string, options: QuotaOptions) {
+    this.#options = options
+    this.#scopes = SCOPES.flatMap((scope) => {
+      const limit = `${resource}${scope.name}` as keyof NodeLimits
+      const max = (limits as Partial<NodeLimits>)[limit]
+      return max === undefined ? [] : { scope, limit, max, used: new Tally<Key>() }
+    })
+    assert(this.#scopes.length > 0, `${resource} has a limit`)
   }
 
-  /** Undefined while the stream is below the limits. It may then add any amount, so that no request is refused forever. */
-  refusal(
-    { id, principal }: StreamIds,
-    database: number = ANY_DATABASE,
-  ): QuorumliteError | undefined {
-    const used = this.#byStream.of(id)
-    if (used >= this.#perStreamMax) {
-      const message = `this client has ${used} ${this.#description}`
-      return limitExceeded('TOO_MANY_REQUESTS', `${this.#resource}PerStreamMax`, message)
-    }
-    const { total } = this.#byStream
-    const hasRoom =
-      total < this.#totalMax ||
-      used < this.#perStreamMax * GUARANTEED_RATIO ||
-      this.#isBelowShare(principal, database)
-    if (hasRoom) return this.#perPrincipal.refusal(principal)
-    const message = `the clients of this node have ${total} ${this.#description}`
-    return limitExceeded('TOO_MANY_REQUESTS', `${this.#resource}Max`, message)
+  /** In its widest scope, without corrections. */
+  get total(): number {
+    return this.#scopes.at(-1)!.used.total
   }
 
-  /** @throws QuorumliteError TOO_MANY_REQUESTS */
-  acquire(stream: StreamIds, amount: number, database?: number): void {
-    const refusal = this.refusal(stream, database)
+  /** Whether `amount` fits, by default anything at all. */
+  hasRoom(user: QuotaUser, amount: number = 1, database: number = 0): boolean {
+    return !this.#findFull(user, amount, database)
+  }
+
+  /** Undefined if it has room. */
+  refusal(user: QuotaUser, amount: number = 1, database: number = 0): QuorumliteError | undefined {
+    const full = this.#findFull(user, amount, database)
+    if (!full) return undefined
+    const { scope, limit, counted } = full
+    const hint = scope.name === 'PerPrincipalMax' ? PRINCIPAL_HINT : this.#options.hint
+    const message = `${scope.subject} ${Math.max(counted, 0)} ${this.#options.description}`
+    return limitExceeded('TOO_MANY_REQUESTS', limit, message, hint ? { hint } : {})
+  }
+
+  /** Below the limits it adds any amount, so that no request is refused forever. @throws QuorumliteError TOO_MANY_REQUESTS */
+  acquire(user: QuotaUser, amount: number = 1, database?: number): void {
+    const refusal = this.refusal(user, 1, database)
     if (refusal) throw refusal
-    this.add(stream, amount, database)
+    this.add(user, amount, database)
   }
 
   /** Counts what cannot be refused. */
-  add({ id, principal }: StreamIds, amount: number, database: number = ANY_DATABASE): void {
-    this.#byStream.add(id, amount)
-    this.#perPrincipal.add(principal, amount)
-    const databases = this.#databasesByPrincipal.get(principal) ?? new Tally()
+  add(user: QuotaUser, amount: number = 1, database: number = 0): void {
+    for (const { scope, used } of this.#scopes) {
+      const key = scope.keyOf(user)
+      if (key !== undefined) used.add(key, amount)
+    }
+    if (!this.#options.hasShares) return
+    const databases = this.#databasesByPrincipal.get(user.principal) ?? new Tally()
     databases.add(database, amount)
-    if (databases.total > 0) this.#databasesByPrincipal.set(principal, databases)
-    else this.#databasesByPrincipal.delete(principal)
+    if (databases.total > 0) this.#databasesByPrincipal.set(user.principal, databases)
+    else this.#databasesByPrincipal.delete(user.principal)
   }
 
-  release(stream: StreamIds, amount: number, database?: number): void {
-    this.add(stream, -amount, database)
+  release(user: QuotaUser, amount: number = 1, database?: number): void {
+    this.add(user, -amount, database)
   }
 
+  /** The fullest group of each scope. */
   usage(): LimitUsage[] {
-    const { total, most } = this.#byStream
-    return [
-      { name: `${this.#resource}Max`, used: total, max: this.#totalMax },
-      { name: `${this.#resource}PerStreamMax`, used: most, max: this.#perStreamMax },
-      this.#perPrincipal.usage(),
-    ]
+    return this.#scopes.map(({ scope, limit, max, used }) => {
+      const correction = this.#options.correction?.(scope)
+      let most = 0
+      for (const [key, amount] of used.entries())
+        most = Math.max(most, amount + (correction?.(key) ?? 0))
+      return { name: limit, used: most, max }
+    })
   }
 
-  #isBelowShare(principal: number, database: number): boolean {
+  #findFull(user: QuotaUser, amount: number, database: number) {
+    for (const { scope, limit, max, used } of this.#scopes) {
+      const key = scope.keyOf(user)
+      if (key === undefined) continue
+      const counted = used.of(key) + (this.#options.correction?.(scope)(key) ?? 0)
+      if (counted + amount <= max) continue
+      if (scope.name === 'Max' && this.#isBelowShare(user, database, max)) continue
+      return { scope, limit, counted }
+    }
+    return undefined
+  }
+
+  #isBelowShare({ id, principal }: QuotaUser, database: number, max: number): boolean {
+    if (!this.#options.hasShares) return false
+    const ofStream = this.#scopes[0]!
+    if (ofStream.used.of(id!) < ofStream.max * GUARANTEED_RATIO) return true
     const databases = this.#databasesByPrincipal.get(principal)
     if (!databases) return true
-    const ofPrincipal = this.#totalMax / this.#databasesByPrincipal.size
+    const ofPrincipal = max / this.#databasesByPrincipal.size
     return databases.of(database) < databases.shareOf(database, ofPrincipal)
   }
 }

@@ -1,19 +1,19 @@
 import type { Timer } from '@quorumlite/runtime'
 import { scratchError, type ScratchDisk, type UploadedFile, type UploadFile } from '@quorumlite/sql'
 import type { DiskQueue } from '@quorumlite/storage'
-import { limitExceeded, QuorumliteError, Tally, type LimitUsage } from '@quorumlite/wire'
+import { limitExceeded, QuorumliteError } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
-import { UNLIMITED_PRINCIPAL } from './principal-quota.ts'
+import { Quota, type QuotaUser } from './quota.ts'
 
 /** Each file takes a descriptor, so it counts as at least this part of the quota of its principal. */
 const FILE_SHARE_MIN = 1 / 64
 
 /** The scratch space of the files that clients upload to this node. */
 export class UploadDisk {
+  readonly quota: Quota
   readonly #disk: ScratchDisk
   readonly #queue: DiskQueue
   readonly #limits: NodeLimits
-  readonly #byPrincipal = new Tally<number>()
   #last: Promise<unknown> = Promise.resolve()
   /** Of all files. */
   writtenBytes = 0
@@ -22,6 +22,7 @@ export class UploadDisk {
     this.#disk = disk
     this.#queue = queue
     this.#limits = limits
+    this.quota = new Quota(limits, 'scratchBytes', { description: 'bytes of files' })
   }
 
   /** One operation at a time, in the order of the calls: uploads must leave threads for the storage. */
@@ -31,24 +32,19 @@ export class UploadDisk {
     return result
   }
 
-  /** A file of `principal` that has counted as `before` now has `bytes`. Returns what it counts as. @throws QuorumliteError TOO_MANY_REQUESTS */
-  charge(principal: number, before: number, bytes: number): number {
-    if (principal === UNLIMITED_PRINCIPAL) return 0
+  /** A file of `user` that has counted as `before` now has `bytes`. Returns what it counts as. @throws QuorumliteError TOO_MANY_REQUESTS */
+  charge(user: QuotaUser, before: number, bytes: number): number {
     const bytesMax = this.#limits.scratchBytesPerPrincipalMax
     const charged = Math.max(bytes, Math.ceil(bytesMax * FILE_SHARE_MIN))
-    if (this.#byPrincipal.of(principal) - before + charged > bytesMax) {
+    if (!this.quota.hasRoom(user, charged - before)) {
       const message = `the files that this principal loads would take more than ${bytesMax} bytes on the leader`
       const hint = 'Load fewer files at a time, or this one with the cluster secret.'
       // Uploads that do not fit together would all start again, for ever.
       const options = { hint, retryable: before === 0 && charged <= bytesMax }
       throw limitExceeded('TOO_MANY_REQUESTS', 'scratchBytesPerPrincipalMax', message, options)
     }
-    this.#byPrincipal.add(principal, charged - before)
+    this.quota.add(user, charged - before)
     return charged
-  }
-
-  release(principal: number, charged: number): void {
-    if (charged > 0) this.#byPrincipal.add(principal, -charged)
   }
 
   /**
@@ -64,11 +60,6 @@ export class UploadDisk {
     const hint = 'Nothing was changed. A load needs twice the size of its file on that disk.'
     throw limitExceeded('DISK_LOW', 'diskReserveBytes', message, { hint })
   }
-
-  usage(): LimitUsage {
-    const max = this.#limits.scratchBytesPerPrincipalMax
-    return { name: 'scratchBytesPerPrincipalMax', used: this.#byPrincipal.most, max }
-  }
 }
 
 /** A database file on its way to disk. */
@@ -78,21 +69,21 @@ export class FileUpload {
   /** Set until the upload is taken. */
   expiry: Timer | undefined
   readonly #disk: UploadDisk
-  readonly #principal: number
+  readonly #user: QuotaUser
   #file: UploadFile | undefined
   #writtenBytes = 0
   #charged = 0
   #failure: QuorumliteError | undefined
 
-  constructor(disk: UploadDisk, principal: number) {
+  constructor(disk: UploadDisk, user: QuotaUser) {
     this.#disk = disk
-    this.#principal = principal
+    this.#user = user
   }
 
   /** Resolves when `data` is written. After a failure, all later calls reject, too. @throws as `UploadDisk.charge` */
   append(data: Uint8Array): Promise<void> {
     if (this.#failure) throw this.#failure
-    this.#charged = this.#disk.charge(this.#principal, this.#charged, this.bytes + data.length)
+    this.#charged = this.#disk.charge(this.#user, this.#charged, this.bytes + data.length)
     this.bytes += data.length
     return this.#withFile(async (file) => {
       await this.#disk.requireRoom(file, data.length)
@@ -113,7 +104,7 @@ export class FileUpload {
   ): void {
     if (this.#failure) return
     this.#failure = why
-    this.#disk.release(this.#principal, this.#charged)
+    this.#disk.quota.release(this.#user, this.#charged)
     // The content is of no use any more, so an error loses nothing.
     void this.#disk
       .run(async () => {

@@ -1,7 +1,8 @@
 import type { Clock, Timer } from '@quorumlite/runtime'
-import { QuorumliteError, limitExceeded, type ImportChunk, type LimitUsage } from '@quorumlite/wire'
+import { QuorumliteError, limitExceeded, type ImportChunk } from '@quorumlite/wire'
 import type { NodeLimits } from '../../api/limits.ts'
-import { FileUpload } from './upload-disk.ts'
+import { Quota, type StreamIds } from './quota.ts'
+import { FileUpload, type UploadDisk } from './upload-disk.ts'
 
 interface Request {
   whenAnswered(then: () => void): void
@@ -19,10 +20,12 @@ class Upload {
   bytes = 0
   /** Set until the upload is taken. */
   expiry: Timer | undefined
+  readonly user: StreamIds
   readonly #bytesMax: number
   #buffer = new Uint8Array(0)
 
-  constructor(bytesMax: number) {
+  constructor(user: StreamIds, bytesMax: number) {
+    this.user = user
     this.#bytesMax = bytesMax
   }
 
@@ -43,55 +46,44 @@ class Upload {
 }
 
 /**
- * Bounds the memory of a set of uploads. The largest one is not counted and never refused:
- * otherwise uploads that do not fit together could all fail and start again forever. It is not the
- * oldest, because a client could keep that place with a single byte.
+ * The uploads in memory. The largest one of each group is not counted and never refused: otherwise
+ * uploads that do not fit together could all fail and start again forever. It is not the oldest,
+ * because a client could keep that place with a single byte.
  */
-export class UploadQuota {
-  readonly #limit: keyof NodeLimits
-  readonly #bytesMax: number
-  readonly #uploads = new Set<Upload>()
-  #bytes = 0
+export class UploadMemory {
+  readonly quota: Quota
+  /** With the size that each has, or asks for. */
+  readonly #uploads = new Map<Upload, number>()
 
-  /** `limit` is the name of `bytesMax`. */
-  constructor(limit: keyof NodeLimits, bytesMax: number) {
-    this.#limit = limit
-    this.#bytesMax = bytesMax
+  constructor(limits: NodeLimits) {
+    this.quota = new Quota(limits, 'uploadBytes', {
+      description: 'bytes in uploads, besides the largest',
+      correction: (scope) => {
+        const largest = new Map<unknown, number>()
+        for (const [{ user }, bytes] of this.#uploads) {
+          const key = scope.keyOf(user)
+          if (bytes > (largest.get(key) ?? 0)) largest.set(key, bytes)
+        }
+        return (key) => -(largest.get(key) ?? 0)
+      },
+    })
   }
 
-  /** Including the largest upload. */
-  get bytes(): number {
-    return this.#bytes
-  }
-
-  /** @throws QuorumliteError TOO_MANY_REQUESTS if the upload may not grow by `bytes` */
-  check(upload: Upload, bytes: number): void {
-    const excess = this.#bytes + bytes - this.#bytesMax
-    if (excess <= upload.bytes + bytes || excess <= this.#largestBytes()) return
-    throw limitExceeded(
-      'TOO_MANY_REQUESTS',
-      this.#limit,
-      `uploads in progress take ${this.#bytes} bytes`,
-    )
-  }
-
-  add(upload: Upload, bytes: number): void {
-    this.#uploads.add(upload)
-    this.#bytes += bytes
+  /** @throws QuorumliteError TOO_MANY_REQUESTS */
+  append(upload: Upload, data: Uint8Array): void {
+    this.#uploads.set(upload, upload.bytes + data.length)
+    const refusal = this.quota.refusal(upload.user, data.length)
+    try {
+      if (refusal) throw refusal
+      upload.append(data)
+      this.quota.add(upload.user, data.length)
+    } finally {
+      this.#uploads.set(upload, upload.bytes)
+    }
   }
 
   release(upload: Upload): void {
-    if (this.#uploads.delete(upload)) this.#bytes -= upload.bytes
-  }
-
-  usage(): LimitUsage {
-    return { name: this.#limit, used: this.#bytes - this.#largestBytes(), max: this.#bytesMax }
-  }
-
-  #largestBytes(): number {
-    let largest = 0
-    for (const { bytes } of this.#uploads) largest = Math.max(largest, bytes)
-    return largest
+    if (this.#uploads.delete(upload)) this.quota.release(upload.user, upload.bytes)
   }
 }
 
@@ -100,25 +92,25 @@ export class UploadQuota {
  * disk. They are kept until they are taken, or stop growing.
  */
 export class Uploads {
-  readonly #quotas: readonly UploadQuota[]
+  readonly #user: StreamIds
+  readonly #memory: UploadMemory
+  readonly #disk: UploadDisk
   readonly #limits: NodeLimits
   readonly #clock: Clock
-  readonly #createFile: () => FileUpload
   /** An expired one keeps its number, so that the client learns what has happened to it. */
   readonly #uploads = new Map<number, Upload | FileUpload | 'expired'>()
 
   constructor(
-    shared: readonly UploadQuota[],
-    createFile: () => FileUpload,
+    user: StreamIds,
+    memory: UploadMemory,
+    disk: UploadDisk,
     limits: NodeLimits,
     clock: Clock,
   ) {
-    this.#createFile = createFile
+    this.#user = user
+    this.#memory = memory
+    this.#disk = disk
     this.#clock = clock
-    this.#quotas = [
-      new UploadQuota('uploadBytesPerStreamMax', limits.uploadBytesPerStreamMax),
-      ...shared,
-    ]
     this.#limits = limits
   }
 
@@ -148,9 +140,7 @@ export class Uploads {
       throw limitExceeded('UNSUPPORTED_DATABASE_FILE', 'importBytesMax', message, { hint })
     }
     if (data.length === 0) return undefined
-    for (const quota of this.#quotas) quota.check(upload, data.length)
-    upload.append(data)
-    for (const quota of this.#quotas) quota.add(upload, data.length)
+    this.#memory.append(upload, data)
     this.#renew(id, upload)
     return undefined
   }
@@ -166,7 +156,7 @@ export class Uploads {
   takeFile(id: number, request: Request): { file: FileUpload; wasInMemory: boolean } {
     const upload = this.#take(id, request)
     if (upload instanceof FileUpload) return { file: upload, wasInMemory: false }
-    const file = this.#createFile()
+    const file = new FileUpload(this.#disk, this.#user)
     request.whenAnswered(() => file.close())
     // `finish` rejects, too.
     file.append(upload.content).catch(() => undefined)
@@ -212,7 +202,7 @@ export class Uploads {
 
   #release(upload: Upload | FileUpload): void {
     if (upload instanceof FileUpload) return upload.close()
-    for (const quota of this.#quotas) quota.release(upload)
+    this.#memory.release(upload)
   }
 
   #begin(id: number, isFile: boolean): Upload | FileUpload {
@@ -220,7 +210,9 @@ export class Uploads {
       const message = `${this.#uploads.size} uploads are in progress on this stream`
       throw limitExceeded('TOO_MANY_REQUESTS', 'uploadsPerStreamMax', message)
     }
-    const upload = isFile ? this.#createFile() : new Upload(this.#limits.importBytesMax)
+    const upload = isFile
+      ? new FileUpload(this.#disk, this.#user)
+      : new Upload(this.#user, this.#limits.importBytesMax)
     this.#uploads.set(id, upload)
     return upload
   }

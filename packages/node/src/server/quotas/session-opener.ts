@@ -1,24 +1,28 @@
-import { limitExceeded, Tally, type QuorumliteError } from '@quorumlite/wire'
 import type { Replica } from '../../replica/replica.ts'
-import { PrincipalQuota } from './principal-quota.ts'
+import { Quota } from './quota.ts'
 
 /** How often refused clients cause a log entry that lets sessions expire. */
 const EXPIRY_INTERVAL_MS = 1000
 
 /** Opens sessions within their limits. Sessions whose entries are not applied yet count, too. */
-export class SessionQuota {
+export class SessionOpener {
   readonly #replica: Replica
-  readonly #openingByPeer = new Tally<string>()
-  readonly #openingByPrincipal: PrincipalQuota
+  readonly #opening: Quota
   #nextExpiryMs = -Infinity
 
   constructor(replica: Replica) {
     this.#replica = replica
-    this.#openingByPrincipal = new PrincipalQuota(
-      'sessionsPerPrincipalMax',
-      'sessions',
-      replica.limits,
-    )
+    this.#opening = new Quota(replica.limits, 'sessions', {
+      description: 'sessions',
+      hint: 'Share one client, and close clients that are no longer needed. Their sessions expire otherwise.',
+      correction:
+        ({ name }) =>
+        (key) => {
+          const { clients, byOwner, count, unusedCount } = replica.state.sessions
+          if (name === 'PerClientMax') return clients.get(String(key))?.sessions ?? 0
+          return name === 'PerPrincipalMax' ? byOwner.of(Number(key)) : count - unusedCount
+        },
+    })
   }
 
   /**
@@ -28,25 +32,21 @@ export class SessionQuota {
    */
   async open(peer: string, owner: number, ttlMs: number): Promise<number> {
     const { state, limits, writes } = this.#replica
+    const user = { peer, principal: owner }
     // Any other node has to answer NOT_LEADER: its table may be outdated.
-    const refusal = writes.isOpen
-      ? (this.#openingByPrincipal.refusal(owner, state.sessions.byOwner.of(owner)) ??
-        this.#refusal(peer))
-      : undefined
+    const refusal = writes.isOpen ? this.#opening.refusal(user) : undefined
     if (refusal) {
       await this.#expireSessions()
       throw refusal
     }
-    const replacesUnused = state.sessions.count + this.#openingByPeer.total >= limits.sessionsMax
-    this.#openingByPeer.add(peer, 1)
-    this.#openingByPrincipal.add(owner, 1)
+    const replacesUnused = state.sessions.count + this.#opening.total >= limits.sessionsMax
+    this.#opening.add(user)
     try {
       const value = { ttlMs, peer, replacesUnused, ...(owner > 0 && { owner }) }
       // Publishing waits for a long statement, whose token this client may have come to revoke.
       return await writes.proposeInternal({ kind: 'openSession', value }, 'applied')
     } finally {
-      this.#openingByPeer.add(peer, -1)
-      this.#openingByPrincipal.release(owner)
+      this.#opening.release(user)
     }
   }
 
@@ -59,23 +59,5 @@ export class SessionQuota {
       kind: 'keepSessions',
       value: { sessions: [], lowWatermarks: [] },
     })
-  }
-
-  #refusal(peer: string): QuorumliteError | undefined {
-    const { state, limits } = this.#replica
-    const { clients, count, unusedCount } = state.sessions
-    const own = (clients.get(peer)?.sessions ?? 0) + this.#openingByPeer.of(peer)
-    const hint =
-      'Share one client, and close clients that are no longer needed. Their sessions expire otherwise.'
-    if (own >= limits.sessionsPerClientMax) {
-      return limitExceeded(
-        'TOO_MANY_REQUESTS',
-        'sessionsPerClientMax',
-        `this client has ${own} sessions`,
-        { hint },
-      )
-    }
-    if (count - unusedCount + this.#openingByPeer.total < limits.sessionsMax) return undefined
-    return limitExceeded('TOO_MANY_REQUESTS', 'sessionsMax', `${count} sessions are open`, { hint })
   }
 }
