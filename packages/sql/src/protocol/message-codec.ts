@@ -32,7 +32,6 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         writer.u8(Tag.execute)
         writer.number(command.requestId)
         writer.number(command.database)
-        writer.number(command.session ?? 0)
         writer.number(command.timeoutMs ?? 0)
         writer.count(command.count)
         writer.bytes(command.statements)
@@ -79,7 +78,6 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
           kind: 'execute',
           requestId: reader.number(),
           database: reader.number(),
-          session: reader.number(),
           timeoutMs: reader.number() || undefined,
           count: reader.count(),
           statements: reader.bytes(),

@@ -67,8 +67,6 @@ export interface ExecuteCommand extends FromStream {
   readonly kind: 'execute'
   readonly requestId: number
   readonly database: number
-  /** The session of the client, which is paused if the write has to be stopped. Default: 0, none. */
-  readonly session?: number
   /** For how long its caller waits. Default: 0, no limit. */
   readonly timeoutMs?: number | undefined
   /** As in EncodedWrites. */
@@ -221,7 +219,7 @@ export interface WithdrawStreamCommand {
   readonly kind: 'withdrawStream'
   readonly stream: number
 }
-/** Refuses a request with NOT_EXECUTED if it waits for a transaction or a long write, or is one. No answer of its own. */
+/** Refuses a request with NOT_EXECUTED if it waits for a transaction, a deficit or a long write, or is one. No answer of its own. */
 export interface WithdrawBlockedCommand {
   readonly kind: 'withdrawBlocked'
   readonly blocked: number

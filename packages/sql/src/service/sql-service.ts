@@ -8,6 +8,7 @@ import { Databases } from '../databases/databases.ts'
 import { PageAddresses } from '../databases/page-addresses.ts'
 import { PageMemory } from '../databases/page-memory.ts'
 import { PageScrubber, checkPages, findCorruptPages } from '../databases/page-scrubber.ts'
+import { Deficits } from '../execution/deficits.ts'
 import {
   cancelled,
   failure,
@@ -31,8 +32,6 @@ import { DatabaseExports } from '../reader/database-exports.ts'
 import { QueryRunner } from '../reader/query-runner.ts'
 import { ReaderThreads } from '../reader/reader-threads.ts'
 import { SnapshotRegistry } from '../reader/snapshot-registry.ts'
-import { PausedPrincipals } from '../writer/paused-principals.ts'
-import { PausedSessions } from '../writer/paused-sessions.ts'
 import { ShortWriteTime } from '../writer/short-write-time.ts'
 import { handleDraftCommand } from '../writer/long-write.ts'
 import { WriteThreads } from '../writer/write-threads.ts'
@@ -64,7 +63,7 @@ export class SqlService {
   readonly #exports: DatabaseExports
   readonly #threads: ReaderThreads | undefined
   readonly #reads: ReadRouter
-  readonly #pausedPrincipals: PausedPrincipals
+  readonly #deficits: Deficits
   readonly #shortWrites: ShortWriteTime
   readonly #writeThreads: WriteThreads
   readonly #unsentResults: UnsentResults
@@ -136,7 +135,7 @@ export class SqlService {
     })
     this.#memory = memory
 
-    this.#pausedPrincipals = new PausedPrincipals(clock)
+    this.#deficits = new Deficits(clock)
     this.#unsentResults = new UnsentResults(limits)
     this.#shortWrites = new ShortWriteTime(engine, clock, limits)
     const start = options.startWriteThread
@@ -151,8 +150,7 @@ export class SqlService {
       sizeLimits,
       leadership: this.#leadership,
       pipeline,
-      paused: new PausedSessions(clock, limits.sessionPauseMs),
-      pausedPrincipals: this.#pausedPrincipals,
+      deficits: this.#deficits,
       unsentResults: this.#unsentResults,
       shortWrites: this.#shortWrites,
       threads: this.#writeThreads,
@@ -251,8 +249,10 @@ export class SqlService {
 
   #receive(command: SqlCommand): void {
     this.#snapshots.onCommand()
-    this.#pausedPrincipals.onCommand(command)
-    this.#shortWrites.onCommand(command)
+    if (command.kind === 'execute' || command.kind === 'query' || command.kind === 'begin') {
+      this.#deficits.onRequest(command)
+      this.#shortWrites.onRequest(command.database)
+    }
     if (this.#corruption && command.kind !== 'ping') this.#refuse(command, this.#corruption)
     else this.#handle(command)
   }
@@ -313,10 +313,7 @@ export class SqlService {
         return this.#withdrawStream(command.stream)
       case 'withdrawBlocked':
         this.#transactions.withdrawBlocked(command.blocked)
-        for (const { writer } of databases.all()) {
-          writer.importChecks.withdrawBlocked(command.blocked)
-          writer.long?.withdrawBlocked(command.blocked)
-        }
+        for (const { writer } of databases.all()) writer.withdrawBlocked(command.blocked)
         return
       case 'touchTransaction':
         return this.#transactions.touch(command.transaction, command.isKeepAlive)

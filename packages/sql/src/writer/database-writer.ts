@@ -74,7 +74,9 @@ export class DatabaseWriter implements LongWriteHost {
     this.name = database.name
     this.store = store
     this.#writer = new WriterConnection(store)
-    this.#queue = new WriterQueue(services.scheduler, () => this.run())
+    this.#queue = new WriterQueue(services.scheduler, services.deficits, database.id, () =>
+      this.run(),
+    )
     this.#speculation = new SpeculativeCommits(store)
     this.growth = new GrowthLimits(services, store, database.id, database.name)
   }
@@ -109,7 +111,7 @@ export class DatabaseWriter implements LongWriteHost {
   }
 
   execute(command: ExecuteCommand): void {
-    const { requestId, session = 0, stream, principal, timeoutMs } = command
+    const { requestId, stream, principal, timeoutMs } = command
     let writes: StatementBatch[]
     try {
       writes = decodeWrites(command)
@@ -120,7 +122,7 @@ export class DatabaseWriter implements LongWriteHost {
         failure: toStatementFailure(error, {}),
       })
     }
-    this.enqueue({ kind: 'execute', requestId, session, writes, stream, principal, timeoutMs })
+    this.enqueue({ kind: 'execute', requestId, writes, stream, principal, timeoutMs })
   }
 
   resumeStream(stream: number): void {
@@ -149,10 +151,16 @@ export class DatabaseWriter implements LongWriteHost {
     return this.withdraw((task) => task.requestId === requestId, why)
   }
 
+  /** The caller of a request has stopped waiting. */
+  withdrawBlocked(requestId: number): void {
+    this.importChecks.withdrawBlocked(requestId)
+    this.long?.withdrawBlocked(requestId)
+    const task = this.#queue.find(requestId)
+    if (task && this.#queue.hasDeficit(task)) this.cancel(requestId, HELD_BACK)
+  }
+
   /** Runs queued tasks until the time slice is over, or until a task has to wait. */
   run(): void {
-    this.#refusePaused()
-    this.services.pausedPrincipals.forEach((id, leftMs) => this.#queue.pausePrincipal(id, leftMs))
     while (!this.#held && !this.#closed) {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
       if (!this.isSpeculative) this.long?.start()
@@ -350,7 +358,7 @@ export class DatabaseWriter implements LongWriteHost {
     running.end()
     // A slow write ends the time slice, so it is the last one that ran.
     const last = queue.taskOf(failedAt ?? results.length - 1)
-    this.services.pausedPrincipals.charge(last?.task.principal, startedMs)
+    if (last) this.services.deficits.chargeWrite(last.task, startedMs)
     if (stopped) {
       for (let left = stopped.count; left > 0; left--) this.#failWrite(failedAt!, stopped.failure)
       this.#writer.endRequest()
@@ -378,16 +386,6 @@ export class DatabaseWriter implements LongWriteHost {
     this.conclude(task, failedOutcome(why))
   }
 
-  #refusePaused(): void {
-    const { sessions, refusal } = this.services.paused
-    if (sessions.size === 0) return
-    const running = this.long?.task
-    this.failQueue(
-      refusal,
-      (it) => it.kind === 'execute' && sessions.has(it.session) && it !== running,
-    )
-  }
-
   #runFirst(): void {
     this.#splitCoalesced(this.#queue.first)
     const task = this.#queue.first
@@ -403,7 +401,7 @@ export class DatabaseWriter implements LongWriteHost {
     if (task.kind !== 'execute') running.protect()
     this.#runTask(task, startedMs)
     running.end()
-    this.services.pausedPrincipals.charge(task.principal, startedMs)
+    this.services.deficits.chargeWrite(task, startedMs)
   }
 
   /** The writes of this task cannot share one transaction. */
@@ -457,7 +455,7 @@ export class DatabaseWriter implements LongWriteHost {
       this.reportExecuted(task.requestId, outcome)
     }
     if (!outcome.hasCrashed) return
-    if (task.kind === 'execute') this.services.paused.add(task.session)
+    this.services.deficits.chargeWrite(task, this.services.scheduler.clock.nowMs(), true)
     // After a trap, the pages are verified before the next request runs.
     this.#runNextSlice()
   }
@@ -485,5 +483,9 @@ export class DatabaseWriter implements LongWriteHost {
   }
 }
 
+const HELD_BACK = failure(
+  'NOT_EXECUTED',
+  'other clients went first, after writes that were slow, large or crashed SQLite; give it a longer `timeoutMs`',
+)
 const NO_PAGES = new Uint8Array(0)
 const ALONE: readonly ExecutedAnswer[] = []

@@ -1,7 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import type { Engine } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
-import type { SqlCommand } from '../protocol/messages.ts'
 
 /** For so long after requests for different databases, the SQL worker counts as shared. */
 const SHARED_MS = 10_000
@@ -23,11 +22,10 @@ export class ShortWriteTime {
     this.#limits = limits
   }
 
-  onCommand(command: SqlCommand): void {
-    if (command.kind !== 'execute' && command.kind !== 'query' && command.kind !== 'begin') return
-    if (command.database !== (this.#lastDatabase ?? command.database))
+  onRequest(database: number): void {
+    if (database !== (this.#lastDatabase ?? database))
       this.#sharedUntilMs = this.#clock.nowMs() + SHARED_MS
-    this.#lastDatabase = command.database
+    this.#lastDatabase = database
   }
 
   /** Interrupts the statements of `run` at that time, which it is given. */

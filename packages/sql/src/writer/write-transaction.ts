@@ -122,7 +122,7 @@ export function beginShortSession(
   owner: FromStream,
   writer: Connection,
 ): TransactionSession {
-  const { scheduler, running, limits, unsentResults, pausedPrincipals } = services
+  const { scheduler, running, limits, unsentResults, deficits } = services
   const rules = { temporaryBytesMax: limits.temporaryBytesMax, capacity: growth }
   const statements = new TransactionStatements(writer, running, rules)
   const timeLimit = { ms: limits.batchTimeLimitMs, name: 'batchTimeLimitMs' } as const
@@ -137,7 +137,8 @@ export function beginShortSession(
       const isLong = 'failure' in outcome && needsThread(outcome.failure)
       done(isLong ? { ...outcome, failure: { ...outcome.failure, hint: LONG_HINT } } : outcome)
       running.end()
-      pausedPrincipals.charge(owner.principal, startedMs)
+      const hasTrapped = 'failure' in outcome && outcome.failure.code === 'ENGINE_FAILED'
+      deficits.chargeWrite(owner, startedMs, hasTrapped)
     },
     commit(requestId, done) {
       running.begin(requestId, database, owner.principal)

@@ -1,4 +1,5 @@
 import type { Failure, StatementBatch } from '@quorumlite/wire'
+import type { Account, Deficits } from '../execution/deficits.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { Contention } from '../execution/transaction-deadline.ts'
 import type { BeginCommand, FromStream, UploadedFile } from '../protocol/request-messages.ts'
@@ -9,7 +10,6 @@ export type WriterTask = (
       readonly kind: 'execute'
       /** The id of the first write. Those of the others follow. */
       readonly requestId: number
-      readonly session: number
       /** One, unless they are coalesced. */
       readonly writes: readonly StatementBatch[]
       /** It failed in a shared transaction. */
@@ -41,21 +41,24 @@ const COMPACT_AT = 1024
 /** A write with more bytes of parameters takes long to replicate. */
 const SHORT_WRITE_BYTES_MAX = 1024 * 1024
 
-/** If short writes have waited at least this long for a large one, further large ones pause for the same time, up to the maximum. */
-const LARGE_PAUSE_MS_MIN = 100
-const LARGE_PAUSE_MS_MAX = 2_000
-
-/** Tasks that are held back together: those of a stream, by its id; those of a principal; all large writes. */
-type TaskGroup = number | `principal ${number}` | 'large'
-
-/** The requests that wait for one writer. They run in order of arrival until the writer has to pause; then principals and their streams take turns. */
+/**
+ * The requests that wait for one writer, in a deficit round robin. They run in order of arrival
+ * until the writer has to pause, which ends a turn. Accounts with a deficit get no turn.
+ */
 export class WriterQueue {
   readonly #scheduler: Scheduler
+  readonly #deficits: Deficits
+  readonly #database: number
   readonly #onRunnable: () => void
   #tasks: WriterTask[] = []
   #head = 0
-  /** The tasks of streams whose client has to read a large result first, and those that pause. */
-  readonly #suspended = new Map<TaskGroup | undefined, WriterTask[]>()
+  /** The tasks of `#suspended` and `#inDeficit`. */
+  readonly #held: WriterTask[] = []
+  /** Streams whose client has to read a large result first. */
+  readonly #suspended = new Set<number | undefined>()
+  readonly #inDeficit = new Set<Account>()
+  /** A deficit has ended, and no task has left the queue since. */
+  #hasWaited = false
   /** Of the task that ran last. */
   #lastStream: number | undefined
   #lastPrincipal = 0
@@ -64,14 +67,16 @@ export class WriterQueue {
   #largeStartedAtMs: number | undefined
   #isTurnOver = false
 
-  /** `onRunnable` is called at the end of a pause. */
-  constructor(scheduler: Scheduler, onRunnable: () => void) {
+  /** `onRunnable` is called at the end of a deficit. */
+  constructor(scheduler: Scheduler, deficits: Deficits, database: number, onRunnable: () => void) {
     this.#scheduler = scheduler
+    this.#deficits = deficits
+    this.#database = database
     this.#onRunnable = onRunnable
   }
 
   get isEmpty(): boolean {
-    return this.first === undefined && this.#suspended.size === 0
+    return this.first === undefined && this.#held.length === 0 && this.#suspended.size === 0
   }
 
   /** Who waits, besides the stream whose task ran last. */
@@ -116,28 +121,37 @@ export class WriterQueue {
     const tasks = task.writes.map((write, position) => ({
       kind: 'execute' as const,
       requestId: task.requestId + position,
-      session: task.session,
       timeoutMs: task.timeoutMs,
       writes: [write],
       stream: task.stream,
       principal: task.principal,
     }))
     const at = this.#tasks.indexOf(task, this.#head)
-    if (at >= 0) return void this.#tasks.splice(at, 1, ...tasks)
-    const suspended = [...this.#suspended.values()].find((group) => group.includes(task))!
-    suspended.splice(suspended.indexOf(task), 1, ...tasks)
+    if (at >= 0) this.#tasks.splice(at, 1, ...tasks)
+    else this.#held.splice(this.#held.indexOf(task), 1, ...tasks)
   }
 
   /** The task that has this request id, or a coalesced write with it. */
   find(requestId: number): WriterTask | undefined {
     if (this.isEmpty) return undefined
-    return [this.#tasks.slice(this.#head), ...this.#suspended.values()]
-      .flat()
-      .find((task) => requestId >= task.requestId && requestId < task.requestId + countOf(task))
+    return [...this.#tasks.slice(this.#head), ...this.#held].find(
+      (task) => requestId >= task.requestId && requestId < task.requestId + countOf(task),
+    )
+  }
+
+  hasDeficit(task: WriterTask): boolean {
+    const accounts = this.#inDeficit
+    return (
+      accounts.size > 0 &&
+      (accounts.has(`stream ${task.stream ?? 0}`) ||
+        accounts.has(`principal ${task.principal ?? 0}`) ||
+        (isLarge(task) && accounts.has(`large writes of ${this.#database}`)))
+    )
   }
 
   push(task: WriterTask): void {
-    const tasks = this.#suspendedWith(task) ?? this.#tasks
+    const tasks =
+      this.#suspended.has(task.stream) || this.hasDeficit(task) ? this.#held : this.#tasks
     tasks.push(task)
   }
 
@@ -146,43 +160,29 @@ export class WriterQueue {
     this.#isTurnOver = true
   }
 
-  /**
-   * After `endTurn`, the principal and the stream that caused the pause go behind the others. After
-   * a long task, all short ones go first: they wait for one long task, however many clients send
-   * such. Tasks that arrive later queue behind the long ones, which cannot starve.
-   */
+  /** Called before each task, while the writer is free. */
   startTurn(): void {
-    if (!this.first) this.#largeStartedAtMs = undefined
-    if (!this.#isTurnOver) return
+    if (this.#isTurnOver) this.#rotate()
+    if (this.#isTurnOver || !this.first) this.#largeStartedAtMs = undefined
     this.#isTurnOver = false
-    const ranks: WriterTask[][] = [[], [], [], [], []]
-    for (const task of this.#tasks.slice(this.#head)) ranks[this.#rankOf(task)]!.push(task)
-    this.#restart(ranks.flat())
-    if (this.#tasks.some((task) => !isLarge(task))) this.#pauseLargeWrites()
-    this.#largeStartedAtMs = undefined
+    // Otherwise the writes of an account to another database could renew its deficit forever.
+    if (this.first && !this.#hasWaited) this.#deficits.forEach(this.#waitFor)
   }
 
-  /** Holds back the tasks of a group until `resume`. */
-  suspend(group: TaskGroup | undefined): void {
-    if (group === undefined) return
-    const waiting = this.drain()
-    this.#suspended.set(group, [])
-    for (const task of waiting) this.push(task)
+  /** Holds back the tasks of a stream until `resume`. */
+  suspend(stream: number | undefined): void {
+    if (stream === undefined) return
+    this.#suspended.add(stream)
+    this.#regroup()
   }
 
-  resume(group: TaskGroup | undefined): void {
-    const tasks = this.#suspended.get(group) ?? []
-    this.#suspended.delete(group)
-    for (const task of tasks) this.push(task)
-  }
-
-  pausePrincipal(principal: number, pauseMs: number): void {
-    if (this.#tasks.some((task, at) => at >= this.#head && task.principal === principal))
-      this.#pause(`principal ${principal}`, pauseMs)
+  resume(stream: number): void {
+    if (this.#suspended.delete(stream)) this.#regroup()
   }
 
   resumeAll(): void {
-    for (const group of this.#suspended.keys()) this.resume(group)
+    this.#suspended.clear()
+    this.#regroup()
   }
 
   putBack(task: WriterTask): void {
@@ -195,6 +195,7 @@ export class WriterQueue {
     this.#lastStream = last.stream
     this.#lastPrincipal = last.principal ?? 0
     this.#wasLastLong = isLong(last)
+    this.#hasWaited = false
     this.#largeStartedAtMs = isLarge(last) ? this.#scheduler.clock.nowMs() : undefined
     if (this.#head === this.#tasks.length) this.#restart([])
     else if (this.#head >= COMPACT_AT) this.#restart(this.#tasks.slice(this.#head))
@@ -204,56 +205,60 @@ export class WriterQueue {
   remove(matches: (task: WriterTask) => boolean): WriterTask | undefined {
     if (this.isEmpty) return undefined
     this.#restart(this.#tasks.slice(this.#head))
-    for (const tasks of [this.#tasks, ...this.#suspended.values()]) {
+    for (const tasks of [this.#tasks, this.#held]) {
       const at = tasks.findIndex(matches)
-      if (at >= 0) return tasks.splice(at, 1)[0]
+      if (at < 0) continue
+      this.#hasWaited = false
+      return tasks.splice(at, 1)[0]
     }
     return undefined
   }
 
   drain(): WriterTask[] {
-    const waiting = this.#tasks.slice(this.#head)
-    for (const tasks of this.#suspended.values()) waiting.push(...tasks.splice(0))
+    const waiting = [...this.#tasks.slice(this.#head), ...this.#held.splice(0)]
     this.#restart([])
     return waiting
   }
 
-  /** Without a pause, a client that waits for each answer would get only one write between two large ones. */
-  #pauseLargeWrites(): void {
-    if (this.#largeStartedAtMs === undefined) return
-    const tookMs = this.#scheduler.clock.nowMs() - this.#largeStartedAtMs
-    if (tookMs >= LARGE_PAUSE_MS_MIN) this.#pause('large', Math.min(tookMs, LARGE_PAUSE_MS_MAX))
+  /**
+   * The principal and the stream whose turn has ended go behind the others. Long tasks do so all
+   * together, so a short one waits for only one of them. Later tasks queue behind: none starves.
+   */
+  #rotate(): void {
+    const tasks = this.#tasks.slice(this.#head)
+    const byStream = moveBack(tasks, ({ stream }) => stream === this.#lastStream)
+    const next = moveBack(byStream, ({ principal = 0 }) => principal === this.#lastPrincipal)
+    this.#restart(this.#wasLastLong ? moveBack(next, isLong) : next)
+    if (this.#largeStartedAtMs !== undefined && !this.#tasks.every(isLarge))
+      this.#deficits.chargeLargeWrite(this.#database, this.#largeStartedAtMs)
   }
 
-  #pause(group: TaskGroup, pauseMs: number): void {
-    this.suspend(group)
-    this.#scheduler.setTimer(Math.ceil(pauseMs), () => {
-      this.resume(group)
+  readonly #waitFor = (account: Account, leftMs: number): void => {
+    if (this.#inDeficit.has(account)) return
+    this.#inDeficit.add(account)
+    this.#regroup()
+    this.#scheduler.setTimer(Math.ceil(leftMs), () => {
+      const { length } = this.#held
+      this.#inDeficit.delete(account)
+      this.#regroup()
+      if (this.#held.length === length) return
+      this.#hasWaited = true
       this.#onRunnable()
     })
   }
 
-  #suspendedWith(task: WriterTask): WriterTask[] | undefined {
-    const suspended = this.#suspended
-    if (suspended.size === 0) return undefined
-    return (
-      suspended.get(task.stream) ??
-      suspended.get(`principal ${task.principal ?? 0}`) ??
-      (isLarge(task) ? suspended.get('large') : undefined)
-    )
-  }
-
-  #rankOf(task: WriterTask): number {
-    const mayPass = this.#wasLastLong && !isLong(task)
-    if ((task.principal ?? 0) !== this.#lastPrincipal) return mayPass ? 0 : 2
-    if (mayPass) return 1
-    return task.stream === this.#lastStream ? 4 : 3
+  #regroup(): void {
+    for (const task of this.drain()) this.push(task)
   }
 
   #restart(tasks: WriterTask[]): void {
     this.#tasks = tasks
     this.#head = 0
   }
+}
+
+function moveBack(tasks: WriterTask[], matches: (task: WriterTask) => boolean): WriterTask[] {
+  return [...tasks.filter((task) => !matches(task)), ...tasks.filter(matches)]
 }
 
 function countOf(task: WriterTask): number {

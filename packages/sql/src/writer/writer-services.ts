@@ -1,13 +1,12 @@
 import type { Engine } from '@quorumlite/sqlite'
 import type { NodeLimits } from '@quorumlite/wire'
+import type { Deficits } from '../execution/deficits.ts'
 import type { MemoryReclaimer } from '../execution/heap-usage.ts'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SizeLimits } from '../execution/size-limits.ts'
 import type { SendReport } from '../protocol/messages.ts'
-import type { PausedPrincipals } from './paused-principals.ts'
-import type { PausedSessions } from './paused-sessions.ts'
 import type { ShortWriteTime } from './short-write-time.ts'
 import type { WriteThreads } from './write-threads.ts'
 import type { UnsentResults } from './unsent-results.ts'
@@ -19,8 +18,7 @@ export interface WriterServices {
   readonly running: RunningRequest
   readonly memory: MemoryReclaimer
   readonly transactions: OpenTransactions
-  readonly paused: PausedSessions
-  readonly pausedPrincipals: PausedPrincipals
+  readonly deficits: Deficits
   readonly unsentResults: UnsentResults
   readonly shortWrites: ShortWriteTime
   readonly threads: WriteThreads

@@ -166,8 +166,6 @@ export const FIXED_LIMITS = {
   transactionSilenceMs: times(2, 'contendedTransactionIdleMs') as Value,
   /** Pages that one transaction may write. */
   transactionPagesMax: COMMIT_PAGES as Value,
-  /** After a write has crashed SQLite, further writes of its session are refused for so long. */
-  sessionPauseMs: 250,
   /** Reading the schema of an imported file, or compiling one object. Connections repeat that. */
   importCompileMs: 500,
   /** A query that takes longer in the SQL worker starts again in a reader thread. */

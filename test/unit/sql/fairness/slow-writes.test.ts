@@ -1,11 +1,14 @@
 import { createEngine } from '@quorumlite/sqlite'
 import { createVirtualClock } from '@quorumlite/testing'
-import { encodeWrite } from '@quorumlite/wire'
 import { expect, test } from 'vitest'
+import type { FromStream } from '../../../../packages/sql/src/protocol/request-messages.ts'
 import { MAIN, sql, TestWorker } from '../support/sql-worker.ts'
 
 const SLOW = 'select unixepoch()'
-const SLOW_MS = 500
+const SLOW_MS = 400
+/** Overflows the stack. */
+const TRAP = `SELECT 'a'${' COLLATE nocase'.repeat(50_000)}`
+const SECOND = MAIN + 1
 
 /** `SLOW` advances the clock of this worker. */
 async function openSlowLeader(): Promise<TestWorker> {
@@ -18,49 +21,93 @@ async function openSlowLeader(): Promise<TestWorker> {
     now: () => (workedMs += SLOW_MS),
     monotonicMs: virtualMs,
   })
-  const worker = new TestWorker(engine, { clock })
+  const worker = new TestWorker(engine, { clock, limits: { shortWriteMs: 2 * SLOW_MS } })
   worker.createDatabase()
+  worker.createDatabase(SECOND)
   worker.lead()
   await worker.runPending()
   return worker
 }
 
-test.each([
-  { slow: 1, other: 2, isPaused: true },
-  { slow: 1, other: 0, isPaused: true },
-  { slow: 1, other: 1, isPaused: false },
-  { slow: 0, other: 1, isPaused: false },
-])(
-  'after a slow write of principal $slow beside $other, paused: $isPaused',
-  async ({ slow, other, isPaused }) => {
-    using worker = await openSlowLeader()
-    let streams = 0
-    const write = async (principal: number, text: string): Promise<number> => {
-      const { count, statements } = encodeWrite({
-        database: 'main',
-        statements: [sql(text)],
-        foreignKeysOff: false,
-      })
-      const id = worker.request({
-        kind: 'execute',
-        database: MAIN,
-        count,
-        statements,
-        principal,
-        stream: ++streams,
-      })
-      await worker.clock.advance(10)
-      return id
-    }
-    const hasRun = (id: number): boolean =>
-      worker.reports.some((report) => report.kind === 'executed' && report.requestId === id)
+function send(worker: TestWorker, from: FromStream, text: string, database = MAIN): number {
+  const batch = { statements: [sql(text)], foreignKeysOff: false }
+  return worker.request({ kind: 'execute', database, batch, ...(from as object) })
+}
 
-    await write(other, 'select 1')
-    await write(slow, SLOW)
-    const next = await write(slow, 'select 1')
-    expect(hasRun(await write(other, 'select 1'))).toBe(true)
-    expect(hasRun(next)).toBe(!isPaused)
+/** Returns whether the write runs at once. */
+async function write(worker: TestWorker, from: FromStream, text = 'select 1'): Promise<boolean> {
+  const id = send(worker, from, text)
+  await worker.clock.advance(10)
+  return executed(worker).includes(id)
+}
+
+function executed({ reports }: TestWorker): number[] {
+  return reports.flatMap((report) => (report.kind === 'executed' ? report.requestId : []))
+}
+
+const from = (principal: number, stream?: number): FromStream => ({ principal, stream })
+
+test.each([
+  { who: 'a stream', other: from(0, 9), next: from(0, 1), waits: true },
+  { who: 'a principal', other: from(0, 9), next: from(1, 2), waits: true },
+  { who: 'a stream that is alone', other: from(1, 1), next: from(1, 1), waits: false },
+  { who: 'a stream beside the node itself', other: from(0), next: from(0, 1), waits: false },
+  { who: 'a principal that is alone', other: from(1, 9), next: from(1, 2), waits: false },
+  { who: 'all holders of the secret', other: from(1, 9), next: from(0, 2), waits: false },
+])('after slow writes, $who waits: $waits', async ({ other, next, waits }) => {
+  using worker = await openSlowLeader()
+  await write(worker, other)
+  for (let i = 0; i < 2; i++) await write(worker, { ...next, stream: 1 }, SLOW)
+  expect(await write(worker, next)).toBe(!waits)
+  expect(await write(worker, other)).toBe(true)
+  await worker.clock.advance(SLOW_MS)
+  expect(executed(worker)).toHaveLength(5)
+})
+
+test('a slow write now and then has no consequence', async () => {
+  using worker = await openSlowLeader()
+  for (let i = 0; i < 3; i++) {
+    await write(worker, from(2, 2))
+    await write(worker, from(1, 1), SLOW)
+    expect(await write(worker, from(1, 1))).toBe(true)
     await worker.clock.advance(SLOW_MS)
-    expect(hasRun(next)).toBe(true)
-  },
-)
+  }
+})
+
+test('while others write, the queued writes of a stream trap only every two seconds', async () => {
+  using worker = await openSlowLeader()
+  await write(worker, from(0, 2))
+  for (let i = 0; i < 4; i++) send(worker, from(0, 1), TRAP)
+  for (let traps = 1; traps < 4; traps++) {
+    for (let i = 0; i < 4; i++) {
+      expect(await write(worker, from(0, 2))).toBe(true)
+      expect(worker.engine.traps).toBe(traps)
+      await worker.clock.advance(495)
+    }
+  }
+})
+
+test('a write whose caller gives up during a deficit is not executed', async () => {
+  using worker = await openSlowLeader()
+  await write(worker, from(0, 2))
+  for (let i = 0; i < 2; i++) await write(worker, from(0, 1), SLOW)
+  const blocked = send(worker, from(0, 1), 'select 1')
+  await worker.clock.advance(10)
+  worker.post({ kind: 'withdrawBlocked', blocked })
+  await worker.clock.advance(SLOW_MS)
+  expect(worker.refusal(blocked).code).toBe('NOT_EXECUTED')
+  expect(executed(worker)).not.toContain(blocked)
+})
+
+test('slow writes to one database do not starve those of their principal to another', async () => {
+  using worker = await openSlowLeader()
+  await write(worker, from(2, 2))
+  for (let i = 0; i < 10; i++) send(worker, from(1, 1), SLOW)
+  await worker.clock.advance(10)
+  const id = send(worker, from(1, 1), 'select 1', SECOND)
+  for (let i = 0; i < 10; i++) {
+    await write(worker, from(2, 2))
+    await worker.clock.advance(90)
+  }
+  expect(executed(worker)).toContain(id)
+})

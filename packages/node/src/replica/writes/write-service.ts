@@ -302,7 +302,6 @@ export class WriteService {
         return this.#runIn(database, write, (id) => ({
           kind: 'execute',
           database: id,
-          session: write.request.session,
           timeoutMs: operation.timeoutMs ?? 0,
           count,
           statements,
