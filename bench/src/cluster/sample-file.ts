@@ -1,14 +1,13 @@
 // A database file of any size for `load`, and the commands that move such files.
 
+import { execFile } from 'node:child_process'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { makeDirectory, removeDirectory } from '../leftovers.ts'
-import { MIB } from './large-database.ts'
-import { ProcessCluster, runCommand } from './process-cluster.ts'
+import { type ProcessCluster, runCommand } from './process-cluster.ts'
 
 /** Ten rows fill a page. Half of each is random, and the other half compresses. */
 const ROWS_PER_MIB = 2_560
-const ROWS_PER_WRITE = 10_000
-const PAGE_MEMORY_BYTES = 256 * MIB
 
 export interface SampleFile extends Disposable {
   readonly path: string
@@ -17,28 +16,26 @@ export interface SampleFile extends Disposable {
   readonly rows: number
 }
 
-/** Fills a node of its own, and exports that. */
+/** Runs SQL with the `sqlite3` of PATH. Returns its rows, with `|` between the values. */
+export async function runShell(path: string, sql: string): Promise<string> {
+  return (await promisify(execFile)('sqlite3', ['-init', '/dev/null', path, sql])).stdout.trim()
+}
+
 export async function makeSampleFile(
   mib: number,
   progress: (words: string) => void,
 ): Promise<SampleFile> {
-  await using cluster = await ProcessCluster.start(1, () => withPageMemory(PAGE_MEMORY_BYTES))
-  const client = await cluster.connect()
   const rows = Math.round(mib * ROWS_PER_MIB)
-  await client.execute('CREATE TABLE item(id INTEGER PRIMARY KEY, count, tag, body)')
-  for (let done = 0; done < rows; done += ROWS_PER_WRITE) {
-    if (done % (50 * ROWS_PER_WRITE) === 0)
-      progress(`a file of ${mib} MiB: ${Math.round((100 * done) / rows)} %`)
-    await client.execute(
-      `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
-       INSERT INTO item(count, tag, body)
-       SELECT 1000, hex(randomblob(12)), randomblob(170) || printf('%.190c', '.') FROM n`,
-      [Math.min(ROWS_PER_WRITE, rows - done)],
-    )
-  }
   const directory = makeDirectory('sample')
   const path = join(directory, 'sample.db')
-  await moveFile(cluster, 'export', 'main', path)
+  progress(`writing a file of ${mib} MiB`)
+  await runShell(
+    path,
+    `CREATE TABLE item(id INTEGER PRIMARY KEY, count, tag, body);
+     WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
+     INSERT INTO item(count, tag, body)
+     SELECT 1000, hex(randomblob(12)), CAST(randomblob(170) || printf('%.190c', '.') AS BLOB) FROM n`,
+  )
   return { path, mib, rows, [Symbol.dispose]: () => removeDirectory(directory) }
 }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert'
 import { join } from 'node:path'
 import { clusterOf } from '@quorumlite/cluster'
+import { MIB } from '../cluster/large-database.ts'
 import { ProcessCluster } from '../cluster/process-cluster.ts'
-import { makeSampleFile, moveFile } from '../cluster/sample-file.ts'
-import { openNative } from '../peers/native-sqlite.ts'
+import { anonymousBytes } from '../cluster/process-usage.ts'
+import { makeSampleFile, moveFile, runShell } from '../cluster/sample-file.ts'
 import type { Result, Suite } from '../suite.ts'
 
 const LONG = { timeoutMs: 3_600_000 }
@@ -27,7 +28,11 @@ export const largeFaults: Suite = {
         new Set(checksums).size === 1,
         `after '${name}', the checksums are ${checksums.join()}`,
       )
-      results.push({ name, extra: { seconds: (performance.now() - beganMs) / 1000 } })
+      const seconds = (performance.now() - beganMs) / 1000
+      const anonymousMiB =
+        Math.max(...cluster.nodes.map((it) => anonymousBytes(it.ready.pid))) / MIB
+      results.push({ name, extra: { seconds, anonymousMiB } })
+      progress(`${name}: ${Math.round(seconds)} s, ${Math.round(anonymousMiB)} MiB`)
     }
     {
       using file = await makeSampleFile(databaseMib, progress)
@@ -58,10 +63,8 @@ export const largeFaults: Suite = {
     const path = join(cluster.directory, 'export.db')
     await step('export', () => moveFile(cluster, 'export', 'large', path))
     await step("stock SQLite's integrity_check", async () => {
-      const native = await openNative(progress, path)
-      assert.deepEqual(native.prepare('PRAGMA integrity_check').pluck().all(), ['ok'])
-      assert.deepEqual(native.prepare(CONTENT).get(), content)
-      native.close()
+      assert.equal(await runShell(path, 'PRAGMA integrity_check'), 'ok')
+      assert.equal(await runShell(path, CONTENT), Object.values(content!).join('|'))
     })
     return results
   },
