@@ -32,7 +32,7 @@
 #define QL_EXPORT(name) name
 #endif
 
-#define QL_ABI 14                   /* changes when a signature or a layout below does */
+#define QL_ABI 15                   /* changes when a signature or a layout below does */
 #define QL_PAGE_SIZE 4096
 #define QL_MAX_PAGES ((1u << 28) - 1) /* 1 TiB */
 #define QL_ROOT_BYTES 32
@@ -248,9 +248,7 @@ int QL_EXPORT(ql_overlay_use_file)(uint32_t page_count, int keeps_pin);
 /* Releases the pin, after the connection was closed. The host closes the scratch files that are left. */
 void QL_EXPORT(ql_overlay_discard)(void);
 
-/* Writes 16 bytes to `out`, all u32: 0 pages written, 4 page count, 8 1 if all pages are written, 12 the exceeded limit or 0. */
-#define QL_OVERLAY_FULL 1
-#define QL_OVERLAY_TOO_LARGE 2
+/* Writes 16 bytes to `out`, all u32: 0 pages written, 4 page count, 8 1 if all pages are written, 12 QL_LIMIT_* or 0. */
 void QL_EXPORT(ql_overlay_info)(uint8_t *out);
 
 /* After the commit: writes the next `pages_max` changed pages to `entry`, as an entry that follows the previous one, and has the
@@ -369,7 +367,9 @@ int QL_EXPORT(ql_conn_set)(sqlite3 *conn, uint32_t setting, int on);
 ** last_insert_rowid() keeps its value. */
 void QL_EXPORT(ql_conn_next_statement)(sqlite3 *conn);
 
-/* Whether a write has exceeded a size limit of the store since the last call. SQLITE_FULL has other causes, too. */
+/* The size limit that a write has exceeded since the last call, or 0. SQLITE_FULL has other causes, too. */
+#define QL_LIMIT_DATABASE 1
+#define QL_LIMIT_TRANSACTION 2
 int QL_EXPORT(ql_conn_take_limit_reached)(sqlite3 *conn);
 
 /* Resets the state between requests: last_insert_rowid() and changes() are 0, the settings of ql_conn_set

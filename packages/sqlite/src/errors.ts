@@ -1,6 +1,8 @@
 // The errors of this package. SqliteError has SQLite's result code, the others have string codes.
 import { resultCodeName } from './result-codes.ts'
 
+export type SizeLimit = 'database' | 'transaction' | 'scratch files'
+
 /** Why SQLite stopped a statement with SQLITE_INTERRUPT. */
 export type InterruptReason = 'flag' | 'time-limit' | 'step-limit'
 
@@ -13,8 +15,8 @@ export interface SqliteErrorDetails {
   readonly deniedReason?: string | undefined
   /** Set with SQLITE_INTERRUPT. */
   readonly interruptedBy?: InterruptReason | undefined
-  /** With SQLITE_FULL: a size limit of the page store was exceeded. */
-  readonly isSizeLimit?: boolean
+  /** With SQLITE_FULL: what has exceeded its size. */
+  readonly sizeLimit?: SizeLimit | undefined
   /** With SQLITE_FULL: the limit of temporary objects, if there are any. Without either, SQLite has run out of rowids. */
   readonly temporaryPagesMax?: number | undefined
 }
@@ -25,7 +27,7 @@ export class SqliteError extends Error {
   readonly offset: number | undefined
   readonly deniedReason: string | undefined
   readonly interruptedBy: InterruptReason | undefined
-  readonly isSizeLimit: boolean
+  readonly sizeLimit: SizeLimit | undefined
   readonly temporaryPagesMax: number | undefined
 
   constructor(message: string, details: SqliteErrorDetails) {
@@ -35,7 +37,7 @@ export class SqliteError extends Error {
     this.offset = details.offset
     this.deniedReason = details.deniedReason
     this.interruptedBy = details.interruptedBy
-    this.isSizeLimit = details.isSizeLimit ?? false
+    this.sizeLimit = details.sizeLimit
     this.temporaryPagesMax = details.temporaryPagesMax
   }
 

@@ -145,9 +145,10 @@ const char *ql_denied_reason(sqlite3 *db) {
 
 int ql_conn_take_limit_reached(sqlite3 *db) {
   ql_file *file = ql_file_of(db);
-  if (!file || !file->store->limit_reached) return 0;
+  if (!file) return 0;
+  int limit = file->store->limit_reached;
   file->store->limit_reached = 0;
-  return 1;
+  return limit;
 }
 
 int ql_conn_set_view(sqlite3 *db, int speculative) {

@@ -155,7 +155,7 @@ struct ql_store {
   uint32_t dirty_count; /* committed page versions that the newest root lacks; 0 without a root */
   uint32_t max_pages;
   uint32_t max_transaction_pages;
-  int limit_reached; /* a write exceeded max_pages or max_transaction_pages */
+  int limit_reached; /* see ql_conn_take_limit_reached */
   uint32_t kept_count;
   uint32_t connection_count;
   uint32_t pin_count;

@@ -28,7 +28,7 @@ static struct {
   uint32_t page_count;
   uint32_t pages_max;
   uint32_t written_max;
-  uint32_t exceeded; /* QL_OVERLAY_FULL or QL_OVERLAY_TOO_LARGE. It stays set, because SQLite may be unable to roll back */
+  uint32_t exceeded; /* QL_LIMIT_DATABASE or QL_LIMIT_TRANSACTION. It stays set, because SQLite may be unable to roll back */
   int is_attached;
   int is_file; /* `pages` is a whole database file: see ql_overlay_use_file */
   uint32_t encoded_through; /* the highest page number that ql_overlay_encode has passed */
@@ -76,10 +76,10 @@ static int overlay_write(sqlite3_file *base, const void *in, int bytes, sqlite3_
   uint64_t pgno = (uint64_t)offset / QL_PAGE_SIZE + 1;
   if (bytes != QL_PAGE_SIZE) return SQLITE_IOERR_WRITE;
   int is_new = !is_written(pgno);
-  if (pgno > overlay.pages_max) overlay.exceeded = QL_OVERLAY_FULL;
-  else if (is_new && overlay.written_count >= overlay.written_max) overlay.exceeded = QL_OVERLAY_TOO_LARGE;
+  if (pgno > overlay.pages_max) overlay.exceeded = QL_LIMIT_DATABASE;
+  else if (is_new && overlay.written_count >= overlay.written_max) overlay.exceeded = QL_LIMIT_TRANSACTION;
   if (overlay.exceeded) {
-    ((ql_file *)base)->store->limit_reached = 1;
+    ((ql_file *)base)->store->limit_reached = (int)overlay.exceeded;
     return SQLITE_FULL;
   }
   int code = ql_scratch_methods.xWrite(&overlay.pages.base, in, bytes, offset);

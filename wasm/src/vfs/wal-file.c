@@ -72,14 +72,14 @@ static int wal_read(sqlite3_file *base, void *out, int bytes, sqlite3_int64 offs
   return SQLITE_OK;
 }
 
-static int reach_limit(ql_store *store) {
-  store->limit_reached = 1;
+static int reach_limit(ql_store *store, int limit) {
+  store->limit_reached = limit;
   return SQLITE_FULL;
 }
 
 static int append_frame(ql_store *store) {
   ql_transaction *transaction = &store->transaction;
-  if (transaction->frame_count >= store->max_transaction_pages) return reach_limit(store);
+  if (transaction->frame_count >= store->max_transaction_pages) return reach_limit(store, QL_LIMIT_TRANSACTION);
   if (transaction->frame_count == transaction->frame_capacity) {
     uint32_t capacity = transaction->frame_capacity ? transaction->frame_capacity * 2 : 64;
     ql_frame *frames = ql_realloc(transaction->frames, capacity * sizeof *frames);
@@ -99,7 +99,7 @@ static int append_frame(ql_store *store) {
 ** database. */
 static int prepare_frame(ql_store *store, const ql_frame *frame) {
   uint32_t pgno = ql_get_be32(frame->header), page_count = ql_get_be32(frame->header + 4);
-  if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return reach_limit(store);
+  if (pgno == 0 || pgno > store->max_pages || page_count > store->max_pages) return reach_limit(store, QL_LIMIT_DATABASE);
   frame->page->pgno = pgno;
   const ql_mark *base = &store->speculative;
   int code = ql_page_version_prepare(store, base, frame->page);

@@ -25,7 +25,7 @@ export interface FailureSource {
 
 export interface CapacityErrors {
   /** The limit behind SQLITE_FULL. */
-  fullError(): QuorumliteError
+  fullError(limit: SqliteError['sizeLimit']): QuorumliteError
   /** Undefined if the node has memory left, so that the statement itself asked for too much. */
   noMemoryError(): QuorumliteError | undefined
 }
@@ -240,7 +240,8 @@ function fromSqlite(error: SqliteError, source: FailureSource): QuorumliteError 
     case SQLITE_CONSTRAINT:
       return refuse(constraintCode(error.code, error.message))
     case SQLITE_FULL:
-      if (error.isSizeLimit) return because(source.capacity?.fullError()) ?? refuse('DATABASE_FULL')
+      if (error.sizeLimit)
+        return because(source.capacity?.fullError(error.sizeLimit)) ?? refuse('DATABASE_FULL')
       if (error.temporaryPagesMax) {
         const message = `temporary tables would take more than ${sizeOf(error.temporaryPagesMax)}`
         const options = { cause: error, details, hint: TEMPORARY_SIZE_HINT }

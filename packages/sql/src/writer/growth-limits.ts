@@ -1,4 +1,4 @@
-import type { OverlayChanges, PageStore } from '@quorumlite/sqlite'
+import type { OverlayChanges, PageStore, SqliteError } from '@quorumlite/sqlite'
 import {
   ENTRY_PAGES_BYTES_MAX,
   PAGE_BYTES,
@@ -67,18 +67,13 @@ export class GrowthLimits implements CapacityErrors {
     return capacity
   }
 
-  /**
-   * SQLite reports all limits by one code. A transaction adds at most as many pages as it writes:
-   * if the database could have grown by more, the transaction itself was too large.
-   */
-  fullError(): QuorumliteError {
-    const limit = this.#services.sizeLimits.of(this.#database)
-    const pages = this.#store.info().speculativePageCount
-    if (this.#pagesMax - pages >= this.#transactionPagesMax) {
-      const isMemory = this.#transactionPagesMax < this.#commitPagesMax
-      return isMemory ? this.#memoryLow() : transactionTooLarge(this.#commitPagesMax)
+  fullError(limit: SqliteError['sizeLimit']): QuorumliteError {
+    if (limit === 'database') {
+      const pages = this.#store.info().speculativePageCount
+      return databaseFull(this.#name, pages, this.#services.sizeLimits.of(this.#database))
     }
-    return databaseFull(this.#name, pages, limit)
+    const isMemory = this.#transactionPagesMax < this.#commitPagesMax
+    return isMemory ? this.#memoryLow() : transactionTooLarge(this.#commitPagesMax)
   }
 
   /** SQLite reports low memory and deeply nested SQL by the same code. */

@@ -2,6 +2,7 @@
 import {
   type Pointer,
   QL_UNREADABLE,
+  SIZE_LIMITS,
   SQLITE_AUTH,
   SQLITE_ERROR_SNAPSHOT,
   SQLITE_FULL,
@@ -27,7 +28,10 @@ export function sqliteError(
     return new SqliteError(`cannot read a page from disk: ${runtime.readFailure}`, { code })
   }
   if (runtime.scratch.failure !== undefined)
-    return new SqliteError('a scratch file failed', { code: SQLITE_FULL, isSizeLimit: true })
+    return new SqliteError('a scratch file failed', {
+      code: SQLITE_FULL,
+      sizeLimit: 'scratch files',
+    })
   // A refused function is reported as SQLITE_ERROR. For a running statement, the reason may be from
   // an earlier refusal.
   const mayBeDenied = preparing !== undefined || (code & 0xff) === SQLITE_AUTH
@@ -40,7 +44,10 @@ export function sqliteError(
     code,
     offset: byteOffset < 0 ? undefined : preparing?.offsetAt(byteOffset),
     deniedReason,
-    isSizeLimit: code === SQLITE_FULL && exports.ql_conn_take_limit_reached(connection) !== 0,
+    sizeLimit:
+      code === SQLITE_FULL
+        ? SIZE_LIMITS[exports.ql_conn_take_limit_reached(connection)]
+        : undefined,
     temporaryPagesMax:
       (code === SQLITE_FULL && exports.ql_conn_temp_limit(connection)) || undefined,
   })

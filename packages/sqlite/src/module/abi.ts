@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 14
+export const ABI_VERSION = 15
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -59,6 +59,9 @@ export const ENTRY_HEADER_BYTES = 32
 export const RECORD_HEADER_BYTES = 8
 export const ENTRY_FLAG_IMPORT = 1
 export const ENTRY_FLAG_FRAGMENTED = 2
+/** By the values of QL_LIMIT_*. */
+export const SIZE_LIMITS = [undefined, 'database', 'transaction'] as const
+
 export const APPLY_UNVERIFIED = 1
 export const APPLY_SPECULATIVE = 2
 

@@ -2,11 +2,12 @@
 // wasm/include/quorumlite.h.
 import type { Connection, ConnectionProfile } from '../connection/connection.ts'
 import type { ScratchFile } from '../engine/scratch-files.ts'
-import { ScratchError, SqliteError } from '../errors.ts'
+import { ScratchError, type SizeLimit, SqliteError } from '../errors.ts'
 import {
   ENTRY_HEADER_BYTES,
   PAGE_BYTES,
   RECORD_HEADER_BYTES,
+  SIZE_LIMITS,
   SQLITE_DONE,
   SQLITE_OK,
 } from '../module/abi.ts'
@@ -47,7 +48,7 @@ const U32_MAX = 2 ** 32 - 1
 
 /** One transaction on the version that was committed when it began. Its pages are in a scratch file. */
 export class Overlay implements Disposable {
-  /** Running out of any space is a SqliteError with `isSizeLimit`. */
+  /** Running out of any space is a SqliteError with `sizeLimit`. */
   readonly connection: Connection
   readonly #runtime: Runtime
 
@@ -80,9 +81,9 @@ export class Overlay implements Disposable {
     return { pages: this.#info(0), pageCount: this.#info(1), replaces: this.#info(2) !== 0 }
   }
 
-  /** The option whose limit has ended the transaction. */
-  get exceeded(): 'pagesMax' | 'writtenMax' | undefined {
-    return ([undefined, 'pagesMax', 'writtenMax'] as const)[this.#info(3)]
+  /** The limit that has ended the transaction: `pagesMax` is that of the database. */
+  get exceeded(): SizeLimit | undefined {
+    return SIZE_LIMITS[this.#info(3)]
   }
 
   /** The error of a scratch file that has ended the transaction. */

@@ -98,7 +98,7 @@ export class WriteThreadService implements CapacityErrors {
     const { name, pagesMax, writtenMax } = this.#setup!
     const { scratchFailure, exceeded, changes } = this.#overlay!
     if (scratchFailure !== undefined) return scratchError(scratchFailure)
-    if (exceeded === 'writtenMax') {
+    if (exceeded === 'transaction') {
       const feature = `a transaction that writes more than ${sizeOf(writtenMax)}`
       return new QuorumliteError(
         'UPGRADE_REQUIRED',
