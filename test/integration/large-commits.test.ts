@@ -136,6 +136,31 @@ test('reads and other databases continue, writes to the target wait, and nothing
   await expectSum(2)
 })
 
+test('parts pause while another database is written', async () => {
+  const other = client.database('other')
+  const writing = client.execute(INCREMENT)
+  await untilParts(leader, 1)
+  let writes = 0
+  for (; draftsOf(leader)[0]!.sequence < 21; writes++)
+    await cluster.run(other.execute('insert into log values (1)'))
+  // Without pauses, each of them waits for four parts or more.
+  expect(writes).toBeGreaterThan(8)
+  await cluster.run(writing)
+  await expectSum(1)
+})
+
+test('near its size limit, a database can be updated, emptied and vacuumed', async () => {
+  const { pageCount } = replica(leader).state.databases.find('main')!
+  await cluster.run(client.setSizeLimit((pageCount + 2) * 4096, { database: 'main' }))
+  await cluster.run(client.execute(INCREMENT))
+  await expect(cluster.run(client.execute(rows('t')))).rejects.toMatchObject({
+    code: 'DATABASE_FULL',
+  })
+  await cluster.run(client.execute('delete from unchanged where id > 0'))
+  await cluster.run(client.execute('vacuum'))
+  await expectSum(1)
+})
+
 test('it runs once if the leader is killed during the draft, or when it has applied the adoption', async () => {
   const first = client.execute(INCREMENT)
   await untilParts(follower, 5)
@@ -162,9 +187,13 @@ test('checkpoints during the draft and after its adoption lose no page, and writ
   await untilParts(leader, 8)
   await cluster.run(replica(leader).checkpoint())
   await untilParts(follower, 32)
+  let onAdopted!: () => void
+  const adopted = new Promise<void>((resolve) => (onAdopted = resolve))
+  cluster.machines[follower]!.disk.onStep = ({ part }) => (part === 'blocks' ? adopted : undefined)
   const checkpoint = replica(follower).checkpoint()
   await cluster.until(() => draftsOf(follower).length === 0, 'adoption')
   expect(replica(follower).status().storage.checkpointRunning).toBe(true)
+  onAdopted()
   await cluster.run(writing)
   await cluster.run(checkpoint)
   await expectSum(1)
@@ -267,12 +296,13 @@ test('a cancelled one, and one for which a follower lacks the disk, change nothi
   await expectSum(0)
 
   const { diskReserveBytes, diskCheckMs } = replica(follower).limits
-  cluster.machines[follower]!.disk.freeBytes = diskReserveBytes + 50 * 4096
+  // Enough for the pages, but not for their log.
+  cluster.machines[follower]!.disk.freeBytes = diskReserveBytes + 1.5 * ROWS * 4096
   await cluster.clock.advance(2 * diskCheckMs)
   await expect(cluster.run(client.execute(INCREMENT))).rejects.toMatchObject({
     code: 'DISK_LOW',
     retryable: false,
-    message: expect.stringContaining(`node ${replica(follower).nodeId} has 0.2 MiB`) as unknown,
+    message: expect.stringContaining(`node ${replica(follower).nodeId} has 0.6 MiB`) as unknown,
   })
   await cluster.run(client.execute('update t set n = 0 where id = 1'))
   await expectSum(0)

@@ -97,8 +97,8 @@ export const BLOCK_MUTANTS: readonly Mutant[] = [
     'a pass deletes no block of a checkpoint that begins or ends at any of its steps': {
       'a pass collects blocks that were appended after it took the roots': [
         COLLECTOR,
-        'yield* this.#sweep(live, marks)',
-        'yield* this.#sweep(this.#blocks.live, marks)',
+        'yield* this.#sweep(live, marks, ratioMin)',
+        'yield* this.#sweep(this.#blocks.live, marks, ratioMin)',
       ],
     },
     'a pass that meets a damaged map block deletes nothing': {

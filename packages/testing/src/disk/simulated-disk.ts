@@ -24,6 +24,7 @@ export interface SimulatedDiskOptions {
  */
 export interface WriteStep {
   readonly kind: 'write' | 'sync' | 'acknowledge'
+  readonly part: DiskPart
   /** Counted from 1 for the whole disk. */
   readonly number: number
 }
@@ -214,7 +215,7 @@ class Disk implements SimulatedDisk {
     }
     const step = async (kind: WriteStep['kind']): Promise<void> => {
       this.#counters.steps += 1
-      const held = this.onStep?.({ kind, number: this.#counters.steps })
+      const held = this.onStep?.({ kind, part, number: this.#counters.steps })
       if (held !== undefined) await held
       assertAlive()
     }

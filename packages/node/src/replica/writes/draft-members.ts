@@ -1,5 +1,6 @@
 import type { RawNode } from '@quorumlite/raft'
 import { PAGE_BYTES, limitExceeded, sizeOf } from '@quorumlite/wire'
+import type { NodeLimits } from '../../api/limits.ts'
 import type { RaftTiming } from '../../api/options.ts'
 import type { DiskSpace } from '../../monitoring/disk-space-monitor.ts'
 import { requestPeer, type PeerRequester } from '../raft/peer-request.ts'
@@ -10,6 +11,7 @@ export interface DraftMembersOptions extends PeerRequester {
   readonly state: StateMachine
   readonly diskSpace: DiskSpace
   readonly timing: RaftTiming
+  readonly limits: NodeLimits
 }
 
 /** In election timeouts. A member that has stored nothing for so long is not waited for. */
@@ -26,7 +28,11 @@ export class DraftMembers {
   }
 
   /** Members that do not answer are left out: they must not prevent writes. @throws QuorumliteError DISK_LOW */
-  async requireRoom(pages: number): Promise<void> {
+  async requireRoom(draftPages: number): Promise<void> {
+    // The last parts are in the log, too.
+    const { trailingBytes, checkpointLogBytes } = this.#options.limits
+    const logPages = Math.ceil((trailingBytes + checkpointLogBytes) / PAGE_BYTES)
+    const pages = draftPages + Math.min(draftPages, logPages)
     this.requireOwnRoom(pages)
     const body = { kind: 'status', value: { withoutDatabases: true } } as const
     const asked = this.#followers().map(async ({ id }) => {
@@ -74,7 +80,10 @@ function requireRoom(
 ): void {
   const room = Math.floor(((freeBytes ?? Infinity) - reserveBytes) / PAGE_BYTES)
   if (pages <= room) return
-  const message = `large commits need ${sizeOf(pages)} more on the disk of each member, and node ${nodeId} has ${sizeOf(Math.max(0, room))} above its reserve`
+  const message =
+    pages === 0
+      ? `the disk of node ${nodeId} has reached its reserve during a large commit`
+      : `large commits need ${sizeOf(pages)} more on the disk of each member, and node ${nodeId} has ${sizeOf(Math.max(0, room))} above its reserve`
   throw limitExceeded('DISK_LOW', 'diskReserveBytes', message, {
     retryable: false,
     hint: 'Free space on the disk of that node, or write less in one transaction. Nothing was changed.',

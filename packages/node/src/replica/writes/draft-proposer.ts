@@ -1,3 +1,4 @@
+import type { Clock } from '@quorumlite/runtime'
 import type { Executed, PublishedIndex, SqlClient, Started } from '@quorumlite/sql'
 import {
   DRAFTS_CLUSTER_VERSION,
@@ -25,9 +26,13 @@ export interface DraftProposerOptions {
   readonly commits: CommitProposer
   readonly members: DraftMembers
   readonly dirtyPages: DirtyPageBudget
+  readonly clock: Clock
   readonly limits: NodeLimits
   readonly blank: Started
 }
+
+/** Limits the pause after a part that took very long, for example because the process was stopped. */
+const PAUSE_MS_MAX = 250
 
 const NO_BYTES = new Uint8Array(0)
 /** A part answers no request. */
@@ -113,6 +118,8 @@ class DraftTransfer implements DraftProgress {
   readonly #lagMax: number
   #proposed = 0
   #applied = 0
+  /** Applied entries that are not its parts. */
+  #others = Infinity
   #error: QuorumliteError | undefined
 
   constructor(options: DraftProposerOptions, executed: Executed) {
@@ -155,7 +162,21 @@ class DraftTransfer implements DraftProgress {
       members.requireOwnRoom(0)
       checksum = readCommitHeader(pages)?.checksumAfter
       this.#proposePart(pages)
+      await this.#yieldToOthers()
     }
+  }
+
+  /** While other databases are written, one part is in flight, and at most for half of the time. */
+  async #yieldToOthers(): Promise<void> {
+    const { state, clock } = this.#options
+    const others = state.appliedIndex - this.#applied
+    const isShared = others > this.#others
+    this.#others = others
+    if (!isShared) return
+    const startMs = clock.nowMs()
+    await this.#until(() => this.#applied === this.#proposed)
+    const pauseMs = Math.min(clock.nowMs() - startMs, PAUSE_MS_MAX)
+    await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
   }
 
   /** Waits also if the write is stopped: only the entry tells the id of the draft to drop. */

@@ -39,7 +39,16 @@ export function createWrites(
     limits,
     wake,
   })
-  const members = new DraftMembers({ group, raft, state, network, diskSpace, clock, timing })
+  const members = new DraftMembers({
+    group,
+    raft,
+    state,
+    network,
+    diskSpace,
+    clock,
+    timing,
+    limits,
+  })
   const drafts = new DraftProposer({
     state,
     sql,
@@ -49,6 +58,7 @@ export function createWrites(
     commits,
     members,
     dirtyPages: new DirtyPageBudget(sql, others.checkpointer, limits),
+    clock,
     limits,
     blank,
   })
