@@ -7,6 +7,7 @@ import type { Activity } from '@quorumlite/cluster'
 import { connect, migrate, open, type Database, type Quorumlite } from 'quorumlite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { directoryScratchDisk } from '../../packages/sql/src/writer/threads/directory-scratch-disk.ts'
+import { FakeTerminal, startShell } from '../support/fake-terminal.ts'
 import { InlineCluster } from '../support/inline-cluster.ts'
 
 const series = (count: number): string =>
@@ -149,6 +150,21 @@ describe('in virtual time', () => {
     await cluster.run(client.execute('create table t (v)'))
     return { cluster, client }
   }
+
+  test('a transaction of the shell is in a write thread with a raised timeout', async () => {
+    const { cluster } = await start(1)
+    const scratch = cluster.machines[await cluster.awaitLeader()]!.scratch!
+    for (const timeoutMs of [undefined, PATIENT.timeoutMs]) {
+      let usesScratch = false
+      scratch.onOperation = () => void (usesScratch = true)
+      const terminal = new FakeTerminal({ isTTY: false })
+      const { exit } = startShell(cluster, terminal, { timeoutMs })
+      terminal.input.end('begin; insert into t values (1); commit;')
+      expect(await cluster.run(exit)).toBe(0)
+      expect(usesScratch).toBe(timeoutMs !== undefined)
+    }
+    await cluster.close()
+  })
 
   test.each(['create', 'read'] as const)(
     'a write takes effect once if the leader is killed at the first %s of a scratch file',

@@ -26,7 +26,7 @@ export const ERROR_CODES = {
   },
   TIMEOUT: {
     retryable: true,
-    hint: 'Raise the timeout, or reduce the load of the cluster.',
+    hint: 'Raise the timeout (`timeoutMs`, `--timeout-ms`), or reduce the load of the cluster.',
   },
   ABORTED: { retryable: false, hint: 'The signal of the caller aborted this call.' },
   CLOSED: {
@@ -198,7 +198,7 @@ export const ERROR_CODES = {
   },
   MEMORY_LOW: {
     retryable: false,
-    hint: 'Delete rows, drop databases, move some to another cluster, or raise memoryBytesMax if it was lowered. Nothing was lost.',
+    hint: 'Raise memoryBytesMax if it was lowered, write less in one transaction, or use fewer databases at once. Nothing was lost.',
   },
   UNSUPPORTED_DATABASE_FILE: {
     retryable: false,

@@ -184,6 +184,9 @@ const GRACE_MS_MAX: Partial<Record<ErrorCode, number>> = { CLOSED: CLOSE_OUTCOME
 /** The cluster has deleted the result. */
 const FORGOTTEN_CODES: ReadonlySet<ErrorCode> = new Set(['SESSION_EXPIRED', 'NUMBER_TOO_OLD'])
 
+const TOO_SLOW_HINT =
+  'It had no effect. Send it again, with a longer `timeoutMs` if it needs more time.'
+
 /** The error of a write whose deadline ended for `reason`, and whose outcome is known. */
 export function endedWrite(
   reason: QuorumliteError,
@@ -194,5 +197,6 @@ export function endedWrite(
   const explanation =
     outcome === 'executed' ? 'it was executed' : 'it was not executed, and never will be'
   const code = TIME_LIMIT_CODES.has(reason.code) ? 'NOT_EXECUTED' : reason.code
-  return new WriteError(code, outcome, `${message} (${explanation})`, { cause })
+  const hint = reason.code === 'TIMEOUT' && { hint: TOO_SLOW_HINT }
+  return new WriteError(code, outcome, `${message} (${explanation})`, { cause, ...hint })
 }

@@ -128,7 +128,7 @@ export class LongWrite implements ThreadUser, TransactionSession {
       requestId !== this.task.requestId
         ? 'it waited for a long write to the database; `quorumlite activity` shows it'
         : this.#thread
-          ? 'it was still running, and was rolled back; give it a longer `timeoutMs`'
+          ? 'it was still running, and was rolled back'
           : `it waited for a write thread (${describeLimit('writeThreads')}); \`quorumlite activity\` shows their writes`
     this.#host.cancel(requestId, failure('NOT_EXECUTED', why))
   }

@@ -13,7 +13,7 @@ import type { BeginTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
 const LONG_HINT =
-  'Begin the transaction with `long: true`, or send the statement outside a transaction: it then runs in a write thread, for as long as you wait.'
+  'Begin the transaction with `long: true` and the `timeoutMs` that it needs (in the shell: `--timeout-ms` above 10000), or send the statement outside a transaction: it then runs in a write thread, for as long as you wait.'
 
 /** The database writer that a transaction holds. */
 export interface TransactionHost {
@@ -134,7 +134,9 @@ export function beginShortSession(
       const budget = unsentResults.budgetFor(owner, statement)
       const timer = new RequestTimer(scheduler.clock, running, timeLimit)
       const outcome = statements.step(statement, budget, timer)
-      const isLong = 'failure' in outcome && needsThread(outcome.failure)
+      const isLong =
+        'failure' in outcome &&
+        (needsThread(outcome.failure) || outcome.failure.code === 'MEMORY_LOW')
       done(isLong ? { ...outcome, failure: { ...outcome.failure, hint: LONG_HINT } } : outcome)
       running.end()
       const hasTrapped = 'failure' in outcome && outcome.failure.code === 'ENGINE_FAILED'

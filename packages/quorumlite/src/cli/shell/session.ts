@@ -8,6 +8,8 @@ export interface SessionOptions {
   readonly consistency: ConsistencyLevel
   readonly mode: OutputMode
   readonly timer: boolean
+  /** If it is raised, transactions run in a write thread. Default: that of the client. */
+  readonly timeoutMs?: number | undefined
 }
 
 export interface Connecting {
@@ -36,11 +38,13 @@ export class Session {
   /** It remembers the pragmas of this shell. */
   #handle: Database | undefined
   readonly #connect: (signal: AbortSignal) => Promise<Client>
+  readonly #timeoutMs: number | undefined
   #connecting: Connecting | undefined
   #client: Client | undefined
   #transaction: TransactionState = { kind: 'none' }
 
-  constructor({ connect, database, consistency, mode, timer }: SessionOptions) {
+  constructor({ connect, database, consistency, mode, timer, timeoutMs }: SessionOptions) {
+    this.#timeoutMs = timeoutMs
     this.#connect = connect
     this.#database = database
     this.consistency = consistency
@@ -133,7 +137,13 @@ export class Session {
       const { consistency } = this
       // A person types the statements.
       const time = { durationMs: Infinity, signal: abort.signal }
-      const options = { readOnly, ...time, ...(readOnly && { consistency }) }
+      const timeoutMs = this.#timeoutMs
+      const options = {
+        readOnly,
+        ...time,
+        ...(timeoutMs && { timeoutMs }),
+        ...(readOnly && { consistency }),
+      }
       const transaction = await (await this.db(signal)).begin(options)
       if (this.hadForeignKeysOff) {
         const [[isOn] = []] = await transaction.query('PRAGMA foreign_keys', [], { values: true })

@@ -84,6 +84,7 @@ function openShell(options: SqlFlags, io: CommandIo): Promise<number> {
     database: options.db,
     consistency: options.consistency,
     mode: options.json ? 'json' : options.mode,
+    timeoutMs: options.timeoutMs,
     timer: streams.input.isTTY === true,
     streams,
     err: io.err,
