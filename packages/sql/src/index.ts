@@ -1,5 +1,6 @@
 // What the replica and the host thread use. The SQL worker itself is `@quorumlite/sql/service`.
 
+export { raisedTimeOf } from './reader/read-time.ts'
 export { type OpenReader, PointReads } from './client/point-reads.ts'
 export { PublishedIndex } from './client/published-index.ts'
 export {

@@ -1,5 +1,7 @@
 // The times of statements, transactions and reads take effect, above and below their defaults.
 
+import { connect } from '@quorumlite/client'
+import { clusterOf } from '@quorumlite/cluster'
 import type { NodeLimits } from '@quorumlite/node'
 import { expect, onTestFinished, test } from 'vitest'
 import { InlineCluster } from '../../support/inline-cluster.ts'
@@ -85,7 +87,42 @@ test('--limit reaches the SQL worker and the reader threads', async () => {
     / 50 ms.*limit statementTimeLimitMs/,
   )
   await expect(transaction.query('select 1')).rejects.toThrow('80 ms (limit transactionTotalMs)')
-  await expect(db.query(ENDLESS)).rejects.toThrow(/ 70 ms.*limit readerTimeLimitMs/)
+  await expect(db.query(ENDLESS, [], { timeoutMs: 60_000 })).rejects.toThrow(
+    / 70 ms.*limit readerTimeLimitMs/,
+  )
+})
+
+test('with the secret, a read gets a timeout above a minute instead of the limits', async () => {
+  const args = ['readerTimeLimitMs=20', 'snapshotAgeMaxMs=1'].flatMap((it) => ['--limit', it])
+  await using cluster = await ProcessCluster.start(1, () => ({ args }))
+  await using db = await cluster.connect({ timeoutMs: 120_000 })
+  const numbers = 'with recursive n(i) as (select 1 union all select i + 1 from n where i < 1e6)'
+  const slow = `${numbers} select max(i) as i from n`
+  expect(await db.query(slow)).toEqual([{ i: 1e6 }])
+  const patient = { readOnly: true, timeoutMs: 120_000 }
+  expect(await db.transaction((tx) => tx.query(slow), patient)).toEqual([{ i: 1e6 }])
+
+  const rows = db.stream(`${numbers} select i, zeroblob(1000) from n limit 5000`)
+  let count = 0
+  for await (const _ of rows) {
+    if (count++ > 0) continue
+    // Each of these ends in a later check of the ages of snapshots.
+    await db.execute('create table t(v)')
+    for (let i = 0; i < 3; i++) {
+      const brief = await db.begin({ readOnly: true })
+      const readUntilClosed = async (): Promise<never> => {
+        for (;;) await brief.query('select * from t')
+      }
+      await expect(readUntilClosed()).rejects.toMatchObject({ code: 'SNAPSHOT_TOO_OLD' })
+    }
+  }
+  expect(count).toBe(5_000)
+
+  const { access } = clusterOf(db)
+  await access.grant('tenant', 'read', 'main')
+  const { token } = await access.createToken('tenant')
+  await using tenant = await connect({ addresses: cluster.addresses, token, timeoutMs: 120_000 })
+  await expect(tenant.query(ENDLESS)).rejects.toThrow('limit readerTimeLimitMs')
 })
 
 test('a read-only transaction in a reader thread gets the time that it asks for', async () => {

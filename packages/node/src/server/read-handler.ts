@@ -92,6 +92,7 @@ export class ReadHandler {
       this.#quotas,
       this.#slots,
       read,
+      timeoutMs,
       responder,
       onEnd,
     )

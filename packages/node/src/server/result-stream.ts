@@ -1,3 +1,4 @@
+import { raisedTimeOf } from '@quorumlite/sql'
 import {
   PAGE_BYTES,
   CHUNK_CREDIT_MAX,
@@ -33,6 +34,7 @@ export class ResultStream {
   readonly #quotas: ClientQuotas
   readonly #slots: QuerySlots
   readonly #read: StreamedRead
+  readonly #timeoutMs: number
   readonly #responder: Responder
   readonly #onEnd: () => void
   /** At the SQL worker. Undefined while the read waits for its consistency level or a slot. */
@@ -59,6 +61,7 @@ export class ResultStream {
     quotas: ClientQuotas,
     slots: QuerySlots,
     read: StreamedRead,
+    timeoutMs: number,
     responder: Responder,
     onEnd: () => void,
   ) {
@@ -66,6 +69,7 @@ export class ResultStream {
     this.#quotas = quotas
     this.#slots = slots
     this.#read = read
+    this.#timeoutMs = timeoutMs
     this.#responder = responder
     this.#onEnd = onEnd
     this.#credit = this.#clientGrantsCredit
@@ -158,7 +162,8 @@ export class ResultStream {
     const { points, sql } = this.#replica
     const { id: stream, principal } = this.#responder.stream
     const credit = this.#takeCredit()
-    const command = { kind: 'query' as const, database, statement, credit, stream, principal }
+    const time = raisedTimeOf({ principal }, this.#timeoutMs)
+    const command = { kind: 'query' as const, database, statement, credit, stream, principal, time }
     this.#requestId = sql.ask(command, (report) => {
       if (report.kind === 'refused') return this.fail(failureToError(report.failure))
       if (report.kind !== 'rows') return

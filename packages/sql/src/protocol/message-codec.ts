@@ -55,7 +55,7 @@ export const SQL_COMMAND_PACKING: MessageCodec<SqlCommand> = {
         return true
       case 'query': {
         const { requestId, database, statement, credit } = command
-        if (statement.length > PACKED_BYTES_MAX) return false
+        if (statement.length > PACKED_BYTES_MAX || command.time) return false
         writer.u8(Tag.query)
         writer.number(requestId)
         writer.number(database)

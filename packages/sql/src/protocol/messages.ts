@@ -21,6 +21,7 @@ import type {
   CancelCommand,
   CommitCommand,
   GrantCreditCommand,
+  QueryCommand,
   RollbackCommand,
   StepCommand,
   TransactionTime,
@@ -68,7 +69,7 @@ interface ForOwner {
   readonly owner: RequestOwner
 }
 
-export interface ReaderQuery extends ForOwner {
+export interface ReaderQuery extends ForOwner, Pick<QueryCommand, 'time'> {
   readonly kind: 'query'
   readonly requestId: number
   readonly store: StoreAddress

@@ -176,6 +176,8 @@ export interface QueryCommand extends FromStream {
   readonly statement: Uint8Array
   /** Chunks that may be sent before `grantCredit`. Absent: no limit. */
   readonly credit?: number
+  /** See `raisedTimeOf`. */
+  readonly time?: TransactionTime | undefined
 }
 /** Sends the committed version as an SQLite file. Answers: `exportChunk`, until one has `last`; or `refused`. */
 export interface ExportCommand {

@@ -10,7 +10,8 @@ import { describeStatement } from '../execution/describe-statement.ts'
 import { areNamesShort, namesTooLong, transferable } from '../execution/result-encoding.ts'
 import { failure, toStatementFailure, writesRefused } from '../execution/errors.ts'
 import { bindParameters, prepareOne } from '../execution/statement-execution.ts'
-import type { RequestOwner } from '../protocol/request-messages.ts'
+import type { RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
+import { readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadServices } from './snapshot-registry.ts'
 
 /**
@@ -35,9 +36,11 @@ export class QueryRunner {
     pool: ConnectionPool,
     text: StatementText,
     credit: number = Infinity,
+    time?: TransactionTime,
   ): void {
     let connection: Connection | undefined
     try {
+      this.#limitTime(time)
       connection = pool.acquire({ fresh: INTEGRITY_CHECK.test(text.sql) })
       this.#services.running.begin(requestId, owner.database, owner.principal)
       if (text.describe) {
@@ -58,6 +61,7 @@ export class QueryRunner {
         hasTypes,
         credit: creditLeft,
         sql: text.sql,
+        time,
       })
     } catch (error) {
       this.#services.running.end()
@@ -110,7 +114,7 @@ export class QueryRunner {
     })
   }
 
-  #keepRunning(query: Omit<RunningQuery, keyof OpenSnapshot>): void {
+  #keepRunning(query: Omit<RunningQuery, Exclude<keyof OpenSnapshot, 'time'>>): void {
     const running: RunningQuery = {
       ...query,
       openedAtMs: this.#services.scheduler.clock.nowMs(),
@@ -145,8 +149,13 @@ export class QueryRunner {
     }
   }
 
+  #limitTime(raised: TransactionTime | undefined): void {
+    this.#services.setTimeLimit?.(readerTimeLimit(this.#services.limits, raised))
+  }
+
   #advance(query: RunningQuery): void {
     try {
+      this.#limitTime(query.time)
       const { done, chunks } = this.#stepSlice(
         query.requestId,
         query.owner,

@@ -7,6 +7,7 @@ import { RequestTimer } from '../execution/request-timer.ts'
 import { StatementRunner } from '../execution/statement-runner.ts'
 import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
 import type { ConnectionPool } from './connection-pool.ts'
+import { raisedTimeOf, readerTimeLimit } from './read-time.ts'
 import type { OpenSnapshot, ReadableStore, ReadServices } from './snapshot-registry.ts'
 
 /** Begins a read-only transaction: several reads on one snapshot. */
@@ -75,7 +76,9 @@ class ReadTransaction implements OpenTransaction, OpenSnapshot {
     running.begin(requestId, this.#owner.database, this.#owner.principal)
     try {
       const budget = new ResultBudget(limits.resultBytesMax, statement.rowsBytesMax)
-      const limit = { ms: limits.readerTimeLimitMs, name: 'readerTimeLimitMs' } as const
+      const raised = this.time && raisedTimeOf(this.#owner, this.time.durationMs)
+      const limit = readerTimeLimit(limits, raised)
+      this.#services.setTimeLimit?.(limit)
       const timer = new RequestTimer(scheduler.clock, running, limit)
       const rows = this.#runner.step(statement, budget, timer)
       const result = encodeStepped(rows, budget)

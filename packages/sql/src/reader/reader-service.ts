@@ -8,6 +8,7 @@ import {
 import type { Clock, Port } from '@quorumlite/runtime'
 import { QuorumliteError, errorToFailure, type NodeLimits } from '@quorumlite/wire'
 import { OpenTransactions } from '../execution/open-transactions.ts'
+import type { TimeLimit } from '../execution/request-timer.ts'
 import { RunningRequest } from '../execution/running-request.ts'
 import { Scheduler } from '../execution/scheduler.ts'
 import { reportSlowStatements } from '../execution/slow-statements.ts'
@@ -15,6 +16,7 @@ import { threadOfReader, ThreadSignals } from '../execution/thread-signals.ts'
 import type { ReaderCommand, ReaderReport } from '../protocol/messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { QueryRunner } from './query-runner.ts'
+import { readerTimeLimit } from './read-time.ts'
 import { beginReadTransaction } from './read-transaction.ts'
 import { SnapshotRegistry, type ReadServices } from './snapshot-registry.ts'
 
@@ -56,10 +58,11 @@ export class ReaderService {
     const snapshots = new SnapshotRegistry(scheduler, limits)
     const transactions = new OpenTransactions(report)
     this.#engine = engine
-    this.#services = { scheduler, running, limits, snapshots, transactions, report }
+    const setTimeLimit = ({ ms, name }: TimeLimit): void => engine.setTimeLimit(ms, name)
+    this.#services = { scheduler, running, limits, snapshots, transactions, report, setTimeLimit }
     this.#queries = new QueryRunner(this.#services)
     engine.setOnPoll(() => running.isCancelled)
-    engine.setTimeLimit(limits.readerTimeLimitMs, 'readerTimeLimitMs')
+    setTimeLimit(readerTimeLimit(limits))
     engine.setMemoryLimit(limits.readerMemoryBytesMax)
     reportSlowStatements(engine, limits.slowStatementMs, report)
     port.onBatch((batch) => scheduler.runAll(batch, (command) => this.#handle(command)))
@@ -69,9 +72,9 @@ export class ReaderService {
     const { transactions } = this.#services
     switch (command.kind) {
       case 'query': {
-        const { requestId, owner, statement, credit } = command
+        const { requestId, owner, statement, credit, time } = command
         return this.#withPool(command, (pool) =>
-          this.#queries.start(requestId, owner, pool, statement, credit),
+          this.#queries.start(requestId, owner, pool, statement, credit, time),
         )
       }
       case 'grantCredit':

@@ -7,7 +7,7 @@ import type { FunctionModule } from '../execution/function-module.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import { NO_REQUEST, threadOfReader } from '../execution/thread-signals.ts'
-import type { BeginCommand, RequestOwner } from '../protocol/request-messages.ts'
+import type { BeginCommand, RequestOwner, TransactionTime } from '../protocol/request-messages.ts'
 import type {
   SendReport,
   SqlCommand,
@@ -94,6 +94,7 @@ export class ReaderThreads {
     store: PageStore,
     statement: Statement,
     credit: number,
+    time: TransactionTime | undefined,
   ): void {
     const { sql } = statement
     const startedMs = this.#services.scheduler.clock.nowMs()
@@ -111,6 +112,7 @@ export class ReaderThreads {
       store: store.address,
       statement,
       credit,
+      time,
     })
   }
 

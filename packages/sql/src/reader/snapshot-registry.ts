@@ -2,6 +2,7 @@ import type { Connection, ConnectOptions, PageStore, StoreInfo } from '@quorumli
 import type { Timer } from '@quorumlite/runtime'
 import { PAGE_BYTES, QuorumliteError, limitExceeded, type NodeLimits } from '@quorumlite/wire'
 import type { OpenTransactions } from '../execution/open-transactions.ts'
+import type { TimeLimit } from '../execution/request-timer.ts'
 import type { RunningRequest } from '../execution/running-request.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { SendReaderReport } from '../protocol/messages.ts'
@@ -15,6 +16,8 @@ export interface ReadServices {
   readonly snapshots: SnapshotRegistry
   readonly transactions: OpenTransactions
   readonly report: SendReaderReport
+  /** For the next statements of a reader thread. The SQL worker keeps its own limit. */
+  readonly setTimeLimit?: (limit: TimeLimit) => void
 }
 
 /** The part of a page store that reads use. The store may belong to another thread. */
@@ -68,7 +71,7 @@ export class SnapshotRegistry {
     this.#scheduleSweep()
   }
 
-  /** A transaction in another thread may keep its snapshot for so long. That thread closes it. */
+  /** A read in another thread may keep its snapshot for so long. That thread closes it. */
   allowRemote(store: PageStore, durationMs: number): void {
     if (durationMs <= this.#limits.snapshotAgeMaxMs) return
     const untilMs = this.#scheduler.clock.nowMs() + durationMs + this.#limits.snapshotSweepMs

@@ -41,7 +41,7 @@ export class ReadRouter {
    * command.
    */
   query(command: QueryCommand, { readers, store }: Database): void {
-    const { requestId, statement: encoded, credit = Infinity } = command
+    const { requestId, statement: encoded, credit = Infinity, time } = command
     const threads = this.#threads
     let statement: Statement
     try {
@@ -50,9 +50,10 @@ export class ReadRouter {
       const why = toStatementFailure(error, {})
       return this.#services.report({ kind: 'refused', requestId, failure: why })
     }
-    if (!threads) return this.#queries.start(requestId, command, readers, statement, credit)
+    if (!threads) return this.#queries.start(requestId, command, readers, statement, credit, time)
     if (threads.mayBeShort(statement.sql) && this.#tryShort(command, readers, statement)) return
-    threads.query(requestId, command, store, statement, credit)
+    if (time) this.#services.snapshots.allowRemote(store, time.durationMs)
+    threads.query(requestId, command, store, statement, credit, time)
   }
 
   /** Begins a read-only transaction. */
