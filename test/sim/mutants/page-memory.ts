@@ -64,8 +64,8 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
     'a point read leaves a page that is only on disk to the SQL worker': {
       'a point read fails at a page that is only on disk': [
         'sql/src/reader/point-reader.ts',
-        'if (error instanceof ParameterError || isUnreadable(error))',
-        'if (isUnreadable(error)) throw error\nif (error instanceof ParameterError)',
+        'if (isUnreadable(error)) return void this.#noteTime(sql, Infinity)',
+        'if (isUnreadable(error)) throw error',
       ],
     },
   }),

@@ -27,7 +27,7 @@ export interface PointReadLimits {
   readonly valueBytesMax: number
   readonly rowsMax: number
   readonly bytesMax: number
-  /** After `slowRunsMax` runs in a row that took longer, the text is not run here for a while. */
+  /** After `slowRunsMax` runs in a row that took longer or missed a page, the text is not run here for a while. */
   readonly timeMaxMs: number
   readonly slowRunsMax: number
 }
@@ -92,8 +92,10 @@ export class PointReader {
       if (!plan?.isPointRead && !this.#isPointRead(statement, sql)) return this.#skip(sql)
       return this.#run(statement, text)
     } catch (error) {
-      // This thread does not read the disk. The SQL worker loads the page for the next time.
-      if (error instanceof ParameterError || isUnreadable(error)) return undefined
+      if (error instanceof ParameterError) return undefined
+      // This thread does not read the disk. The SQL worker loads the page for the next time. If most
+      // pages are missing, the attempts would cost more than the queries.
+      if (isUnreadable(error)) return void this.#noteTime(sql, Infinity)
       if (!(error instanceof SqliteError)) throw error
       return this.#skip(sql)
     }
