@@ -31,6 +31,8 @@ export interface DraftProposerOptions {
   readonly blank: Started
 }
 
+/** While other databases are written, a pause of this many times its duration follows each part. */
+const PAUSE_RATIO = 2
 /** Limits the pause after a part that took very long, for example because the process was stopped. */
 const PAUSE_MS_MAX = 250
 
@@ -166,7 +168,7 @@ class DraftTransfer implements DraftProgress {
     }
   }
 
-  /** While other databases are written, one part is in flight, and at most for half of the time. */
+  /** While other databases are written, one part is in flight at a time. */
   async #yieldToOthers(): Promise<void> {
     const { state, clock } = this.#options
     const others = state.appliedIndex - this.#applied
@@ -175,7 +177,7 @@ class DraftTransfer implements DraftProgress {
     if (!isShared) return
     const startMs = clock.nowMs()
     await this.#until(() => this.#applied === this.#proposed)
-    const pauseMs = Math.min(clock.nowMs() - startMs, PAUSE_MS_MAX)
+    const pauseMs = Math.min((clock.nowMs() - startMs) * PAUSE_RATIO, PAUSE_MS_MAX)
     await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
   }
 
