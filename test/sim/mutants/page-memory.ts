@@ -64,7 +64,7 @@ export const PAGE_MEMORY_MUTANTS: readonly Mutant[] = [
     'a point read leaves a page that is only on disk to the SQL worker': {
       'a point read fails at a page that is only on disk': [
         'sql/src/reader/point-reader.ts',
-        'if (isUnreadable(error)) return void this.#noteTime(sql, Infinity)',
+        'if (isUnreadable(error)) this.#noteTime(sql, Infinity)',
         'if (isUnreadable(error)) throw error',
       ],
     },

@@ -303,4 +303,7 @@ test('a point read leaves a page that is only on disk to the SQL worker', async 
   expect(disk.reads).toBe(0)
   expect(await worker.rows(select, [4_000])).toEqual([['value 4000']])
   expect(read(select, [4_000])).toEqual([['value 4000']])
+  // After several misses in a row, it does not try for a while.
+  for (const id of [1_000, 2_000, 3_000]) expect(read(select, [id])).toBeUndefined()
+  expect(read(select, [4_000])).toBeUndefined()
 })

@@ -95,9 +95,10 @@ export class PointReader {
       if (error instanceof ParameterError) return undefined
       // This thread does not read the disk. The SQL worker loads the page for the next time. If most
       // pages are missing, the attempts would cost more than the queries.
-      if (isUnreadable(error)) return void this.#noteTime(sql, Infinity)
-      if (!(error instanceof SqliteError)) throw error
-      return this.#skip(sql)
+      if (isUnreadable(error)) this.#noteTime(sql, Infinity)
+      else if (error instanceof SqliteError) this.#skip(sql)
+      else throw error
+      return undefined
     }
   }
 
