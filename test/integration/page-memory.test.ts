@@ -1,7 +1,7 @@
 // Databases that are larger than the memory for pages.
 
 import type { Client } from '@quorumlite/client'
-import type { NodeLimits } from '@quorumlite/node'
+import type { NodeEvent, NodeLimits } from '@quorumlite/node'
 import { createSeededRandom, randomInteger } from '@quorumlite/runtime'
 import type { NodeStorage } from '@quorumlite/storage'
 import { PAGE_BYTES } from '@quorumlite/wire'
@@ -22,6 +22,7 @@ let client: Client
 /** By machine: checkpoints do not end before the promise. */
 const holds = new Map<number, Promise<void>>()
 let blocksRead = 0
+let isExpected: ((event: NodeEvent) => boolean) | undefined
 
 function onStorage(machine: number, storage: NodeStorage): void {
   const readBlockSync = storage.readBlockSync.bind(storage)
@@ -56,7 +57,9 @@ afterEach(async () => {
   await cluster.run(client.close())
   await cluster.close()
   expect(cluster.failures).toEqual([])
-  expect(cluster.events.filter(({ event }) => /damaged|Failed/i.test(event.kind))).toEqual([])
+  const events = cluster.events.filter(({ event }) => !isExpected?.(event))
+  isExpected = undefined
+  expect(events.filter(({ event }) => /damaged|Failed/i.test(event.kind))).toEqual([])
 })
 
 const replica = (i: number) => cluster.node(i).server.replica
@@ -233,4 +236,7 @@ test('pages are evicted and loaded under load, with copies and crashes', async (
   expect(audit).toEqual({ lost: [], doubled: [], surplus: [] })
   await untilEqual()
   expect(await cluster.run(copies.audit())).toEqual([])
+  // A crash of its receiver ends a transfer.
+  isExpected = ({ kind, message }) =>
+    kind === 'snapshotFailed' && !/checksum|corrupt|damaged|block/.test(message)
 })
