@@ -100,6 +100,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     integers: options.integers ?? 'number',
     rowsBytesMax: options.rowsBytesMax ?? ROWS_BYTES_MAX,
     tracing: options.tracing ?? true,
+    concurrent: options.concurrent ?? false,
     paramsInErrors: options.paramsInErrors ?? false,
     topology,
     pool,

@@ -67,6 +67,7 @@ export interface ClientContext {
   readonly timeoutMs: number
   readonly integers: IntegerMode
   readonly rowsBytesMax: number
+  readonly concurrent: boolean
   readonly paramsInErrors: boolean
   readonly tracing: boolean
 }
@@ -323,6 +324,8 @@ export class RemoteDatabase implements Database {
       timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
+      concurrent:
+        (options.concurrent ?? this.context.concurrent) && !options.readOnly && !options.long,
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
       pragmas: toPragmas(this.#settingsOf(options).takeChanged()),

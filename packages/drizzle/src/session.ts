@@ -32,7 +32,7 @@ import { type RemoteCallback, RemotePreparedQuery } from 'drizzle-orm/sqlite-pro
 /** The result of a query without `returning()`: `changes` and `lastInsertRowid`. */
 export type QuorumliteRunResult = RunResult<SqlValue[]>
 
-/** `behavior` makes no difference: a transaction holds the writer from its start, unless it is `readOnly`. */
+/** `behavior` makes no difference: a transaction holds the writer from its first statement, unless it is `readOnly` or `concurrent`. */
 export interface QuorumliteTransactionConfig extends SQLiteTransactionConfig, TransactionOptions {}
 
 export type Schema = Record<string, unknown>

@@ -151,13 +151,14 @@ export class QuorumliteConnection implements DatabaseConnection {
 
   async #rollback(): Promise<void> {
     this.#guard?.release()
-    // An error here would replace the cause of the rollback. Nothing is committed in either case.
-    await this.#transaction?.rollback().catch(() => undefined)
+    const error: unknown = await this.#transaction?.rollback().catch((cause: unknown) => cause)
     // Kysely's rollback overtakes queries that it has queued, as in `Promise.all`. They have to
     // fail on the ended transaction first. Older versions of Kysely would still run them
     // afterwards, and each would be committed by itself.
     await setImmediate()
     this.#transaction = undefined
+    // An error here replaces the cause of the rollback. That is right only if the cause may be rows that were never committed.
+    if (error instanceof QuorumliteError && error.code === 'TRANSACTION_LOST') throw error
   }
 
   #optionsWith(signal: AbortSignal | undefined): AdapterOptions {

@@ -17,7 +17,9 @@ export function throwForPrisma(error: unknown): never {
     originalMessage: error.message,
   })
   // Prisma does not convert the errors of a commit.
-  throw error.code === 'TRANSACTION_LOST' ? Object.assign(converted, { code: 'P2034' }) : converted
+  throw mapped.kind === 'TransactionWriteConflict'
+    ? Object.assign(converted, { code: 'P2034' })
+    : converted
 }
 
 function toMappedError({ code, message, details }: QuorumliteError): MappedError | undefined {
@@ -37,6 +39,7 @@ function toMappedError({ code, message, details }: QuorumliteError): MappedError
       return { kind: 'UniqueConstraintViolation', ...constraint, ...(table && { table }) }
     case 'CONSTRAINT_NOTNULL':
       return { kind: 'NullConstraintViolation', ...constraint }
+    case 'TRANSACTION_CONFLICT':
     case 'TRANSACTION_LOST':
       // P2034, after which applications run a transaction again.
       return { kind: 'TransactionWriteConflict' }

@@ -38,3 +38,4 @@ export type { ClosedReason, InterruptReason, PageStoreErrorCode } from './errors
 export type { WebAssemblyMemory, WebAssemblyModule } from './module/web-assembly.ts'
 export { createWaSqliteModule } from './wa-sqlite-module.ts'
 export type { WaSqliteModule, WaSqliteModuleOptions } from './wa-sqlite-module.ts'
+export type { StatementInputs } from './module/instantiate.ts'

@@ -514,6 +514,8 @@ export interface BeginRequest {
   readonly long?: boolean | undefined
   /** It runs in a write thread if one is free. */
   readonly hasRaisedTimeout?: boolean | undefined
+  /** It yields the writer between its statements. Ignored with `long`, and before protocol 4. */
+  readonly concurrent?: boolean | undefined
 }
 
 export declare const BeginRequest: MessageCodec<BeginRequest>
@@ -524,6 +526,8 @@ export interface StepRequest {
   readonly statement: Uint8Array
   /** Instead of `statement`: one that was uploaded on this stream before. */
   readonly upload: number
+  /** Instead of `transaction`: the id of its BeginRequest, which need not be answered yet. From protocol 4 on. */
+  readonly beginRequest?: number | undefined
 }
 
 export declare const StepRequest: MessageCodec<StepRequest>
@@ -537,6 +541,11 @@ export declare const CommitRequest: MessageCodec<CommitRequest>
 
 export interface RollbackRequest {
   readonly transaction: number
+  /**
+   * For a concurrent transaction: it is answered when everything that the transaction has seen is
+   * committed, or fails with TRANSACTION_LOST. From protocol 4 on.
+   */
+  readonly confirms?: boolean | undefined
 }
 
 export declare const RollbackRequest: MessageCodec<RollbackRequest>

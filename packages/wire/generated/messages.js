@@ -3546,6 +3546,7 @@ export const BeginRequest = {
       w.uint32(48).uint64(m.durationMs)
     if (m.isDefaultDuration != null && m.isDefaultDuration !== false)
       w.uint32(56).bool(m.isDefaultDuration)
+    if (m.concurrent != null && m.concurrent !== false) w.uint32(64).bool(m.concurrent)
     if (m.long != null && m.long !== false) w.uint32(1680).bool(m.long)
     if (m.hasRaisedTimeout != null && m.hasRaisedTimeout !== false)
       w.uint32(1688).bool(m.hasRaisedTimeout)
@@ -3628,6 +3629,12 @@ export const BeginRequest = {
           else delete m.hasRaisedTimeout
           continue
         }
+        case 8: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.concurrent = v
+          else delete m.concurrent
+          continue
+        }
       }
       r.skipType(u, q, t)
       if (!r.discardUnknown) {
@@ -3663,6 +3670,13 @@ export const StepRequest = {
       (typeof m.upload === 'object' ? m.upload.low || m.upload.high : m.upload !== 0)
     )
       w.uint32(24).uint64(m.upload)
+    if (
+      m.beginRequest != null &&
+      (typeof m.beginRequest === 'object'
+        ? m.beginRequest.low || m.beginRequest.high
+        : m.beginRequest !== 0)
+    )
+      w.uint32(32).uint64(m.beginRequest)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3704,6 +3718,12 @@ export const StepRequest = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.upload = v
           else m.upload = 0
+          continue
+        }
+        case 4: {
+          if (u !== 0) break
+          if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.beginRequest = v
+          else delete m.beginRequest
           continue
         }
       }
@@ -3801,6 +3821,7 @@ export const RollbackRequest = {
         : m.transaction !== 0)
     )
       w.uint32(8).uint64(m.transaction)
+    if (m.confirms != null && m.confirms !== false) w.uint32(16).bool(m.confirms)
     if (m.$unknowns != null) for (var i = 0; i < m.$unknowns.length; ++i) w.raw(m.$unknowns[i])
     return w
   },
@@ -3830,6 +3851,12 @@ export const RollbackRequest = {
           if (u !== 0) break
           if (typeof (v = r.uint64()) === 'object' ? v.low || v.high : v !== 0) m.transaction = v
           else m.transaction = 0
+          continue
+        }
+        case 2: {
+          if (u !== 0) break
+          if ((v = r.bool())) m.confirms = v
+          else delete m.confirms
           continue
         }
       }

@@ -214,6 +214,10 @@ export const ERROR_CODES = {
     retryable: true,
     hint: 'Run the transaction again. The node is no longer the leader and rolled it back.',
   },
+  TRANSACTION_CONFLICT: {
+    retryable: true,
+    hint: 'Run the transaction again: nothing was committed. Without `concurrent`, it never conflicts.',
+  },
   TRANSACTION_ROLLED_BACK: {
     retryable: false,
     hint: 'Nothing was committed. OR ROLLBACK, RAISE(ROLLBACK) and exceeded limits end the whole transaction: correct the statement that failed.',

@@ -53,6 +53,8 @@ export const COALESCED_WRITES_BYTES_MAX: number = 128 * KIB
 export const STREAM_REQUESTS_MAX = 1024
 /** Write transactions of one client stream that hold or wait for the writer of one database. */
 export const TRANSACTIONS_PER_STREAM_MAX = 8
+/** The same for concurrent transactions, which are counted by themselves. */
+export const CONCURRENT_TRANSACTIONS_MAX = 64
 /** One encoded client request with statements and parameters. Larger ones are uploaded in chunks. */
 export const REQUEST_BYTES_MAX: number = 12 * MIB
 /** Parameters of a query, and of a batch or a step that is not uploaded. */

@@ -32,6 +32,9 @@ export const FIRST_CLUSTER_VERSION = 1
 /** From this version on, only the disk limits the size of a commit and of a database. */
 export const DRAFTS_CLUSTER_VERSION = 3
 
+/** From this protocol version on, nodes know concurrent transactions, and take a first statement right behind its BEGIN. */
+export const CONCURRENT_TRANSACTIONS_PROTOCOL = 4
+
 export interface VersionRange {
   readonly version: number
   readonly versionMin: number

@@ -331,6 +331,18 @@ await check('creates, updates and deletes a large row, also if a result is lost'
   assert.equal((await prisma.cargo.delete({ where: { id } })).crates, 5)
 })
 
+await check('concurrent transactions let other writes pass, and conflict with P2034', async () => {
+  const concurrent = prismaOf(client, { concurrent: true })
+  const renaming = concurrent.$transaction(async (tx) => {
+    const count = await tx.port.count()
+    await addPort(embedded[0], 'Oslo')
+    await addPort(tx, `number ${count}`)
+  })
+  await assert.rejects(renaming, { code: 'P2034' })
+  await concurrent.$transaction((tx) => addPort(tx, 'Kiel'))
+  assert.deepEqual(await portNames(), ['Oslo', 'Kiel'])
+})
+
 await check(
   'a transaction that loses its leader fails with P2034, and later writes succeed',
   async () => {

@@ -52,10 +52,10 @@ export async function tokenOf(
   return (await cluster.run(access.createToken(principal))).token
 }
 
-export function begin(readOnly: boolean, database = 'main'): ClientRequestBody {
+export function begin(readOnly: boolean, database = 'main', concurrent = false): ClientRequestBody {
   return {
     kind: 'begin',
-    value: { database, readOnly, consistency: 'linearizable', stalenessMaxMs: 0 },
+    value: { database, readOnly, concurrent, consistency: 'linearizable', stalenessMaxMs: 0 },
   }
 }
 

@@ -3,6 +3,7 @@ import { clusterOf } from '@quorumlite/cluster'
 import {
   DATABASE_PAGES_MAX,
   PAGE_BYTES,
+  CONCURRENT_TRANSACTIONS_MAX,
   TRANSACTIONS_PER_STREAM_MAX,
   TRANSACTION_BYTES_MAX,
 } from '@quorumlite/wire'
@@ -39,6 +40,11 @@ export const WRITE_LIMITS: LimitCases = {
   transactionsPerStreamMax: {
     value: TRANSACTIONS_PER_STREAM_MAX,
     exceed: async (scene) => flood(scene, await scene.openRaw(), 900, () => begin(false)),
+  },
+  concurrentTransactionsMax: {
+    value: CONCURRENT_TRANSACTIONS_MAX,
+    exceed: async (scene) =>
+      flood(scene, await scene.openRaw(), 900, () => begin(false, 'main', true)),
   },
   stepsPerTransactionMax: {
     value: STEPS_PER_TRANSACTION_MAX,

@@ -158,6 +158,29 @@ describe('queries', () => {
 })
 
 describe('transactions', () => {
+  test('overlap with `concurrent`, and run again after a conflict', () =>
+    run(async (db) => {
+      let onAllRead!: () => void
+      const allRead = new Promise<void>((resolve) => (onAllRead = resolve))
+      let reads = 0
+      const load = (name: string): Promise<void> =>
+        db.transaction(
+          async (tx) => {
+            const { tons } = (await tx.select().from(ship).where(eq(ship.name, name)).get())!
+            if (++reads === 3) onAllRead()
+            await allRead
+            await tx
+              .update(ship)
+              .set({ tons: tons! + 1 })
+              .where(eq(ship.name, name))
+          },
+          { concurrent: true },
+        )
+      await Promise.all(['Fram', 'Maud', 'Fram'].map(load))
+      expect(reads).toBe(4)
+      expect(await db.select().from(ship)).toMatchObject([{ tons: 402 }, { tons: 291 }])
+    }))
+
   test('nest, and are not visible before their commit', () =>
     run(async (db) => {
       await db.transaction(async (tx) => {

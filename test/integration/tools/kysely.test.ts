@@ -170,6 +170,45 @@ describe('queries', () => {
 })
 
 describe('transactions', () => {
+  test('overlap with `concurrent`, and fail if another one changes what they have read', () =>
+    run(async (db, { db: database }) => {
+      const concurrent = kyselyOf(database, { concurrent: true })
+      const load = (name: string): Promise<void> =>
+        concurrent.transaction().execute(async (tx) => {
+          const ship = await tx.selectFrom('ship').select('tons').where('name', '=', name).execute()
+          if (++reads === 3) onAllRead()
+          await allRead
+          await tx
+            .updateTable('ship')
+            .set({ tons: ship[0]!.tons + 1 })
+            .where('name', '=', name)
+            .execute()
+        })
+      let onAllRead!: () => void
+      const allRead = new Promise<void>((resolve) => (onAllRead = resolve))
+      let reads = 0
+      const outcomes = await Promise.allSettled(['Fram', 'Maud', 'Fram'].map(load))
+      expect(outcomes.filter(({ status }) => status === 'rejected')).toMatchObject([
+        { reason: { code: 'TRANSACTION_CONFLICT' } },
+      ])
+      expect(await db.selectFrom('ship').select('tons').execute()).toEqual([
+        { tons: 401 },
+        { tons: 291 },
+      ])
+    }))
+
+  test('that are concurrent and cannot confirm what they have read replace the error of their function', () =>
+    run(async (_, { db: database, cluster }) => {
+      const failing = kyselyOf(database, { concurrent: true })
+        .transaction()
+        .execute(async (tx) => {
+          await tx.selectFrom('ship').selectAll().execute()
+          cluster.crash(cluster.leader()!)
+          throw new Error('no such ship')
+        })
+      await expect(failing).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+    }))
+
   test('see their own changes, also in streams, which others see after the commit', () =>
     run(async (db) => {
       await db.transaction().execute(async (tx) => {

@@ -72,6 +72,9 @@ const FAULT_COUNTERS: readonly string[] = [
 const CLIENT_COUNTERS: readonly string[] = [
   'bank read',
   'bulk write',
+  'concurrent list transaction',
+  'concurrent transfer',
+  'conflict',
   'copy checked',
   'copy read',
   'counter read',
@@ -82,6 +85,7 @@ const CLIENT_COUNTERS: readonly string[] = [
   'increment',
   'journal read',
   'list read',
+  'list read with a rollback',
   'list transaction',
   'long read',
   'note',

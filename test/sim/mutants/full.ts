@@ -189,8 +189,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   'speculative commits are not aborted': [EXECUTOR, '    this.store.abort()\n', ''],
   'a transaction begins before earlier commits are published': [
     EXECUTOR,
-    "task.kind === 'execute' && this.services.pipeline",
-    "task.kind !== 'import' && this.services.pipeline",
+    "task.kind === 'execute' || task.kind === 'resume'",
+    "task.kind !== 'import'",
   ],
   'a write thread starts before earlier commits are published': [
     EXECUTOR,
@@ -199,8 +199,8 @@ export const FULL_MUTANTS: readonly Mutant[] = mutantsOf('full', {
   ],
   'other writes run during a long write': [
     EXECUTOR,
-    'if (isFull || this.#transaction || this.long)',
-    'if (isFull || this.#transaction)',
+    'if (isFull || this.holder || this.long)',
+    'if (isFull || this.holder)',
   ],
   'connections stay open after the pages that they read are aborted': [
     'sqlite/src/page-store/wasm-page-store.ts',

@@ -6,6 +6,7 @@ import { CORE_MUTANTS } from './core.ts'
 import { DRAFT_MUTANTS } from './drafts.ts'
 import { FORMATION_MUTANTS } from './formation.ts'
 import { FULL_MUTANTS } from './full.ts'
+import { CONCURRENT_TRANSACTION_MUTANTS } from './concurrent-transactions.ts'
 import { LONG_WRITE_MUTANTS } from './long-writes.ts'
 import type { Mutant } from './mutant.ts'
 import { PAGE_MEMORY_MUTANTS } from './page-memory.ts'
@@ -21,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_MEMORY_MUTANTS,
   ...PAGE_TABLE_MUTANTS,
   ...LONG_WRITE_MUTANTS,
+  ...CONCURRENT_TRANSACTION_MUTANTS,
   ...DRAFT_MUTANTS,
   ...FORMATION_MUTANTS,
   ...RECOVERY_MUTANTS,

@@ -152,10 +152,25 @@ describe('a transaction', () => {
       cluster.clock.setTimer(1000, () => stream.serve(request))
       return true
     })
-    const work = client.transaction(() => Promise.resolve(), { timeoutMs: 500 })
+    const work = client.transaction((tx) => tx.execute('one'), { timeoutMs: 500 })
     expect(await cluster.failure(work)).toMatchObject({ code: 'TIMEOUT' })
     await cluster.clock.advance(1000)
     expect(cluster.node(1).received('rollback')[0]!.body.value).toEqual({ transaction: 1 })
+  })
+
+  it('sends its first statement without waiting for BEGIN, and again if it overtakes that', async () => {
+    const client = await cluster.connect()
+    let stepsBeforeBegin = 0
+    cluster.node(1).script = onFirst('begin', (request, stream) => {
+      cluster.clock.setTimer(100, () => {
+        stepsBeforeBegin = cluster.node(1).received('step').length
+        stream.serve(request)
+      })
+      return true
+    })
+    await cluster.settle(client.transaction((tx) => tx.execute('one')))
+    expect(stepsBeforeBegin).toBe(1)
+    expect(executed()).toEqual(['one'])
   })
 
   it('can commit while 256 writes wait for its end', async () => {
@@ -240,8 +255,9 @@ describe('a transaction whose leader is lost', () => {
     let runs = 0
     const work = client.transaction(async (tx) => {
       runs++
-      cluster.node(1).dropStreams()
       await tx.execute('one')
+      cluster.node(1).dropStreams()
+      await tx.execute('two')
     })
     expect(await cluster.failure(work)).toMatchObject({ code: 'TRANSACTION_LOST' })
     expect(runs).toBe(1)

@@ -41,6 +41,8 @@ export interface ConnectOptions {
   readonly integers?: IntegerMode
   /** The maximum size of the rows that a query or a write returns, in bytes. Default: 128 MiB. */
   readonly rowsBytesMax?: number
+  /** The default of {@link BeginOptions.concurrent} for all transactions of this client. Default: false. */
+  readonly concurrent?: boolean
   /** Whether errors have the `params` of their statement beside its `sql`. Default: false, because errors are often logged. */
   readonly paramsInErrors?: boolean
   /** Whether calls are spans of OpenTelemetry, if the application has registered a tracer provider. Default: true. */
@@ -170,6 +172,17 @@ export interface BeginOptions extends ReadOptions {
    * await db.transaction((tx) => tx.execute('DELETE FROM visit'), { long: true, timeoutMs: 600_000 })
    */
   readonly long?: boolean
+  /**
+   * Lets other writes and transactions run between the statements of this one. All stay strictly
+   * serializable: if they change a result that it has got, it fails with TRANSACTION_CONFLICT.
+   * `transaction()` then calls its function again, at most twice, so the function must have no
+   * other effects. `lastInsertRowid` is only reported for tables with an INTEGER PRIMARY KEY.
+   * Ignored with `long` and `readOnly`. Default: as in the options of `connect`, or false.
+   *
+   * @example
+   * await db.transaction((tx) => transfer(tx, from, to, 100), { concurrent: true })
+   */
+  readonly concurrent?: boolean
   /** Rolls back, with code ABORTED. */
   readonly signal?: AbortSignal
   readonly integers?: IntegerMode
@@ -178,7 +191,7 @@ export interface BeginOptions extends ReadOptions {
 }
 
 export interface TransactionOptions extends BeginOptions {
-  /** How often the function may run again after its leader was lost and nothing was committed. Default: 0. */
+  /** How often the function may run again after its leader was lost and nothing was committed. Conflicts do not count. Default: 0. */
   readonly retries?: number
 }
 

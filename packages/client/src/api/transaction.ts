@@ -10,11 +10,14 @@ import type { RowSource, StatementInput } from './statement.ts'
  * it pass to roll back. If the promise of a failed statement was not awaited, the transaction fails
  * with that error instead of being committed.
  *
- * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_ROLLED_BACK,
- * TRANSACTION_TIMEOUT or CLOSED.
+ * After the transaction has ended, all calls reject with TRANSACTION_LOST, TRANSACTION_CONFLICT,
+ * TRANSACTION_ROLLED_BACK, TRANSACTION_TIMEOUT or CLOSED.
  */
 export interface Transaction {
-  /** The log position that this transaction reads from. */
+  /**
+   * The log position that this transaction reads from. One that writes gets it with its first
+   * statement, and a concurrent one also sees later commits.
+   */
   readonly position: LogPosition
 
   /** With `values: true`, each row is an array in the order of the columns. */
@@ -76,7 +79,11 @@ export interface Transaction {
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T>
 
-  /** Ends the transaction without changes. `transaction()` still resolves with the value that `work` returns. */
+  /**
+   * Ends the transaction without changes. `transaction()` still resolves with the value that `work` returns.
+   *
+   * @throws QuorumliteError TRANSACTION_LOST if it is concurrent, and what it has read may not have been committed
+   */
   rollback(): Promise<void>
 }
 
@@ -95,7 +102,7 @@ export interface OpenTransaction extends Transaction, AsyncDisposable {
   readonly ended: QuorumliteError | undefined
 
   /**
-   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_TIMEOUT: nothing was committed;
+   * @throws QuorumliteError TRANSACTION_LOST, TRANSACTION_CONFLICT, TRANSACTION_TIMEOUT: nothing was committed;
    *   OUTCOME_UNKNOWN, as for any write, if the outcome could not be found out
    */
   commit(): Promise<void>

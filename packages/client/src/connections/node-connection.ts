@@ -220,7 +220,6 @@ export class NodeConnection {
       requireKnownRequest(body, this.protocol, this.nodeId)
       const id = this.#nextId++
       this.#enqueue({ id, timeoutMs, body })
-      onSent?.(id)
       const isLimited = LIMITED_KINDS.has(body.kind)
       if (isLimited) this.#limitedCount++
       const unsubscribe = deadline.onEnd(() => {
@@ -231,6 +230,7 @@ export class NodeConnection {
       const complete = resolve as PendingRequest['resolve']
       this.#pending.set(id, { read, resolve: complete, reject, unsubscribe, isLimited })
       this.#peakCount = Math.max(this.#peakCount, this.#pending.size)
+      onSent?.(id)
     })
   }
 

@@ -3,7 +3,7 @@
 
 import { QuorumliteError } from '@quorumlite/wire'
 import type { Database } from '../api/database.ts'
-import type { QueryOptions } from '../api/options.ts'
+import type { BeginOptions, QueryOptions } from '../api/options.ts'
 import type { ExecuteResult } from '../api/result.ts'
 import { RemoteDatabase } from '../remote-database.ts'
 import { TransactionLevel } from '../transactions/transaction-level.ts'
@@ -17,7 +17,8 @@ import { splitStatements } from './statement-splitter.ts'
  * given. Integers above 2^53-1 are rounded, as by better-sqlite3, unless `integers` is given here,
  * or is `mixed` or `bigint` for the client.
  */
-export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'>
+export type AdapterOptions = Omit<QueryOptions, 'values' | 'columnTypes'> &
+  Pick<BeginOptions, 'concurrent'>
 
 export interface AdapterSettings {
   /** For the calls of the driver. */

@@ -1,10 +1,12 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
+  CONCURRENT_TRANSACTIONS_PROTOCOL,
   decodeStatementResult as decodeFromWire,
   type ErrorCode,
   INLINE_PARAMETERS_BYTES_MAX,
   QuorumliteError,
   rowsTooLarge,
+  type LogPosition,
   type StatementResult,
   type StepRequest,
 } from '@quorumlite/wire'
@@ -20,10 +22,23 @@ import type { ExactlyOnceRequests, SendWrite } from '../writes/exactly-once-requ
 import { toRereadable, withUpload } from '../writes/upload.ts'
 import { closed } from './statement-queue.ts'
 import type { Guardable, TransactionGuard } from './transaction-guard.ts'
-import { type LevelContext, TransactionLevel } from './transaction-level.ts'
+import { type Beginning, type LevelContext, TransactionLevel } from './transaction-level.ts'
+
+export interface BeginOutcome extends Beginning {
+  /** Set if the first statement was sent behind BEGIN. */
+  readonly first: Promise<Uint8Array> | undefined
+  /** To be called at the end of the transaction. */
+  readonly release: (() => void) | undefined
+}
 
 export interface TransactionContext extends LevelContext {
+  /** Sends BEGIN, and right behind it the statement `first` if the node can take that. */
+  readonly begin: (deadline: Deadline, first?: Uint8Array) => Promise<BeginOutcome>
+  readonly observe: (position: LogPosition | undefined) => void
   readonly readOnly: boolean
+  readonly concurrent: boolean
+  /** Whether it needs a majority to begin. */
+  readonly needsMajority: boolean
   /** For each statement, and for COMMIT. */
   readonly timeoutMs: number
   /** For how long the transaction may stay open. The node may have granted less. */
@@ -41,14 +56,21 @@ export interface TransactionContext extends LevelContext {
 export class InteractiveTransaction extends TransactionLevel implements Guardable {
   protected readonly guards: TransactionGuard[] = []
   readonly #context: TransactionContext
+  beginning: Beginning | undefined
+  #beginError: QuorumliteError | undefined
+  /** It was rolled back, and the node has not confirmed what it has seen. */
+  #loss: QuorumliteError | undefined
   #isRolledBack = false
+  /** It is concurrent, and may have seen commits that are not replicated yet. */
+  #isUnconfirmed = false
 
   constructor(context: TransactionContext) {
     super(context)
     this.#context = context
-    if (context.readOnly) return
-    const keptAlive = context.connection.keepAlive()
-    this.queue.onEnd(() => keptAlive[Symbol.dispose]())
+  }
+
+  get holdsWriter(): boolean {
+    return this.beginning !== undefined && !this.#context.concurrent
   }
 
   /** Why the transaction accepts no more statements; undefined while it is open. */
@@ -61,20 +83,86 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     return this.#context.addGuard(guard)
   }
 
+  async begin(): Promise<Beginning> {
+    using deadline = this.#deadline()
+    return this.beginning ?? (await this.#begin(deadline))
+  }
+
   rollback(): Promise<void> {
-    return this.enqueue(async () => {
-      const { connection, begun } = this.#context
-      this.queue.end(closed('it was rolled back'))
+    return this.enqueue(() => {
       this.#isRolledBack = true
-      using deadline = this.#deadline()
-      const body = { kind: 'rollback' as const, value: { transaction: begun.transaction } }
-      try {
-        await connection.request(body, 'done', deadline)
-      } catch (error) {
-        // The node rolls back the transactions of a lost connection.
-        if (!(error instanceof ConnectionLostError)) throw error
-      }
+      return this.#rollBack(closed('it was rolled back'))
     })
+  }
+
+  /** Rolls back after an error of its function. Returns the error for the caller. */
+  async fail(error: unknown): Promise<unknown> {
+    const { ended } = this
+    if (this.#beginError) return callError(this.#beginError, this.#context, 'BEGIN')
+    if (ended?.code === 'TRANSACTION_CONFLICT') return ended
+    if (!this.#isUnconfirmed) this.abandon(toReason(error))
+    else if (ended && !this.canConfirm) return mayDependOnData(error) ? ended : error
+    else await this.#rollBack(ended ?? toReason(error)).catch(() => undefined)
+    return this.#loss ?? error
+  }
+
+  /** The node has ended it, and can still confirm what it has seen. */
+  protected get canConfirm(): boolean {
+    return this.#isUnconfirmed && CONFIRMED_CODES.has(this.ended?.code ?? 'CLOSED')
+  }
+
+  /** For a transaction that `canConfirm`. */
+  protected confirm(): Promise<void> {
+    return this.#rollBack(this.ended!)
+  }
+
+  async #rollBack(reason: QuorumliteError): Promise<void> {
+    const confirms = this.#isUnconfirmed
+    this.#isUnconfirmed = false
+    this.queue.end(reason)
+    if (!this.beginning) return
+    const { connection, begun } = this.beginning
+    using deadline = this.#deadline()
+    const value = { transaction: begun.transaction, ...(confirms && { confirms }) }
+    try {
+      const done = await connection.request({ kind: 'rollback', value }, 'done', deadline)
+      this.#context.observe(done.position)
+    } catch (error) {
+      if (confirms) {
+        const isFinal =
+          this.#context.scope.reason || toQuorumliteError(error).code === 'TRANSACTION_LOST'
+        throw (this.#loss = isFinal ? toQuorumliteError(error) : lost(error))
+      }
+      // The node rolls back the transactions of a lost connection.
+      if (!(error instanceof ConnectionLostError)) throw error
+    }
+  }
+
+  /** A transaction whose BEGIN fails has ended. */
+  async #begin(until: Deadline, first?: Uint8Array): Promise<BeginOutcome> {
+    const { begin, readOnly, concurrent, needsMajority, majority } = this.#context
+    if (needsMajority) until.endWith(majority.calls)
+    let outcome: BeginOutcome
+    try {
+      outcome = await begin(until, first)
+    } catch (error) {
+      if (!this.ended) this.queue.end((this.#beginError = toQuorumliteError(error)))
+      throw error
+    }
+    const { connection, begun, release } = outcome
+    if (this.ended) {
+      connection.send({ kind: 'rollback', value: { transaction: begun.transaction } })
+      release?.()
+      throw this.ended
+    }
+    this.beginning = outcome
+    this.#isUnconfirmed = concurrent && connection.protocol >= CONCURRENT_TRANSACTIONS_PROTOCOL
+    const keptAlive = readOnly ? undefined : connection.keepAlive()
+    this.queue.onEnd(() => {
+      keptAlive?.[Symbol.dispose]()
+      release?.()
+    })
+    return outcome
   }
 
   /**
@@ -84,13 +172,18 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
    */
   async commit(): Promise<void> {
     const ignored = await this.queue.close()
+    if (this.#loss) throw this.#loss
     if (this.#isRolledBack) return
+    if (ignored && this.#isUnconfirmed) throw await this.fail(ignored.error)
     if (ignored) {
       this.abandon(closed('one of its statements failed'))
       throw ignored.error
     }
     if (this.#context.readOnly) return this.abandon(closed('it was committed'))
     if (this.ended) throw this.ended
+    if (!this.beginning) return this.queue.end(closed('it was committed'))
+    // Its outcome follows in the log what it has seen.
+    this.#isUnconfirmed = false
     using deadline = this.#deadline()
     deadline.endWith(this.#context.majority.calls)
     try {
@@ -103,7 +196,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   async #sendCommit(deadline: Deadline): Promise<void> {
-    const { connection, begun, commits } = this.#context
+    const { commits } = this.#context
+    const { connection, begun } = this.beginning!
     const { transaction } = begun
     const send: SendWrite = (to, request, until, onSent) =>
       to.requestOutcome({ kind: 'commit', value: { transaction, request } }, until, onSent)
@@ -115,7 +209,7 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       if (code !== 'NOT_EXECUTED' || deadline.reason || !(cause instanceof QuorumliteError)) {
         throw error
       }
-      if (cause.code === 'TRANSACTION_TIMEOUT') throw cause
+      if (cause.code === 'TRANSACTION_TIMEOUT' || cause.code === 'TRANSACTION_CONFLICT') throw cause
       throw cause.retryable || cause.code === 'SESSION_EXPIRED' ? lost(cause) : cause
     }
   }
@@ -124,7 +218,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   abandon(reason: QuorumliteError): void {
     if (this.ended) return
     this.queue.end(reason)
-    const { connection, begun } = this.#context
+    if (!this.beginning) return
+    const { connection, begun } = this.beginning
     connection.send({ kind: 'rollback', value: { transaction: begun.transaction } })
   }
 
@@ -137,9 +232,13 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     if (this.ended) throw this.ended
     const { rowsBytesMax } = this.#context
     using deadline = this.#deadline()
+    const isSmall = statement.length <= INLINE_BATCH_BYTES
+    const begun = this.beginning
+      ? undefined
+      : await this.#begin(deadline, isSmall ? statement : undefined)
     let result: StatementResult
     try {
-      result = decodeFromWire(await this.#step(statement, deadline))
+      result = decodeFromWire(await this.#step(statement, deadline, begun?.first))
     } catch (error) {
       throw this.#onFailure(toQuorumliteError(error), deadline)
     }
@@ -149,8 +248,19 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   /** A statement that is refused with TOO_MANY_REQUESTS has changed nothing, or has ended the transaction. */
-  async #step(statement: Uint8Array, deadline: Deadline): Promise<Uint8Array> {
-    const { connection, begun } = this.#context
+  async #step(
+    statement: Uint8Array,
+    deadline: Deadline,
+    first: Promise<Uint8Array> | undefined,
+  ): Promise<Uint8Array> {
+    const { connection, begun } = this.beginning!
+    try {
+      if (first) return await first
+    } catch (error) {
+      // With the first code, it has arrived before the node accepted BEGIN.
+      const { code } = toQuorumliteError(error)
+      if (code !== 'NOT_EXECUTED' && code !== 'TOO_MANY_REQUESTS') throw error
+    }
     for (;;) {
       try {
         return await this.#uploadIfLarge(statement, deadline, (sent) => {
@@ -169,7 +279,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
     deadline: Deadline,
     execute: (sent: StepRequest['statement']) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
-    const { connection, readOnly } = this.#context
+    const { readOnly } = this.#context
+    const { connection } = this.beginning!
     // Readers may not upload. They can send as much as with a query.
     const inlineBytes = readOnly ? INLINE_PARAMETERS_BYTES_MAX : INLINE_BATCH_BYTES
     if (statement.length <= inlineBytes) return execute(statement)
@@ -194,12 +305,18 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 }
 
-/** The node has ended this transaction. */
-const END_CODES: ReadonlySet<ErrorCode> = new Set([
+/** The node has ended this transaction, for a reason that leaves its results valid. */
+const CONFIRMED_CODES: ReadonlySet<ErrorCode> = new Set([
   'CANCELLED',
-  'TRANSACTION_LOST',
   'TRANSACTION_ROLLED_BACK',
   'TRANSACTION_TIMEOUT',
+])
+
+/** The node has ended this transaction. */
+const END_CODES: ReadonlySet<ErrorCode> = new Set([
+  ...CONFIRMED_CODES,
+  'TRANSACTION_CONFLICT',
+  'TRANSACTION_LOST',
 ])
 
 /** With these errors a node ends all of its transactions. */
@@ -216,6 +333,19 @@ function lost(cause: unknown): WriteError {
   const why = cause instanceof Error ? `: ${cause.message}` : ''
   const message = `the transaction was lost and nothing was committed${why}`
   return new WriteError('TRANSACTION_LOST', 'not-executed', message, { cause })
+}
+
+/** False for errors of the driver and the cluster, also if a tool has wrapped them. */
+function mayDependOnData(error: unknown): boolean {
+  const own = error instanceof QuorumliteError ? error : error instanceof Error && error.cause
+  return !(own instanceof QuorumliteError) || own.details.sqliteCode !== undefined
+}
+
+export function toReason(error: unknown): QuorumliteError {
+  if (error instanceof QuorumliteError) return error
+  return new QuorumliteError('CLOSED', 'the transaction has ended: its function failed', {
+    cause: error,
+  })
 }
 
 function toQuorumliteError(error: unknown): QuorumliteError {

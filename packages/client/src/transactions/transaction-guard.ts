@@ -11,6 +11,8 @@ import { RunningFunction } from './running-function.ts'
 /** The driver's side of a transaction. */
 export interface Guardable extends Transaction {
   readonly ended: QuorumliteError | undefined
+  /** It has begun, and is not concurrent. */
+  readonly holdsWriter: boolean
   abandon(reason: QuorumliteError): void
   /** Makes the client pass its other writes to the database through `guard`. Returns a function that ends this. */
   addGuard(guard: TransactionGuard): () => void
@@ -20,7 +22,8 @@ export interface Guardable extends Transaction {
  * Keeps the other writes of a client from outlasting one transaction of an adapter or of `begin()`:
  * - A write from the async context of its function fails at once, and rolls the transaction back.
  * - Any other write may come from that function too, because not all tools pass their context on.
- *   It is not sent until `release` shows that the function does not wait for it.
+ *   While the transaction holds the writer, it is not sent until `release` shows that the function
+ *   does not wait for it.
  */
 export class TransactionGuard {
   readonly #function = new RunningFunction(this)
@@ -40,6 +43,10 @@ export class TransactionGuard {
     return RunningFunction.holds(this)
   }
 
+  get delaysWrites(): boolean {
+    return this.#transaction?.holdsWriter ?? false
+  }
+
   call<T>(work: () => T): T {
     return this.#function.call(work)
   }
@@ -49,7 +56,7 @@ export class TransactionGuard {
     this.#function.enter()
   }
 
-  /** Begins to guard a transaction that holds the writer. An object that only wraps one is not guarded. */
+  /** Begins to guard a transaction that can write. An object that only wraps one is not guarded. */
   watch(transaction: Transaction): void {
     if (!('addGuard' in transaction)) return
     this.#transaction = transaction as Guardable

@@ -36,9 +36,15 @@ import { executeMany } from '../writes/execute-many.ts'
 import { RunningFunction } from './running-function.ts'
 import { closed, StatementQueue } from './statement-queue.ts'
 
-export interface LevelContext {
+/** A transaction that a node has begun. */
+export interface Beginning {
   readonly connection: NodeConnection
   readonly begun: Begun
+  readonly position: LogPosition
+}
+
+export interface LevelContext {
+  /** The latest position that the client has seen. */
   readonly position: LogPosition
   readonly format: RowFormat
   readonly rowsBytesMax: number
@@ -61,7 +67,7 @@ export abstract class TransactionLevel implements Transaction {
   }
 
   get position(): LogPosition {
-    return this.#context.position
+    return this.beginning?.position ?? this.#context.position
   }
 
   /** The script that has applied the settings of the handle; empty if it had changed none. */
@@ -69,6 +75,10 @@ export abstract class TransactionLevel implements Transaction {
     return this.#context.pragmas
   }
 
+  /** Undefined until BEGIN is answered, which may be sent with the first statement. */
+  abstract readonly beginning: Beginning | undefined
+  /** Sends BEGIN unless that was done. */
+  abstract begin(): Promise<Beginning>
   abstract rollback(): Promise<void>
   /** Executes an encoded statement now, without the queue. */
   abstract send(statement: Uint8Array): Promise<StatementResult>
@@ -125,15 +135,16 @@ export abstract class TransactionLevel implements Transaction {
         columns,
         columnTypes,
         position: this.position,
-        nodeId: this.#context.begun.nodeId,
+        nodeId: this.beginning!.begun.nodeId,
       })
     })
   }
 
   describe(sql: string): Promise<StatementDescription> {
     return this.enqueue(async () => {
-      const { connection, format } = this.#context
+      const { format } = this.#context
       try {
+        const { connection } = await this.begin()
         requireKnownRequest({ kind: 'describe' }, connection.protocol, connection.nodeId)
         const result = await this.send(encodeForWire({ ...encodeStatement(sql), describe: true }))
         const { rows } = decodeStatementResult(result, this.position, { ...format, values: false })
@@ -227,6 +238,14 @@ class NestedTransaction extends TransactionLevel {
       this.queue.end(closed('it was rolled back'))
       return this.#undo()
     })
+  }
+
+  get beginning(): Beginning | undefined {
+    return this.#outer.beginning
+  }
+
+  begin(): Promise<Beginning> {
+    return this.#outer.begin()
   }
 
   send(statement: Uint8Array): Promise<StatementResult> {

@@ -1,7 +1,8 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
-  type Begun,
   type ClientRequestBody,
+  CONCURRENT_TRANSACTIONS_MAX,
+  CONCURRENT_TRANSACTIONS_PROTOCOL,
   LONGEST_TRANSACTION,
   QuorumliteError,
   TRANSACTION_DEFAULT_MS,
@@ -16,17 +17,27 @@ import type { Router } from '../connections/router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
 import { OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
-import { Deadline } from '../timing/deadline.ts'
+import type { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
 import { type CallTracer, traced } from '../tracing/call-tracer.ts'
 import type { ExactlyOnceRequests } from '../writes/exactly-once-requests.ts'
 import type { WriteSessions } from '../writes/write-sessions.ts'
-import { InteractiveTransaction, type TransactionContext } from './interactive-transaction.ts'
+import {
+  type BeginOutcome,
+  InteractiveTransaction,
+  toReason,
+  type TransactionContext,
+} from './interactive-transaction.ts'
 import { RunningFunction } from './running-function.ts'
+import type { Beginning } from './transaction-level.ts'
 import { TransactionGuard, writeWithinTransaction } from './transaction-guard.ts'
 
 /** No node grants more. */
 const DAY_MS = 24 * 3_600_000
+/** After so many conflicts a function runs with the writer held, so that it cannot starve. */
+const CONFLICTS_MAX = 2
+
+type BeginRequest = Extract<ClientRequestBody, { kind: 'begin' }>['value']
 
 export interface TransactionRunnerOptions {
   readonly router: Router
@@ -43,6 +54,7 @@ export interface TransactionDefaults {
   readonly timeoutMs: number
   readonly format: RowFormat
   readonly rowsBytesMax: number
+  readonly concurrent: boolean
   readonly paramsInErrors: boolean
   readonly tracer: CallTracer
   /** The script that applies the settings of the handle; empty if it has changed none. */
@@ -54,6 +66,8 @@ export class TransactionRunner {
   readonly #options: TransactionRunnerOptions
   /** By database, while BEGINs wait for its writer. */
   readonly #begins = new Map<string, Semaphore>()
+  /** By database, while it has concurrent transactions. */
+  readonly #concurrent = new Map<string, Semaphore>()
   /** By database, while it has guarded transactions. */
   readonly #guards = new Map<string, Set<TransactionGuard>>()
 
@@ -69,12 +83,15 @@ export class TransactionRunner {
     scope: Deadline,
   ): Promise<T> {
     const { retries = 0 } = options
-    for (let attempt = 0; ; attempt++) {
+    for (let losses = 0, conflicts = 0; ;) {
+      const attempt = conflicts < CONFLICTS_MAX ? defaults : { ...defaults, concurrent: false }
       try {
-        return await this.#runOnce(database, work, options, defaults, scope)
+        return await this.#runOnce(database, work, options, attempt, scope)
       } catch (error) {
-        if (attempt >= retries || scope.reason || !canRetry(error)) throw error
-        await this.#options.router.pause(attempt + 1, scope, error)
+        if (scope.reason) throw error
+        if (attempt.concurrent && isConflict(error)) conflicts++
+        else if (losses >= retries || !canRetry(error)) throw error
+        else await this.#options.router.pause(++losses, scope, error)
       }
     }
   }
@@ -88,7 +105,9 @@ export class TransactionRunner {
   ): Promise<OpenTransaction> {
     let tx: ExplicitTransaction | undefined
     try {
-      tx = new ExplicitTransaction(await this.#begin(database, options, defaults, scope))
+      tx = new ExplicitTransaction(this.#contextOf(database, options, defaults, scope))
+      // Its caller relies on holding the writer.
+      if (!defaults.concurrent) await beginNow(tx, defaults)
       if (defaults.pragmas) await tx.execute(defaults.pragmas)
       return tx
     } catch (error) {
@@ -108,7 +127,10 @@ export class TransactionRunner {
   /** Resolves when the guarded transactions let a write pass. Undefined if there are none. */
   admit(database: string, deadline: Deadline): Promise<unknown> | undefined {
     const guards = this.#guards.get(database)
-    return guards && Promise.all([...guards].map((guard) => guard.admit(deadline)))
+    const delaying = guards && [...guards].filter((guard) => guard.delaysWrites)
+    return delaying?.length
+      ? Promise.all(delaying.map((guard) => guard.admit(deadline)))
+      : undefined
   }
 
   #addGuard(database: string, guard: TransactionGuard): () => void {
@@ -137,7 +159,9 @@ export class TransactionRunner {
     defaults: TransactionDefaults,
     scope: Deadline,
   ): Promise<T> {
-    const tx = new InteractiveTransaction(await this.#begin(database, options, defaults, scope))
+    const tx = new InteractiveTransaction(this.#contextOf(database, options, defaults, scope))
+    // Other transactions begin with their first statement.
+    if (options.readOnly) await beginNow(tx, defaults)
     try {
       if (defaults.pragmas) await tx.execute(defaults.pragmas)
       const result = await (options.readOnly
@@ -146,83 +170,128 @@ export class TransactionRunner {
       await tx.commit()
       return result
     } catch (error) {
+      if (scope.reason === undefined) throw await tx.fail(error)
       tx.abandon(toReason(error))
-      if (scope.reason !== undefined && error === scope.reason) throw rolledBack(scope.reason)
-      throw error
+      throw error === scope.reason ? rolledBack(scope.reason) : error
     }
   }
 
-  async #begin(
+  #contextOf(
     database: string,
     options: BeginOptions,
     defaults: TransactionDefaults,
     scope: Deadline,
-  ): Promise<TransactionContext> {
-    const { reads, commitSessions, commits, majority, clock } = this.#options
-    const { readOnly = false } = options
+  ): TransactionContext {
+    const { reads, commits, majority, clock } = this.#options
+    const { readOnly = false, long, timeoutMs = 0 } = options
+    const { concurrent } = defaults
     if (!readOnly) this.checkOutsideTransaction(database)
-    using deadline = new Deadline({ clock, timeoutMs: defaults.timeoutMs, parent: scope })
-    if (!readOnly || options.consistency !== 'stale') deadline.endWith(majority.calls)
-    const admitted = !readOnly && this.admit(database, deadline)
-    if (admitted) await admitted
-    // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
-    // other writers.
-    if (!readOnly) await commitSessions.prepare(deadline)
     const duration = durationOf(options, defaults)
-    const { long, timeoutMs = 0 } = options
-    const hasRaisedTimeout = long === undefined && timeoutMs > OPERATION_TIMEOUT_MS
-    const thread = { long: long ?? false, hasRaisedTimeout }
-    const value = { database, readOnly, ...duration, ...thread, ...reads.requirement(options) }
-    const span = defaults.tracer.startStatement('BEGIN')
-    const beginning = traced(span, this.#sendBegin(value, options, deadline))
-    const { connection, begun } = await beginning.catch((error: unknown) => {
-      throw callError(error, defaults, 'BEGIN')
-    })
-    const position = reads.observe(begun.position)
-    const addGuard = (guard: TransactionGuard): (() => void) => this.#addGuard(database, guard)
+    const hasRaisedTimeout = long === undefined && !concurrent && timeoutMs > OPERATION_TIMEOUT_MS
+    const mode = { long: long ?? false, hasRaisedTimeout, concurrent }
+    const request = { database, readOnly, ...duration, ...mode, ...reads.requirement(options) }
     return {
       ...defaults,
-      connection,
-      begun,
-      position,
+      begin: (deadline, first) =>
+        traced(
+          defaults.tracer.startStatement('BEGIN'),
+          this.#begin(request, options, deadline, first),
+        ),
+      observe: (position) => void reads.observe(position),
+      position: reads.observe(undefined),
       readOnly,
+      needsMajority: !readOnly || options.consistency !== 'stale',
       durationMs: duration.durationMs,
       clock,
       scope,
       commits,
       majority,
-      addGuard,
+      addGuard: (guard) => this.#addGuard(database, guard),
     }
   }
 
-  /** BEGIN changes nothing, so it can be sent again. If its answer arrives after the deadline, the transaction is rolled back. */
-  async #sendBegin(
-    value: Extract<ClientRequestBody, { kind: 'begin' }>['value'],
+  async #begin(
+    request: BeginRequest,
     { readFrom }: BeginOptions,
     deadline: Deadline,
-  ): Promise<{ connection: NodeConnection; begun: Begun }> {
-    const { router, reads } = this.#options
-    const send = async (
-      connection: NodeConnection,
-    ): Promise<{ connection: NodeConnection; begun: Begun }> => {
-      reads.throwIfLost()
-      const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
-        onLate: (late) => {
-          if (late.kind !== 'begun') return
-          const { transaction } = late.value
-          connection.send({ kind: 'rollback', value: { transaction } })
-        },
-      })
-      return { connection, begun }
-    }
-    if (value.readOnly) return reads.tryNodes(readFrom, deadline, send)
-    const begins = this.#begins.get(value.database) ?? new Semaphore(WAITING_BEGINS_MAX)
-    this.#begins.set(value.database, begins)
+    first: Uint8Array | undefined,
+  ): Promise<BeginOutcome> {
+    const { router, reads, commitSessions } = this.#options
+    const { database, readOnly, concurrent } = request
+    const send = (to: NodeConnection): Promise<BeginOutcome> =>
+      this.#sendBegin(to, request, deadline, first)
+    if (readOnly) return reads.tryNodes(readFrom, deadline, send)
+    const admitted = this.admit(database, deadline)
+    if (admitted) await admitted
+    // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
+    // other writers.
+    await commitSessions.prepare(deadline)
+    const release = await (concurrent
+      ? acquire(this.#concurrent, database, CONCURRENT_TRANSACTIONS_MAX, deadline)
+      : acquire(this.#begins, database, WAITING_BEGINS_MAX, deadline))
+    let outcome: BeginOutcome | undefined
     try {
-      return await begins.run(() => router.withLeader(deadline, send), deadline)
+      outcome = await router.withLeader(deadline, send)
+      return concurrent ? { ...outcome, release } : outcome
     } finally {
-      if (begins.isIdle) this.#begins.delete(value.database)
+      if (!outcome || !concurrent) release()
     }
+  }
+
+  /**
+   * BEGIN and a statement behind it commit nothing, so both can be sent again. If the answer arrives
+   * after the deadline, the transaction is rolled back.
+   */
+  async #sendBegin(
+    connection: NodeConnection,
+    value: BeginRequest,
+    deadline: Deadline,
+    statement: Uint8Array | undefined,
+  ): Promise<BeginOutcome> {
+    const { reads } = this.#options
+    reads.throwIfLost()
+    const isInThread = value.long || value.hasRaisedTimeout
+    let first: Promise<Uint8Array> | undefined
+    const begun = await connection.request({ kind: 'begin', value }, 'begun', deadline, {
+      onSent: (beginRequest) => {
+        if (!statement || isInThread || connection.protocol < CONCURRENT_TRANSACTIONS_PROTOCOL)
+          return
+        const step = { transaction: 0, beginRequest, statement }
+        first = connection.request({ kind: 'step', value: step }, 'stepResult', deadline)
+        // It fails whenever BEGIN does.
+        first.catch(() => undefined)
+      },
+      onLate: (late) => {
+        if (late.kind !== 'begun') return
+        const { transaction } = late.value
+        connection.send({ kind: 'rollback', value: { transaction } })
+      },
+    })
+    return { connection, begun, position: reads.observe(begun.position), first, release: undefined }
+  }
+}
+
+/** Waits for a permit of the database. Returns the function that releases it. */
+async function acquire(
+  all: Map<string, Semaphore>,
+  database: string,
+  permits: number,
+  deadline: Deadline,
+): Promise<() => void> {
+  const semaphore = all.get(database) ?? new Semaphore(permits)
+  all.set(database, semaphore)
+  await semaphore.acquire(deadline)
+  return () => {
+    semaphore.release()
+    if (semaphore.isIdle) all.delete(database)
+  }
+}
+
+async function beginNow(tx: InteractiveTransaction, defaults: TransactionDefaults): Promise<void> {
+  try {
+    await tx.begin()
+  } catch (error) {
+    throw callError(error, defaults, 'BEGIN')
   }
 }
 
@@ -251,15 +320,13 @@ function canRetry(error: unknown): boolean {
   )
 }
 
-function toReason(error: unknown): QuorumliteError {
-  if (error instanceof QuorumliteError) return error
-  return new QuorumliteError('CLOSED', 'the transaction has ended: its function failed', {
-    cause: error,
-  })
+function isConflict(error: unknown): boolean {
+  return error instanceof QuorumliteError && error.code === 'TRANSACTION_CONFLICT'
 }
 
 /** A transaction that the caller commits or rolls back. It disposes its scope at the end. */
 class ExplicitTransaction extends InteractiveTransaction implements OpenTransaction {
+  readonly #context: TransactionContext
   readonly #scope: Deadline
   readonly #guard: TransactionGuard | undefined
   #isCommitted = false
@@ -269,14 +336,13 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
     super(context)
     const { scope } = context
     this.#scope = scope
-    this.#guard = context.readOnly ? undefined : this.#createGuard(context)
+    this.#context = context
+    this.#guard = context.readOnly || context.concurrent ? undefined : new TransactionGuard()
     const abandon = (): void => {
       this.#guard?.expire()
       this.abandon(rolledBack(scope.reason as QuorumliteError))
     }
     scope.onEnd(abandon)
-    // The scope may have ended while BEGIN was being answered.
-    if (scope.reason) abandon()
   }
 
   /** Repeated calls share one COMMIT, and its error: the outcome may be unknown, although the transaction has ended here. */
@@ -292,34 +358,37 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
   override async rollback(): Promise<void> {
     if (this.#isCommitted) throw this.ended
     // Any other end was a rollback.
-    if (this.ended) return
+    if (this.ended && !this.canConfirm) return this.#scope[Symbol.dispose]()
     this.#guard?.release()
     try {
-      await super.rollback()
+      await (this.ended ? this.confirm() : super.rollback())
     } finally {
       this.#scope[Symbol.dispose]()
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.ended) await this.rollback()
+    if (!this.ended || this.canConfirm) await this.rollback()
     this.#scope[Symbol.dispose]()
   }
 
   /** The caller may be waiting for another write of the client, which must not be committed without this transaction. */
-  #createGuard({ clock, durationMs }: TransactionContext): TransactionGuard {
-    const guard = new TransactionGuard()
-    guard.watch(this)
+  override async begin(): Promise<Beginning> {
+    if (this.beginning || !this.#guard) return super.begin()
+    const beginning = await super.begin()
+    const guard = this.#guard
     const expire = (): void => {
       for (const each of this.guards) each.expire()
       guard.release()
     }
+    const { clock, durationMs } = this.#context
+    guard.watch(this)
     const timer = durationMs > DAY_MS ? undefined : clock.setTimer(durationMs, expire)
     this.queue.onEnd(() => {
       timer?.cancel()
       guard.onEnded()
     })
-    return guard
+    return beginning
   }
 
   async #commit(): Promise<void> {

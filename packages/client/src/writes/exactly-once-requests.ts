@@ -256,6 +256,7 @@ function isRejected(error: QuorumliteError): boolean {
 const REJECTION_CODES: ReadonlySet<ErrorCode> = new Set([
   'DISK_LOW',
   'TOO_MANY_REQUESTS',
+  'TRANSACTION_CONFLICT',
   'TRANSACTION_LOST',
   'TRANSACTION_TIMEOUT',
 ])

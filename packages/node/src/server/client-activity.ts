@@ -76,14 +76,14 @@ export class ClientActivity {
   }
 
   #ofTransaction(transaction: number, open: Readonly<OpenTransaction>): ClientTask {
-    const { name, readOnly, startedMs, beginning, steps, lastStep } = open
+    const { name, readOnly, yields, startedMs, beginning, steps, lastStep } = open
     return {
       id: `t${transaction}`,
       kind: 'transaction',
       database: name,
       startedMs,
       progress: beginning || (steps.size > 0 ? undefined : 'client'),
-      needsWriter: !readOnly,
+      needsWriter: !readOnly && !yields,
       readSql: () => (lastStep ? sqlOfStep(lastStep) : ['BEGIN']),
       cancel: () => this.#cancelTransaction(transaction),
     }
@@ -108,19 +108,19 @@ export class ClientActivity {
         return { ...common, kind, progress: read.progress, needsWriter: false, readSql, cancel }
       }
       case 'step': {
-        const { stepId, countsAs } = responder
+        const { stepId, countsAs, transaction } = responder
         if (stepId === 0) return undefined
         return {
           ...common,
           kind: countsAs === 'reads' ? 'query' : 'write',
           progress: stepId,
-          needsWriter: false,
-          transaction: `t${value.transaction}`,
+          needsWriter: this.#transactions.waitsForWriter(transaction),
+          transaction: `t${transaction}`,
           readSql: () => sqlOfStep(responder),
           cancel: () => {
             // It still runs if its client has ended the transaction, or is gone.
             this.#replica.sql.interrupt(stepId)
-            this.#cancelTransaction(value.transaction)
+            this.#cancelTransaction(transaction)
           },
         }
       }

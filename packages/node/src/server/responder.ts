@@ -69,6 +69,8 @@ export class Responder {
   uploadedSql: readonly string[] | undefined = undefined
   /** Of a statement in a transaction: its request id at the SQL worker. */
   stepId = 0
+  /** Of a statement in a transaction: the id of that. */
+  transaction = 0
   listeners: readonly Listener[] = NO_LISTENERS
 
   constructor(

@@ -1,5 +1,6 @@
 import type { TransactionTime } from '@quorumlite/sql'
 import {
+  CONCURRENT_TRANSACTIONS_MAX,
   QuorumliteError,
   failureToError,
   RESULT_PART_BYTES,
@@ -9,11 +10,14 @@ import {
   type ClientRequest,
   type CommitRequest,
   type Failure,
+  type RollbackRequest,
   type StepRequest,
 } from '@quorumlite/wire'
 import { assertFormed } from '../replica/reads/read-consistency.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { WriteOperation } from '../replica/writes/write-operation.ts'
+import { unconfirmed } from '../replica/writes/write-service.ts'
+import type { Epoch } from '../replica/writes/writer-epochs.ts'
 import { peekStatement } from './activity-sql.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import type { StreamIds } from './quotas/quota.ts'
@@ -30,6 +34,12 @@ export interface OpenTransaction {
   readonly database: number
   readonly name: string
   readonly readOnly: boolean
+  /** Set if it is concurrent: the epoch in which it has begun. */
+  readonly epoch: Epoch | undefined
+  /** It gives the writer up for other requests. */
+  yields: boolean
+  /** The id of its BEGIN on the stream. */
+  readonly beginRequest: number
   /** Set until BEGIN is answered. */
   refuseBegin?: ((error: QuorumliteError) => void) | undefined
   readonly startedMs: number
@@ -64,7 +74,7 @@ export class TransactionHandler {
   readonly #stream: StreamIds
   readonly #open = new Map<number, OpenTransaction>()
   /** Why the SQL worker ended a transaction, for the next request about it. */
-  readonly #ended = new Map<number, QuorumliteError>()
+  readonly #ended = new Map<number, { error: QuorumliteError; epoch: Epoch | undefined }>()
   #closed = false
   #keptAliveAtMs = -Infinity
 
@@ -91,7 +101,7 @@ export class TransactionHandler {
       case 'commit':
         return this.#commit(body.value, responder)
       case 'rollback':
-        return this.#rollback(body.value.transaction, responder)
+        return this.#rollback(body.value, responder)
     }
   }
 
@@ -116,13 +126,19 @@ export class TransactionHandler {
     for (const { stepId } of open.steps) this.#replica.sql.interrupt(stepId)
     if (open.refuseBegin) return open.refuseBegin(error)
     this.abandon(transaction)
-    this.#onEnded(transaction, error)
+    this.#onEnded(transaction, error, open.epoch)
   }
 
-  /** Whether this is a write transaction in which no statement runs. */
+  /** Whether a statement of this transaction has to get the writer first. */
+  waitsForWriter(transaction: number): boolean {
+    const open = this.#open.get(transaction)
+    return open !== undefined && !open.readOnly && (open.yields || open.beginning > 0)
+  }
+
+  /** Whether this transaction keeps the writer, and no statement runs in it. */
   isIdleWriter(transaction: number): boolean {
     const open = this.#open.get(transaction)
-    return open !== undefined && !open.readOnly && open.steps.size === 0
+    return open !== undefined && !open.readOnly && !open.yields && open.steps.size === 0
   }
 
   /** A chunk was uploaded. It may be part of the next statement of a transaction, which is then not idle. */
@@ -166,32 +182,43 @@ export class TransactionHandler {
   }
 
   #start(
-    { database: name, readOnly, long: isLong, hasRaisedTimeout }: BeginRequest,
+    {
+      database: name,
+      readOnly,
+      long: isLong,
+      hasRaisedTimeout,
+      concurrent: mayYield,
+    }: BeginRequest,
     time: TransactionTime,
     timeoutMs: number,
     responder: Responder,
   ): void {
     // The stream may have closed while a read-only transaction waited for its consistency level.
     if (this.#closed) throw new QuorumliteError('CLOSED', 'the stream was closed')
-    const { state, sql, reads, nodeId, clock, limits } = this.#replica
+    const { state, sql, reads, writes, nodeId, clock, limits } = this.#replica
     const database = requireDatabase(state, name)
     const { id: stream, principal } = this.#stream
+    const concurrent = Boolean(mayYield) && !readOnly && !isLong
     if (readOnly) this.#quotas.openReads.acquire(this.#stream, 1, database)
-    else this.#admitWriter(database)
-    const transaction = this.#registry.open((error) => this.#onEnded(transaction, error))
+    else this.#admitWriter(database, concurrent)
+    const epoch = concurrent ? writes.epochOf(database) : undefined
+    const transaction = this.#registry.open((error) => this.#onEnded(transaction, error, epoch))
     const { startedMs } = responder
     const steps = new Set<Responder>()
     const open: OpenTransaction = {
       database,
       name,
       readOnly,
+      epoch,
+      yields: concurrent,
+      beginRequest: responder.id,
       startedMs,
       beginning: 0,
       steps,
       lastStep: undefined,
     }
     this.#open.set(transaction, open)
-    if (!readOnly) this.#replica.writes.openTransactions.add(transaction)
+    if (!readOnly) writes.openTransactions.add(transaction)
     let timedOut = false
     open.refuseBegin = (error) => {
       open.refuseBegin = undefined
@@ -201,7 +228,7 @@ export class TransactionHandler {
     }
     const long = isLong ? 'always' : hasRaisedTimeout ? 'if free' : undefined
     const requestId: number = sql.ask(
-      { kind: 'begin', transaction, database, readOnly, time, long, stream, principal },
+      { kind: 'begin', transaction, database, readOnly, time, long, concurrent, stream, principal },
       (report) => {
         if (!open.refuseBegin) return
         open.refuseBegin = undefined
@@ -230,16 +257,27 @@ export class TransactionHandler {
     })
   }
 
-  #admitWriter(database: number): void {
+  #admitWriter(database: number, concurrent: boolean): void {
     let count = 0
     for (const open of this.#open.values())
-      if (open.database === database && !open.readOnly) count++
-    if (count < TRANSACTIONS_PER_STREAM_MAX) return this.#quotas.transactions.acquire(this.#stream)
+      if (open.database === database && !open.readOnly && Boolean(open.epoch) === concurrent)
+        count++
+    if (count < (concurrent ? CONCURRENT_TRANSACTIONS_MAX : TRANSACTIONS_PER_STREAM_MAX))
+      return this.#quotas.transactions.acquire(this.#stream)
+    const limit = concurrent ? 'concurrentTransactionsMax' : 'transactionsPerStreamMax'
     const message = `${count} transactions of this client hold or wait for the database`
-    throw limitExceeded('TOO_MANY_REQUESTS', 'transactionsPerStreamMax', message)
+    throw limitExceeded('TOO_MANY_REQUESTS', limit, message)
   }
 
-  #step({ transaction, statement }: StepRequest, responder: Responder): void {
+  /** If its BEGIN was refused or is held back, the driver sends the statement again. */
+  #begunBy(beginRequest: number): number {
+    for (const [transaction, open] of this.#open)
+      if (open.beginRequest === beginRequest) return transaction
+    throw new QuorumliteError('NOT_EXECUTED', 'the transaction of the statement has not begun')
+  }
+
+  #step({ transaction: given, beginRequest, statement }: StepRequest, responder: Responder): void {
+    const transaction = beginRequest ? this.#begunBy(beginRequest) : given
     const open = this.#requireOpen(transaction)
     if (open.steps.size >= STEPS_PER_TRANSACTION_MAX) {
       const message = `${open.steps.size} statements of the transaction are not answered`
@@ -247,7 +285,10 @@ export class TransactionHandler {
     }
     const encoded =
       'upload' in statement ? this.#uploads.take(statement.upload, responder) : statement
-    const command = { kind: 'step' as const, transaction, statement: encoded }
+    const begin = open.beginning > 0 && {
+      begin: { database: open.database, requestId: open.beginning },
+    }
+    const command = { kind: 'step' as const, transaction, statement: encoded, ...begin }
     const transfer = 'upload' in statement ? [encoded.buffer as ArrayBuffer] : undefined
     if (transfer) responder.uploadedSql = peekStatement(encoded)
     responder.stream.attribute(
@@ -258,13 +299,15 @@ export class TransactionHandler {
     )
     open.lastStep = responder
     open.steps.add(responder)
+    responder.transaction = transaction
     responder.stepId = this.#replica.sql.ask(
       command,
       (report) => {
         open.steps.delete(responder)
-        if (report.kind === 'stepped')
-          return this.#sendStepResult(transaction, open.readOnly, report.result, responder)
         if (report.kind === 'refused') responder.fail(this.#reasonOf(transaction, report.failure))
+        if (report.kind !== 'stepped') return
+        open.yields = report.yields ?? false
+        this.#sendStepResult(transaction, open.readOnly, report.result, responder)
       },
       transfer,
     )
@@ -295,7 +338,7 @@ export class TransactionHandler {
 
   /** If the transaction was ended before or during a request, the SQL worker does not know why. */
   #reasonOf(transaction: number, failure: Failure): QuorumliteError {
-    const ended = this.#ended.get(transaction)
+    const ended = this.#ended.get(transaction)?.error
     const isReason = failure.code === 'TRANSACTION_LOST' || ended?.code === 'CANCELLED'
     return ended && isReason ? ended : failureToError(failure)
   }
@@ -303,9 +346,9 @@ export class TransactionHandler {
   #commit({ transaction, request }: CommitRequest, responder: Responder): void {
     const { writes, sql } = this.#replica
     const open = this.#open.get(transaction)
-    if (open?.readOnly) return this.#rollback(transaction, responder)
+    if (open?.readOnly) return this.#rollback({ transaction }, responder)
     checkRequestKey(request)
-    const ended = this.#ended.get(transaction)
+    const ended = this.#ended.get(transaction)?.error
     // It was rolled back before its first COMMIT arrived: no copy of the request can have
     // succeeded.
     if (ended) throw ended
@@ -322,17 +365,28 @@ export class TransactionHandler {
     if (open && !willRun) sql.ask({ kind: 'rollback', transaction }, () => undefined)
   }
 
-  #rollback(transaction: number, responder: Responder): void {
-    const done = (): void => responder.send({ kind: 'done', value: { position: undefined } })
+  #rollback({ transaction, confirms }: RollbackRequest, responder: Responder): void {
+    const { sql, writes, reads } = this.#replica
+    const open = this.#open.get(transaction)
+    const epoch = (open ?? this.#ended.get(transaction))?.epoch
+    const done = (index?: number): void => {
+      const position = index === undefined ? undefined : reads.positionAt(index)
+      responder.send({ kind: 'done', value: { position } })
+    }
+    const respond = (): void => {
+      if (!confirms) done()
+      else if (!epoch) responder.fail(unconfirmed())
+      else writes.confirm(epoch).then(done, (error: unknown) => responder.fail(error))
+    }
     this.#ended.delete(transaction)
-    if (!this.#open.has(transaction)) return done()
+    if (!open) return respond()
     this.#forget(transaction)
-    this.#replica.sql.ask({ kind: 'rollback', transaction }, done)
+    sql.ask({ kind: 'rollback', transaction }, respond)
   }
 
-  #onEnded(transaction: number, error: QuorumliteError): void {
+  #onEnded(transaction: number, error: QuorumliteError, epoch: Epoch | undefined): void {
     this.#forget(transaction)
-    this.#ended.set(transaction, error)
+    this.#ended.set(transaction, { error, epoch })
     if (this.#ended.size <= ENDED_MAX) return
     const [oldest] = this.#ended.keys()
     if (oldest !== undefined) this.#ended.delete(oldest)
@@ -341,7 +395,7 @@ export class TransactionHandler {
   #requireOpen(transaction: number): OpenTransaction {
     const open = this.#open.get(transaction)
     if (open) return open
-    const error = this.#ended.get(transaction)
+    const error = this.#ended.get(transaction)?.error
     throw error ?? new QuorumliteError('TRANSACTION_LOST', `transaction ${transaction} is not open`)
   }
 

@@ -125,7 +125,7 @@ export interface UploadedFile {
   /** In shared memory: how often its check has read a page. */
   readonly pagesRead: Int32Array
 }
-/** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; or `refused`. */
+/** Answer: `begun`, when the transaction holds the writer or, if it is read-only, a snapshot; at once if it is concurrent; or `refused`. */
 export interface BeginCommand extends FromStream {
   readonly kind: 'begin'
   readonly requestId: number
@@ -136,6 +136,8 @@ export interface BeginCommand extends FromStream {
   readonly time?: TransactionTime | undefined
   /** Whether it runs in a write thread. Default: no. */
   readonly long?: 'always' | 'if free' | undefined
+  /** It yields the writer between its statements, and never runs in a write thread. Default: no. */
+  readonly concurrent?: boolean | undefined
 }
 /** When a transaction is ended. Only its duration applies to a read-only one. */
 export interface TransactionTime {
@@ -154,6 +156,8 @@ export interface StepCommand {
   readonly transaction: number
   /** An encoded Statement. */
   readonly statement: Uint8Array
+  /** Set if its BEGIN has no answer yet: it then waits with that for the writer. */
+  readonly begin?: Pick<BeginCommand, 'database' | 'requestId'> | undefined
 }
 /** Answer: `executed`; `rolledBack` for a read-only transaction; `refused` if the transaction has ended. */
 export interface CommitCommand {
@@ -250,6 +254,8 @@ export interface Stepped {
   readonly requestId: number
   /** An encoded StatementResult. */
   readonly result: Uint8Array
+  /** The transaction is concurrent, and does not have to keep the writer. */
+  readonly yields?: boolean
 }
 export interface RolledBack {
   readonly kind: 'rolledBack'

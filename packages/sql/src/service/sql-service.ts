@@ -281,10 +281,11 @@ export class SqlService {
       case 'begin':
         return this.#withDatabase(command, (database) => {
           if (command.readOnly) return this.#reads.begin(command, database)
-          database.writer.enqueue(command)
+          database.writer.begin(command)
         })
       case 'step':
         if (this.#threads?.forward(command)) return
+        if (command.begin && databases.find(command.begin.database)?.writer.attach(command)) return
         return this.#transactions.step(command)
       case 'commit':
         if (this.#threads?.forward(command)) return

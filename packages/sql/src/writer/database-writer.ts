@@ -17,30 +17,27 @@ import {
 import { RequestTimer } from '../execution/request-timer.ts'
 import { transferable } from '../execution/result-encoding.ts'
 import type { EncodeFragmentCommand } from '../protocol/replication-messages.ts'
-import type { ExecuteCommand, ExecutedAnswer } from '../protocol/request-messages.ts'
+import type {
+  BeginCommand,
+  ExecuteCommand,
+  ExecutedAnswer,
+  StepCommand,
+} from '../protocol/request-messages.ts'
 import { executeBatch, failedOutcome, type WriteOutcome } from './batch-execution.ts'
+import { type ConcurrentHost, ConcurrentSession } from './concurrent-session.ts'
 import { GrowthLimits } from './growth-limits.ts'
-import {
-  answersOf,
-  beginInTurn,
-  executeShared,
-  SHARED_REQUESTS_MAX,
-  soleStatement,
-} from './shared-transaction.ts'
+import { SharedWrites } from './shared-writes.ts'
 import { SpeculativeCommits } from './speculative-commits.ts'
 import { ImportChecks } from './import-checks.ts'
 import { LongWrite, startsInThread, type LongWriteHost } from './long-write.ts'
-import {
-  beginShortSession,
-  WriteTransaction,
-  type TransactionSession,
-} from './write-transaction.ts'
+import { ShortSession } from './short-session.ts'
+import { WriteTransaction, type TransactionSession } from './write-transaction.ts'
 import { WriterConnection } from './writer-connection.ts'
-import { WriterQueue, type BeginTask, type WriterTask } from './writer-queue.ts'
+import { WriterQueue, type BeginTask, type WriterTask, type WriteTask } from './writer-queue.ts'
 import type { WriterServices } from './writer-services.ts'
 
 /** Changes one database: runs queued writes, and applies the commits of other nodes. */
-export class DatabaseWriter implements LongWriteHost {
+export class DatabaseWriter implements LongWriteHost, ConcurrentHost {
   readonly services: WriterServices
   readonly database: number
   readonly name: string
@@ -49,9 +46,11 @@ export class DatabaseWriter implements LongWriteHost {
   readonly importChecks: ImportChecks = new ImportChecks(this, (task) => this.enqueue(task))
   readonly #queue: WriterQueue
   readonly #writer: WriterConnection
+  readonly #shared: SharedWrites
   readonly #speculation: SpeculativeCommits
   #epoch = 0
-  #transaction: WriteTransaction | undefined
+  holder: WriteTransaction | undefined
+  readonly #concurrent = new Map<WriteTransaction, ConcurrentSession>()
   /** Holds the writer from its start until its pages are in the store, or its draft has ended. */
   long: LongWrite | undefined
   /** The queue pauses: the writer is being reset, or the next time slice is scheduled. */
@@ -77,6 +76,7 @@ export class DatabaseWriter implements LongWriteHost {
     this.#queue = new WriterQueue(services.scheduler, services.deficits, database.id, () =>
       this.run(),
     )
+    this.#shared = new SharedWrites(this, this.#queue, this.#writer)
     this.#speculation = new SpeculativeCommits(store)
     this.growth = new GrowthLimits(services, store, database.id, database.name)
   }
@@ -92,7 +92,7 @@ export class DatabaseWriter implements LongWriteHost {
 
   /** Requests run or wait. */
   get isBusy(): boolean {
-    return this.#isRunning || Boolean(this.#transaction ?? this.long) || !this.#queue.isEmpty
+    return this.#isRunning || Boolean(this.holder ?? this.long) || !this.#queue.isEmpty
   }
 
   get contention(): LongWriteHost['contention'] {
@@ -125,6 +125,22 @@ export class DatabaseWriter implements LongWriteHost {
     this.enqueue({ kind: 'execute', requestId, writes, stream, principal, timeoutMs })
   }
 
+  begin(command: BeginCommand): void {
+    if (!command.concurrent) return this.enqueue(command)
+    const session = new ConcurrentSession(this, command)
+    this.#concurrent.set(session.transaction, session)
+    const { requestId, transaction } = command
+    this.services.report({ kind: 'begun', requestId, transaction })
+  }
+
+  /** Lets a first statement run right after its BEGIN. Returns false if that does not wait here. */
+  attach(step: StepCommand): boolean {
+    const task = step.begin && this.#queue.find(step.begin.requestId)
+    if (task?.kind !== 'begin' || task.first || task.long) return false
+    task.first = step
+    return true
+  }
+
   resumeStream(stream: number): void {
     this.#queue.resume(stream)
     this.#runAtSliceEnd()
@@ -147,7 +163,7 @@ export class DatabaseWriter implements LongWriteHost {
 
   /** As `withdraw`, for one request, which may be one of coalesced writes. */
   cancel(requestId: number, why: Failure): boolean {
-    this.#splitCoalesced(this.#queue.find(requestId))
+    this.#shared.split(this.#queue.find(requestId))
     return this.withdraw((task) => task.requestId === requestId, why)
   }
 
@@ -164,17 +180,21 @@ export class DatabaseWriter implements LongWriteHost {
     while (!this.#held && !this.#closed) {
       const isFull = this.#speculation.bytes >= this.services.limits.speculativeBytesMax
       if (!this.isSpeculative) this.long?.start()
-      if (isFull || this.#transaction || this.long) return this.#queue.endTurn()
+      if (this.holder && this.#queue.first) this.#yield()
+      if (isFull || this.holder || this.long) return this.#queue.endTurn()
       this.#queue.startTurn()
       const task = this.#queue.first
       if (!task || !this.#mayRun(task)) return
       if (this.services.scheduler.isSliceOver) return this.#runNextSlice()
       // After the awaited checkpoint the queue runs again.
       if (!this.growth.apply(task.kind === 'execute')) return
+      const { traps } = this.services.engine
       this.#isRunning = true
       if (!this.#connectFor(task)) this.#queue.shift()
-      else if (!this.#runTogether()) this.#runFirst()
+      else if (!this.#shared.run()) this.#runFirst()
       this.#isRunning = false
+      // After a trap, the pages are verified before the next request runs.
+      if (this.services.engine.traps > traps && !this.#held) return this.#runNextSlice()
     }
   }
 
@@ -185,7 +205,7 @@ export class DatabaseWriter implements LongWriteHost {
 
   /** Applies the commit of another node. */
   apply(pages: Uint8Array): void {
-    assert(!this.isSpeculative && !this.#transaction, 'speculative commits are aborted before')
+    assert(!this.isSpeculative && !this.holder, 'speculative commits are aborted before')
     this.services.memory.retry(() => this.store.apply(pages))
     this.#speculation.reset()
   }
@@ -204,7 +224,7 @@ export class DatabaseWriter implements LongWriteHost {
 
   /** Publishes the staged fragments as one commit. */
   applyStaged(header: Uint8Array): void {
-    assert(!this.isSpeculative && !this.#transaction, 'speculative commits are aborted before')
+    assert(!this.isSpeculative && !this.holder, 'speculative commits are aborted before')
     this.services.memory.retry(() => this.store.applyStaged(header))
     this.#isStaging = false
     this.#speculation.reset()
@@ -229,6 +249,9 @@ export class DatabaseWriter implements LongWriteHost {
     this.#epoch = epoch
     this.#queue.resumeAll()
     const why = failure('TRANSACTION_LOST', 'an earlier commit was aborted')
+    // Within a term, the next run of a concurrent transaction shows whether it has depended on them.
+    if (this.services.leadership.term === 0) this.#endConcurrent(why)
+    else this.#yield()
     if (this.long?.isStarted) this.long.withdraw(() => true, failure('UNAVAILABLE', why.message))
     // One that has no base yet runs in the new epoch.
     if (this.long?.isStarted !== false) this.interrupt(why)
@@ -253,17 +276,18 @@ export class DatabaseWriter implements LongWriteHost {
     this.#closed = true
     this.interrupt(why)
     this.failQueue(why)
+    this.#endConcurrent(why)
     this.#writer.close()
   }
 
   interrupt(why: Failure): void {
-    if (this.#transaction) this.services.transactions.end(this.#transaction, why)
+    if (this.holder) this.services.transactions.end(this.holder, why)
     this.long?.stop(why)
   }
 
   onBegun(task: BeginTask, session: TransactionSession): void {
     const { requestId, transaction } = task
-    this.#transaction = new WriteTransaction(this, task, session)
+    this.holder = new WriteTransaction(this, task, session)
     this.services.report({ kind: 'begun', requestId, transaction })
   }
 
@@ -272,8 +296,14 @@ export class DatabaseWriter implements LongWriteHost {
     this.#runAtSliceEnd()
   }
 
-  onTransactionEnd(): void {
-    this.#transaction = undefined
+  onResumed(transaction: WriteTransaction): void {
+    this.holder = transaction
+  }
+
+  onTransactionEnd(transaction: WriteTransaction): void {
+    this.#concurrent.delete(transaction)
+    if (transaction !== this.holder) return
+    this.holder = undefined
     this.#writer.endRequest()
     this.#runAtSliceEnd()
   }
@@ -324,8 +354,21 @@ export class DatabaseWriter implements LongWriteHost {
 
   #mayRun(task: WriterTask): boolean {
     if (this.services.leadership.term === 0) return false
-    // A transaction must not show rows that can still be aborted.
-    return (task.kind === 'execute' && this.services.pipeline) || this.#speculation.isEmpty
+    // Only a concurrent transaction may show rows that can still be aborted.
+    const speculates = task.kind === 'execute' || task.kind === 'resume'
+    return (speculates && this.services.pipeline) || this.#speculation.isEmpty
+  }
+
+  /** Takes the writer from a concurrent transaction, unless that has to keep it. */
+  #yield(): void {
+    if (!this.holder || !this.#concurrent.get(this.holder)?.yield()) return
+    this.holder = undefined
+    this.#writer.endRequest()
+  }
+
+  #endConcurrent(why: Failure): void {
+    for (const transaction of this.#concurrent.keys())
+      this.services.transactions.end(transaction, why)
   }
 
   /** Refuses the task and returns false if there is no memory for a connection. */
@@ -339,55 +382,8 @@ export class DatabaseWriter implements LongWriteHost {
     }
   }
 
-  /** Runs queued writes in one transaction. Returns false if the first one has to run alone. */
-  #runTogether(): boolean {
-    if (!this.services.pipeline) return false
-    const queue = this.#queue
-    const { scheduler, running, shortWrites } = this.services
-    const tasks = queue.shareable(SHARED_REQUESTS_MAX)
-    const requests = tasks.flatMap(({ writes }) => writes.map(soleStatement))
-    if (requests.length < 2) return false
-    const startedMs = scheduler.clock.nowMs()
-    const { results, failedAt, isLong, stopped } = shortWrites.limit(startedMs, () =>
-      executeShared(this.#writer.connection, requests, {
-        isOver: () => scheduler.isSliceOver,
-        beginNext: beginInTurn(tasks, this.database, running),
-        protect: () => running.protect(),
-      }),
-    )
-    running.end()
-    // A slow write ends the time slice, so it is the last one that ran.
-    const last = queue.taskOf(failedAt ?? results.length - 1)
-    if (last) this.services.deficits.chargeWrite(last.task, startedMs)
-    if (stopped) {
-      for (let left = stopped.count; left > 0; left--) this.#failWrite(failedAt!, stopped.failure)
-      this.#writer.endRequest()
-      return true
-    }
-    const next = queue.taskOf(failedAt ?? results.length)
-    if (next && (next.position > 0 || failedAt !== undefined)) this.#splitCoalesced(next.task)
-    const [first, ...others] = answersOf(queue.shareable(SHARED_REQUESTS_MAX), results)
-    // Otherwise a write that fails would undo the writes before it in each time slice.
-    const failed = failedAt === undefined ? undefined : queue.taskOf(failedAt)!.task
-    if (failed?.kind === 'execute') Object.assign(failed, { runsAlone: true, needsThread: isLong })
-    if (first) {
-      queue.shift(1 + others.length)
-      this.reportExecuted(first.requestId, { result: first.result, failed: false }, others)
-    }
-    this.#writer.endRequest()
-    return first !== undefined || failed !== undefined
-  }
-
-  /** `write` is counted from the head of the queue. */
-  #failWrite(write: number, why: Failure): void {
-    this.#splitCoalesced(this.#queue.taskOf(write)!.task)
-    const { task } = this.#queue.taskOf(write)!
-    this.#queue.remove((queued) => queued === task)
-    this.conclude(task, failedOutcome(why))
-  }
-
   #runFirst(): void {
-    this.#splitCoalesced(this.#queue.first)
+    this.#shared.split(this.#queue.first)
     const task = this.#queue.first
     assert(task, 'a task waits')
     this.#queue.shift()
@@ -395,6 +391,7 @@ export class DatabaseWriter implements LongWriteHost {
     // The command that cancels it may still be on its way.
     if (running.signals.isCancelled(task.requestId))
       return this.#refuse(task, errorToFailure(cancelled()))
+    if (task.kind === 'resume') return task.run(this.#writer.connection)
     if (startsInThread(this, task)) return this.#move(task)
     const startedMs = scheduler.clock.nowMs()
     running.begin(task.requestId, this.database, task.principal)
@@ -402,16 +399,10 @@ export class DatabaseWriter implements LongWriteHost {
     this.#runTask(task, startedMs)
     running.end()
     this.services.deficits.chargeWrite(task, startedMs)
+    if (task.kind === 'begin' && task.first) this.services.transactions.step(task.first)
   }
 
-  /** The writes of this task cannot share one transaction. */
-  #splitCoalesced(task: WriterTask | undefined): void {
-    if (task?.kind !== 'execute' || task.writes.length === 1) return
-    this.#queue.split(task)
-    this.services.report({ kind: 'writesSplit', requestId: task.requestId })
-  }
-
-  #runTask(task: WriterTask, startedMs: number): void {
+  #runTask(task: WriteTask, startedMs: number): void {
     switch (task.kind) {
       case 'execute': {
         const { connection } = this.#writer
@@ -435,11 +426,11 @@ export class DatabaseWriter implements LongWriteHost {
       case 'import':
         return this.reportExecuted(task.requestId, failedOutcome(task.failure!))
       case 'begin':
-        return this.onBegun(task, beginShortSession(this, task, this.#writer.connection))
+        return this.onBegun(task, new ShortSession(this, task, this.#writer.connection))
     }
   }
 
-  #move(task: WriterTask): void {
+  #move(task: WriteTask): void {
     this.long = new LongWrite(this, task)
   }
 
@@ -478,8 +469,10 @@ export class DatabaseWriter implements LongWriteHost {
     })
   }
 
-  #refuse(task: Pick<WriterTask, 'requestId'>, why: Failure): void {
+  #refuse(task: WriterTask | { kind?: undefined; requestId: number }, why: Failure): void {
+    if (task.kind === 'resume') return task.refuse(why)
     this.services.report({ kind: 'refused', requestId: task.requestId, failure: why })
+    if (task.kind === 'begin' && task.first) this.#refuse({ requestId: task.first.requestId }, why)
   }
 }
 

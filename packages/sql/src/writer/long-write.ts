@@ -14,7 +14,7 @@ import type { EncodeDraftPartCommand, EndDraftCommand } from '../protocol/replic
 import { failedOutcome, isMaintenance, type WriteOutcome } from './batch-execution.ts'
 import type { StepOutcome } from './transaction-statements.ts'
 import type { TransactionHost, TransactionSession } from './write-transaction.ts'
-import type { BeginTask, WriterTask } from './writer-queue.ts'
+import type { BeginTask, WriterTask, WriteTask } from './writer-queue.ts'
 import type { Concluded, LongWriteSetup } from './write-thread-messages.ts'
 import type { ThreadUser, WriteThread } from './write-threads.ts'
 
@@ -43,7 +43,7 @@ const ENDED = failure('TRANSACTION_LOST', 'the transaction has ended')
 /** Maintenance of a larger database is not tried in the SQL worker. */
 const SMALL_DATABASE_PAGES = 2048
 
-export function startsInThread(host: LongWriteHost, task: WriterTask): boolean {
+export function startsInThread(host: LongWriteHost, task: WriteTask): boolean {
   if (task.kind === 'import') return !task.failure
   if (task.kind === 'begin') {
     const { long, principal = 0 } = task
@@ -54,7 +54,7 @@ export function startsInThread(host: LongWriteHost, task: WriterTask): boolean {
 }
 
 /** What a write thread needs to run a task on the database of `host`. */
-export function setupOf(host: LongWriteHost, task: WriterTask): LongWriteSetup {
+export function setupOf(host: LongWriteHost, task: WriteTask): LongWriteSetup {
   const { services, database, name, store } = host
   const { sizeLimits, limits, leadership } = services
   return {
@@ -95,7 +95,7 @@ export function handleDraftCommand(
 export class LongWrite implements ThreadUser, TransactionSession {
   isStarted = false
   readonly principal: number
-  readonly task: WriterTask
+  readonly task: WriteTask
   readonly #host: LongWriteHost
   /** The requests that have no answer yet. */
   readonly #pending = new Set<number>()
@@ -107,7 +107,7 @@ export class LongWrite implements ThreadUser, TransactionSession {
   /** The pages from here on were compared with their hashes, if a draft removes them. */
   #verifiedFrom = Infinity
 
-  constructor(host: LongWriteHost, task: WriterTask) {
+  constructor(host: LongWriteHost, task: WriteTask) {
     this.principal = task.principal ?? 0
     this.task = task
     this.#host = host

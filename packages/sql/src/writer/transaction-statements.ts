@@ -1,5 +1,10 @@
 import type { Connection } from '@quorumlite/sqlite'
-import { type Failure, QuorumliteError, type Statement } from '@quorumlite/wire'
+import {
+  type Failure,
+  QuorumliteError,
+  type Statement,
+  type StatementResult,
+} from '@quorumlite/wire'
 import {
   type CapacityErrors,
   failure,
@@ -21,6 +26,9 @@ import type { WriteOutcome, WriteRules } from './batch-execution.ts'
 export type StepOutcome =
   /** An encoded StatementResult. */
   { readonly result: Uint8Array } | { readonly failure: Failure; readonly endsTransaction: boolean }
+
+/** Calls `run` once. Its errors count as those of the statement. */
+export type AroundStatement = (run: () => StatementResult) => StatementResult
 
 /** The errors of `ResultBudget`. */
 const RESULT_REFUSALS: ReadonlySet<string> = new Set(['RESULT_TOO_LARGE', 'TOO_MANY_REQUESTS'])
@@ -48,10 +56,16 @@ export class TransactionStatements {
   }
 
   /** As in SQLite, a failed statement leaves the transaction open, unless the error has ended it. */
-  step(statement: Statement, budget: ResultBudget, timer: RequestTimer): StepOutcome {
+  step(
+    statement: Statement,
+    budget: ResultBudget,
+    timer: RequestTimer,
+    around?: AroundStatement,
+  ): StepOutcome {
     const writer = this.#writer
     try {
-      const result = encodeStepped(this.#runner.step(statement, budget, timer), budget)
+      const run = (): StatementResult => this.#runner.step(statement, budget, timer)
+      const result = encodeStepped(around ? around(run) : run(), budget)
       if (writer.autocommit) throw endedByStatement()
       return { result }
     } catch (error) {

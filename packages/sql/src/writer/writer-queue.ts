@@ -1,8 +1,14 @@
+import type { Connection } from '@quorumlite/sqlite'
 import type { Failure, StatementBatch } from '@quorumlite/wire'
 import type { Account, Deficits } from '../execution/deficits.ts'
 import type { Scheduler } from '../execution/scheduler.ts'
 import type { Contention } from '../execution/transaction-deadline.ts'
-import type { BeginCommand, FromStream, UploadedFile } from '../protocol/request-messages.ts'
+import type {
+  BeginCommand,
+  FromStream,
+  StepCommand,
+  UploadedFile,
+} from '../protocol/request-messages.ts'
 
 /** A request that waits for the writer of a database. */
 export type WriterTask = (
@@ -25,7 +31,17 @@ export type WriterTask = (
       /** The file did not pass its check. The task only records that. */
       readonly failure?: Failure | undefined
     }
-  | Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long'>
+  | (Pick<BeginCommand, 'kind' | 'requestId' | 'transaction' | 'time' | 'long'> & {
+      /** Its first statement, if that has arrived. */
+      first?: StepCommand
+    })
+  | {
+      /** A statement or the COMMIT of a concurrent transaction that does not hold the writer. */
+      readonly kind: 'resume'
+      readonly requestId: number
+      run(writer: Connection): void
+      refuse(why: Failure): void
+    }
 ) &
   FromStream & {
     /** It failed because memory was low, and runs once more. */
@@ -34,6 +50,9 @@ export type WriterTask = (
 
 export type ExecuteTask = Extract<WriterTask, { kind: 'execute' }>
 export type ImportTask = Extract<WriterTask, { kind: 'import' }>
+export type ResumeTask = Extract<WriterTask, { kind: 'resume' }>
+/** A request that begins and ends its use of the writer. */
+export type WriteTask = Exclude<WriterTask, ResumeTask>
 export type BeginTask = Extract<WriterTask, { kind: 'begin' }>
 
 const COMPACT_AT = 1024

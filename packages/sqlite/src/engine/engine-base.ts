@@ -5,6 +5,7 @@ import { POLL_EVERY_STEPS } from '../connection/connection-limits.ts'
 import { DefinedFunctions } from '../functions/defined-functions.ts'
 import type { FunctionDefinition } from '../functions/function-definition.ts'
 import { type Pointer, PAGE_BYTES } from '../module/abi.ts'
+import type { StatementInputs } from '../module/instantiate.ts'
 import type { TimedStatement } from '../module/interrupts.ts'
 import { type PageStoreOwner, WasmPageStore } from '../page-store/wasm-page-store.ts'
 import type { PageSource, Runtime } from '../module/runtime.ts'
@@ -63,6 +64,8 @@ export interface EngineBase extends Disposable {
    * closes the engine.
    */
   readonly traps: number
+  /** Steps of SQLite's virtual machine so far, in whole thousands. Unlike time, they do not depend on the load of the machine. */
+  readonly steps: number
   /** True within a function of `defineFunctions`, which cannot use the engine. */
   readonly isInFunction: boolean
   /**
@@ -84,6 +87,8 @@ export interface EngineBase extends Disposable {
    * compilations and of single steps.
    */
   setStepLimit(stepsMax: number | undefined): void
+  /** Statements of `run` get the same time and random values in each call with this object. Begin with `{}`. */
+  withInputs<T>(inputs: StatementInputs, run: () => T): T
   /** Replaces the option `onPoll`: statements are interrupted while it returns true. */
   setOnPoll(onPoll: () => boolean): void
   /**
@@ -111,6 +116,10 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
 
   get traps(): number {
     return this.#runtime.traps
+  }
+
+  get steps(): number {
+    return this.#runtime.interrupts.totalPolls * POLL_EVERY_STEPS
   }
 
   get isInFunction(): boolean {
@@ -164,6 +173,21 @@ export abstract class WasmEngineBase implements EngineBase, PageStoreOwner {
     this.#runtime.assertOpen()
     const pollsMax = stepsMax === undefined ? Infinity : Math.ceil(stepsMax / POLL_EVERY_STEPS)
     this.#runtime.interrupts.pollLimit = pollsMax
+  }
+
+  withInputs<T>(inputs: StatementInputs, run: () => T): T {
+    const runtime = this.#runtime
+    runtime.assertOpen()
+    // SQLite asks for a seed again when it next needs one: https://sqlite.org/c3ref/randomness.html
+    runtime.exports.sqlite3_randomness(0, 0)
+    runtime.keptInputs = inputs
+    try {
+      return run()
+    } finally {
+      runtime.keptInputs = undefined
+      // Otherwise the statements after each of these calls would get the same values.
+      if (inputs.seed && !this.closed) runtime.exports.sqlite3_randomness(0, 0)
+    }
   }
 
   setOnPoll(onPoll: () => boolean): void {

@@ -3,7 +3,7 @@
 /** An address in the module's memory, as an unsigned number. */
 export type Pointer = number
 
-export const ABI_VERSION = 15
+export const ABI_VERSION = 16
 export const PAGE_BYTES = 4096
 export const ROOT_BYTES = 32
 export const HASH_BYTES = 8
@@ -204,6 +204,7 @@ export interface Exports {
 
   sqlite3_initialize(): number
   sqlite3_libversion(): Pointer
+  sqlite3_randomness(bytes: number, out: Pointer): void
   sqlite3_errmsg(connection: Pointer): Pointer
   sqlite3_extended_errcode(connection: Pointer): number
   sqlite3_error_offset(connection: Pointer): number

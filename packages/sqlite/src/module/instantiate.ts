@@ -11,7 +11,15 @@ interface Imports {
   importsFor(memory: WebAssemblyMemory): Record<string, (...values: never[]) => unknown>
 }
 
+/** What SQL has asked its host for. Each is set when it is first used. */
+export interface StatementInputs {
+  nowMs?: number
+  seed?: Uint8Array
+}
+
 export interface InstantiateOptions {
+  /** If there are any, they replace `now` and `random`. */
+  readonly keptInputs: () => StatementInputs | undefined
   readonly module: WebAssemblyModule
   readonly memory?: WebAssemblyMemory | undefined
   readonly now?: (() => number) | undefined
@@ -86,11 +94,14 @@ export function setSharing(bytes: Uint8Array, shared: boolean): Uint8Array {
 
 export function instantiate(options: InstantiateOptions): Instance {
   const memory = options.memory ?? createMemory()
-  const random = options.random ?? fillRandomly
+  const { now = Date.now, random = fillRandomly } = options
   const instance = new webAssembly.Instance(options.module, {
     env: {
       memory,
-      now: options.now ?? Date.now,
+      now: (): number => {
+        const kept = options.keptInputs()
+        return kept ? (kept.nowMs ??= now()) : now()
+      },
       utc_offset: (atMs: number): number => -60 * new Date(atMs).getTimezoneOffset(),
       poll: options.poll,
       watchdog: options.watchdog,
@@ -99,10 +110,12 @@ export function instantiate(options: InstantiateOptions): Instance {
       call_function: options.callFunction,
       read_page: options.readPage,
       random: (address: number, bytes: number): void => {
+        const kept = options.keptInputs()
         // Copied, because some sources of randomness reject views of shared memory.
-        const fresh = new Uint8Array(bytes)
-        random(fresh)
-        new Uint8Array(memory.buffer, address >>> 0, bytes).set(fresh)
+        const seed = kept?.seed ?? new Uint8Array(bytes)
+        if (!kept?.seed) random(seed)
+        if (kept) kept.seed = seed
+        new Uint8Array(memory.buffer, address >>> 0, bytes).set(seed)
       },
       ...(options.remote?.importsFor(memory) ?? NO_REMOTE_PAGES),
       ...options.scratch.importsFor(memory),

@@ -33,6 +33,8 @@ export class Interrupts {
   timeLimitName: string | undefined = undefined
   /** The number of polls, or of calls of `watchdog`, after which a run is interrupted. */
   pollLimit: number = Infinity
+  /** Of all runs. */
+  totalPolls = 0
 
   readonly #sources: InterruptSources
   #startedMs: number | undefined
@@ -88,6 +90,7 @@ export class Interrupts {
 
   /** Returns nonzero to interrupt the run. */
   poll(): number {
+    this.totalPolls++
     this.#reason = this.#whyOverdue(++this.#polls)
     return this.#reason === undefined ? 0 : 1
   }

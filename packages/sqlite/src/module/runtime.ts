@@ -11,14 +11,14 @@ import {
 } from './abi.ts'
 import { ClosedError, type ClosedReason, SqliteError } from '../errors.ts'
 import { Heap } from './heap.ts'
-import { type InstantiateOptions, instantiate } from './instantiate.ts'
+import { type InstantiateOptions, instantiate, type StatementInputs } from './instantiate.ts'
 import { type InterruptSources, Interrupts } from './interrupts.ts'
 import type { RemotePages } from '../engine/page-reader.ts'
 import { type ScratchFile, ScratchHandles } from '../engine/scratch-files.ts'
 
 export type RuntimeOptions = Omit<
   InstantiateOptions,
-  'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound' | 'scratch'
+  'keptInputs' | 'poll' | 'watchdog' | 'callFunction' | 'readPage' | 'onUnwound' | 'scratch'
 > &
   InterruptSources & {
     readonly remote?: RemotePages
@@ -65,6 +65,7 @@ export class Runtime {
   /** Why the last page from the source was not usable, for the message of the error. */
   readFailure = ''
   engineFunctions: EngineFunctions | undefined = undefined
+  keptInputs: StatementInputs | undefined = undefined
   /** Recovers from a call of the module that was ended from outside. Returns the error to throw. */
   readonly unwind: (cause: unknown) => Error
   /** The open connections, by address. */
@@ -82,6 +83,7 @@ export class Runtime {
     const { exports, memory, unwind } = instantiate({
       ...options,
       scratch: this.scratch,
+      keptInputs: () => this.keptInputs,
       poll: () => this.interrupts.poll(),
       callFunction: (id, ...call) => this.functions.get(id)?.(...call),
       readPage: (root, pgno, hash, page) =>

@@ -49,11 +49,11 @@ function writeBody(body: ClientRequestBody): Body {
       return { kind: body.kind, value: { ...body.value, consistency } } as Body
     }
     case 'step': {
-      const { transaction, statement } = body.value
+      const { transaction, statement, beginRequest = 0 } = body.value
       const value =
         'upload' in statement
-          ? { transaction, statement: EMPTY_BYTES, upload: statement.upload }
-          : { transaction, statement, upload: 0 }
+          ? { transaction, beginRequest, statement: EMPTY_BYTES, upload: statement.upload }
+          : { transaction, beginRequest, statement, upload: 0 }
       return { kind: 'step', value }
     }
     case 'changeRole':
@@ -83,11 +83,9 @@ function readBody(body: Body): ClientRequestBody {
       return { kind: body.kind, value: { ...body.value, consistency } } as ClientRequestBody
     }
     case 'step': {
-      const { transaction, statement, upload } = body.value
-      return {
-        kind: 'step',
-        value: { transaction, statement: upload > 0 ? { upload } : statement },
-      }
+      const { transaction, statement, upload, beginRequest } = body.value
+      const value = { transaction, statement: upload > 0 ? { upload } : statement }
+      return { kind: 'step', value: beginRequest ? { ...value, beginRequest } : value }
     }
     case 'changeRole':
       return { ...body, value: { ...body.value, role: readEnum(ROLES, body.value.role, 'a role') } }

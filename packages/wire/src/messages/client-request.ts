@@ -75,6 +75,8 @@ export type ExportRequest = WithConsistency<pb.ExportRequest>
 
 export interface StepRequest {
   readonly transaction: number
+  /** Instead of `transaction`: the id of its BEGIN, which need not be answered yet. */
+  readonly beginRequest?: number | undefined
   /** Itself, or the number under which it was uploaded on this stream before. */
   readonly statement: Uint8Array | { readonly upload: number }
 }

@@ -195,6 +195,7 @@ export const CONSTANT_LIMITS = [
   'batchBytesMax',
   'batchStatementsMax',
   'columnNamesBytesMax',
+  'concurrentTransactionsMax',
   'databasesMax',
   'keptResultBytesMax',
   'localIterationsMax',

@@ -39,11 +39,12 @@ export async function checkFinalState(history: History, final: FinalState): Prom
   if (unknown.length > 0) {
     return [...violations, `no client has sent the committed writes ${unknown.join()}`]
   }
+  const committed = new Set(final.journal)
   violations.push(
     ...checkHistory(history, final),
     ...checkJournals(history.journals, final.journal),
     ...checkTransactionReads(
-      history.writes.flatMap(({ steps }) => (steps ? [steps] : [])),
+      history.writes.flatMap((write) => toLists(write, committed)).map(({ steps }) => steps),
       final.journal.flatMap((number) => byNumber.get(number)?.steps ?? []).map((step) => [step]),
     ),
     ...(await checkContents(history, final, byNumber)),
@@ -113,8 +114,10 @@ function toRegister({ register, call, return: end }: Write): RegisterOperation[]
 
 /** The journal decides the outcome also of transactions whose client got no result. */
 function toLists(write: Write, committed: ReadonlySet<number>): ListTransaction[] {
-  const { steps, call, return: end, number } = write
-  if (!steps) return []
+  const { call, return: end, number, mayHaveSpeculated } = write
+  if (!write.steps) return []
+  const hasValidReads = committed.has(number) || !mayHaveSpeculated
+  const steps = write.steps.filter(({ kind }) => hasValidReads || kind === 'append')
   return [{ steps, call, return: end, outcome: committed.has(number) ? 'committed' : 'aborted' }]
 }
 

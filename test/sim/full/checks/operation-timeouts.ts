@@ -6,6 +6,8 @@ export const READ_MS = 3_000
 const OUTCOME_MS = 3_000
 /** Of a transaction: BEGIN, statements, COMMIT. */
 const TRANSACTION_REQUESTS = 7
+/** After conflicts. */
+const CONCURRENT_RUNS = 3
 /** Requests that a read makes one after the other. Reads that are not listed have no limit. */
 const READ_REQUESTS: Readonly<Record<string, number>> = {
   'bank read': 1,
@@ -33,8 +35,9 @@ export function checkWriteDuration(
   durationMs: number,
   timeoutMs: number,
 ): string | undefined {
-  const requests = TRANSACTIONS.has(name) ? TRANSACTION_REQUESTS : 1
-  return check(name, durationMs, requests * timeoutMs + OUTCOME_MS)
+  const runs = name.startsWith('concurrent ') ? CONCURRENT_RUNS : TRANSACTIONS.has(name) ? 1 : 0
+  const requests = runs * TRANSACTION_REQUESTS || 1
+  return check(name, durationMs, requests * timeoutMs + Math.max(1, runs) * OUTCOME_MS)
 }
 
 function check(name: string, durationMs: number, limitMs: number): string | undefined {

@@ -5,6 +5,9 @@ import type { SqlValue } from '@quorumlite/wire'
 export const LEDGER = 'ledger'
 export const ACCOUNTS = 5
 export const BALANCE = 100
+/** Of registers, and of lists. */
+export const KEYS = 4
+export const JOURNAL = 'insert into journal (number) values (?)'
 
 export const SCHEMA: readonly string[] = [
   'create table journal (place integer primary key, number integer not null)',
@@ -18,6 +21,11 @@ export const SCHEMA: readonly string[] = [
   `create trigger taken before insert on claim when exists (select 1 from claim where slot = new.slot) begin
      select raise(abort, 'held by ' || (select number from claim where slot = new.slot) || '.');
    end`,
+  // Inserts into these report no generated id, so a concurrent transaction still yields after them.
+  'create view new_entry as select number from journal',
+  'create trigger add_entry instead of insert on new_entry begin insert into journal (number) values (new.number); end',
+  'create view new_item as select list, value from item',
+  'create trigger add_item instead of insert on new_item begin insert into item (list, value) values (new.list, new.value); end',
   // Content that no check reads.
   'create table noise (id integer primary key, content)',
   ...Array.from({ length: ACCOUNTS }, (_, i) => `insert into account values (${i}, ${BALANCE})`),

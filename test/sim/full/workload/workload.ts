@@ -10,7 +10,7 @@ import {
   OutcomeUnknownError,
 } from '@quorumlite/client'
 import type { Clock } from '@quorumlite/runtime'
-import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import { QuorumliteError } from '@quorumlite/wire'
 import type { ListStep } from '../../../checkers/list-append.ts'
 import type { Coverage } from '../../coverage.ts'
 import type { SeededRandom } from '../../random.ts'
@@ -23,7 +23,8 @@ import { checkReadDuration, checkWriteDuration, READ_MS } from '../checks/operat
 import { readSlowly } from './long-read.ts'
 import { queryPossiblyStale } from './stale-query.ts'
 import { thinkTimeFactor } from '../plan.ts'
-import { ACCOUNTS, LEDGER } from './schema.ts'
+import { JOURNAL, KEYS, LEDGER } from './schema.ts'
+import { readList, readTail, Transactions } from './transactions.ts'
 
 interface Sender {
   /** Index of the client. */
@@ -31,15 +32,11 @@ interface Sender {
   readonly database: Database
 }
 
-const JOURNAL = 'insert into journal (number) values (?)'
-const KEYS = 4
 const TEMPORARY = 'temporary'
 /** All clients claim the same slot for so long. */
 const SLOT_MS = 1_000
 /** Between two writes of a burst. */
 const BURST_STEP_MS = 0.2
-/** How many rows at the end of the journal a stale read returns. */
-const TAIL_ROWS = 6
 /** The longest pause within a long read, and between two. */
 const LONG_READ_MS = 6_000
 
@@ -68,9 +65,11 @@ export class Workload {
   readonly history: History = new History()
   acknowledged = 0
   #reads = 0
+  readonly #transactions: Transactions
 
   constructor(options: WorkloadOptions) {
     this.#options = options
+    this.#transactions = new Transactions(options, this.history, (ms) => this.#pause(ms))
   }
 
   start(): void {
@@ -90,11 +89,15 @@ export class Workload {
     }
   }
 
-  /** A stale read from this node, and a transaction that the client may send to it as the presumed leader. */
+  /** A stale read from this node, and transactions that the client may send to it as the presumed leader. */
   queryNode(node: number): void {
     const { clients, random } = this.#options
     const sender = this.#sender(random.below(clients.length))
-    this.#loops.push(this.#readStale(sender.database, node), this.#changeLists(sender))
+    this.#loops.push(
+      this.#readStale(sender.database, node),
+      this.#changeLists(sender),
+      this.#peekLists(sender.database),
+    )
   }
 
   /** A write that is larger than a log entry. */
@@ -151,7 +154,8 @@ export class Workload {
     if (choice < 0.2) return this.#swapRegister(sender)
     if (choice < 0.3) return this.#readRegister(database)
     if (choice < 0.47) return this.#changeLists(sender)
-    if (choice < 0.54) return this.#readLists(database)
+    if (choice < 0.5) return this.#peekLists(database)
+    if (choice < 0.55) return this.#readLists(database)
     if (choice < 0.65) return this.#transfer(sender)
     if (choice < 0.7) return this.#readBank(database)
     if (choice < 0.75) return this.#increment(sender)
@@ -205,29 +209,18 @@ export class Workload {
   }
 
   #changeLists(sender: Sender): Promise<void> {
-    const { random } = this.#options
-    const kinds = Array.from({ length: 1 + random.below(3) }, () => random.chance(0.6))
-    const long = random.chance(0.3)
-    return this.#write(sender, 'list transaction', (write) =>
-      sender.database.transaction(
-        async (tx) => {
-          write.steps = []
-          await this.#begin(tx, write)
-          for (const [i, isAppend] of kinds.entries()) {
-            const key = random.below(KEYS)
-            if (isAppend) {
-              const value = write.number * 10 + i
-              const params = [key, value]
-              await this.#step(tx, write, 'insert into item (list, value) values (?, ?)', params)
-              write.steps.push({ kind: 'append', key, value })
-            } else write.steps.push({ kind: 'read', key, values: await readList(tx, key) })
-            if (random.chance(0.1)) await this.#pause(random.next() * 300)
-          }
-          if (random.chance(0.05)) throw new QuorumliteError('ABORTED', 'the function gave up')
-        },
-        { long },
-      ),
+    const concurrent = this.#options.random.chance(0.5)
+    const name = concurrent ? 'concurrent list transaction' : 'list transaction'
+    return this.#write(sender, name, (write) =>
+      this.#transactions.changeLists(sender.database, write, concurrent),
     )
+  }
+
+  #peekLists(database: Database): Promise<void> {
+    return this.#read('list read with a rollback', async (times) => {
+      const steps = await this.#transactions.peekLists(database)
+      this.history.listReads.push({ ...times(), steps, outcome: 'committed' })
+    })
   }
 
   #readLists(database: Database): Promise<void> {
@@ -248,21 +241,9 @@ export class Workload {
   }
 
   #transfer(sender: Sender): Promise<void> {
-    const { random } = this.#options
-    const [from, to, amount] = [
-      random.below(ACCOUNTS),
-      random.below(ACCOUNTS),
-      1 + random.below(60),
-    ]
-    return this.#write(sender, 'transfer', (write) =>
-      sender.database.transaction(async (tx) => {
-        await this.#begin(tx, write)
-        const [row] = await tx.query('select balance from account where id = ?', [from])
-        if (Number(row?.['balance']) < amount || from === to) return
-        const sql = 'update account set balance = balance + ? where id = ?'
-        await this.#step(tx, write, sql, [-amount, from])
-        await this.#step(tx, write, sql, [amount, to])
-      }),
+    const concurrent = this.#options.random.chance(0.5)
+    return this.#write(sender, concurrent ? 'concurrent transfer' : 'transfer', (write) =>
+      this.#transactions.transfer(sender.database, write, concurrent),
     )
   }
 
@@ -370,16 +351,9 @@ export class Workload {
     const where = node === undefined ? this.#readOptions() : { readFrom: node, timeoutMs: READ_MS }
     return this.#read('stale read', async () => {
       const options = { ...where, consistency: 'stale' } as const
-      await this.#readTail(async (sql) => (await this.#query(database, sql, options)) ?? [])
+      const tail = await readTail(async (sql) => (await this.#query(database, sql, options)) ?? [])
+      this.history.journals.push(tail)
     })
-  }
-
-  /** Reads the last rows of the journal, where uncommitted writes would appear. */
-  async #readTail(query: (sql: string) => Promise<readonly Row[]>): Promise<void> {
-    const sql = `select place, number from journal order by place desc limit ${TAIL_ROWS}`
-    const rows = (await query(sql)).toReversed()
-    const from = Number(rows[0]?.['place'] ?? 1)
-    this.history.journals.push({ from, numbers: rows.map((row) => Number(row['number'])) })
   }
 
   #readJournal(database: Database): Promise<void> {
@@ -430,17 +404,6 @@ export class Workload {
     write.statements = [{ sql: JOURNAL, params: [write.number] }, ...more]
     const results = await database.batch(write.statements)
     return results.at(-1)!.changes
-  }
-
-  async #begin(tx: Transaction, write: Write): Promise<void> {
-    write.statements = []
-    if (this.#options.random.chance(0.3)) await this.#readTail((sql) => tx.query(sql))
-    await this.#step(tx, write, JOURNAL, [write.number])
-  }
-
-  async #step(tx: Transaction, write: Write, sql: string, params: SqlValue[]): Promise<void> {
-    write.statements.push({ sql, params })
-    await tx.execute(sql, params)
   }
 
   async #write(
@@ -527,9 +490,4 @@ export class Workload {
     // Otherwise a loop of operations that fail immediately would keep the virtual clock from advancing.
     await this.#pause(5)
   }
-}
-
-async function readList(tx: Transaction, key: number): Promise<number[]> {
-  const rows = await tx.query('select value from item where list = ? order by place', [key])
-  return rows.map((row) => Number(row['value']))
 }

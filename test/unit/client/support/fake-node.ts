@@ -83,6 +83,8 @@ export class FakeStream {
   readonly transactions = new Map<number, { statements: string[]; readOnly: boolean }>()
   /** Called for each request on a connection with a transaction. */
   #nextTransaction = 1
+  /** Transactions by the id of their BEGIN. */
+  readonly #begunBy = new Map<number, number>()
 
   constructor(node: FakeNode, channel: Channel) {
     this.node = node
@@ -278,10 +280,14 @@ export class FakeStream {
       if (!readOnly && !this.node.isLeader) return this.notLeader(id)
       const transaction = this.#nextTransaction++
       this.transactions.set(transaction, { statements: [], readOnly })
+      this.#begunBy.set(id, transaction)
       const value = { transaction, position: log.position(), nodeId: this.node.nodeId }
       return this.reply(id, { kind: 'begun', value })
     }
-    const open = this.transactions.get(body.value.transaction)
+    const beginRequest = body.kind === 'step' && body.value.beginRequest
+    const transaction = beginRequest ? this.#begunBy.get(beginRequest) : body.value.transaction
+    if (transaction === undefined) throw new QuorumliteError('NOT_EXECUTED', 'it has not begun')
+    const open = this.transactions.get(transaction)
     if (!open) throw new QuorumliteError('TRANSACTION_LOST', 'there is no such transaction')
     if (body.kind === 'step') {
       const { statement } = body.value

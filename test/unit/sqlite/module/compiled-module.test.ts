@@ -25,6 +25,7 @@ test.each<[number, (i: number) => number, string]>([
 test('allocated blocks are aligned, keep their content, and are freed', async () => {
   const { exports, memory } = instantiate({
     module: await loadModule(),
+    keptInputs: () => undefined,
     poll: () => 0,
     watchdog: () => undefined,
     callFunction: () => undefined,

@@ -289,7 +289,7 @@ async function startLoop({ options, core, requests, cluster, pages }: Parts): Pr
       proposals.flush()
       readIndexes.flush()
     },
-    expectsEntries: () => writes.isBusy,
+    expectsEntries: () => writes.isBusy || writes.openTransactions.size > 0,
     onSoftState: () => {
       activation.endIfLost()
       waiters.refresh()

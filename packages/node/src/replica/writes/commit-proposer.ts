@@ -161,7 +161,7 @@ export class CommitProposer {
   /** Proposes an entry that answers no request. */
   proposeInternal(
     body: EntryPayload['body'],
-    listener: Pick<Proposal, 'onApplied' | 'onLost'>,
+    listener: Pick<Proposal, 'onApplied' | 'onLost' | 'orderingKey'>,
   ): void {
     const payload = encodeEntryPayload({ logClockMs: this.#logClock.nowMs(), body })
     this.#options.proposals.enqueue({ payload, ...listener })

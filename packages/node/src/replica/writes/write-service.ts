@@ -36,7 +36,7 @@ import {
 import { ProvisionalDatabases } from './provisional-databases.ts'
 import type { WriteAdmission } from './write-admission.ts'
 import type { WriteOperation } from './write-operation.ts'
-import type { WriterEpochs } from './writer-epochs.ts'
+import type { Epoch, WriterEpochs } from './writer-epochs.ts'
 
 export interface WriteServiceOptions {
   readonly raft: RawNode
@@ -246,6 +246,33 @@ export class WriteService {
     })
   }
 
+  epochOf(database: number): Epoch {
+    return this.#options.epochs.current(database)
+  }
+
+  /**
+   * Resolves with a log index when all commits that have run in this epoch so far are committed. An
+   * entry that changes nothing follows them, which also shows that this node still leads.
+   *
+   * @throws QuorumliteError TRANSACTION_LOST
+   */
+  confirm(epoch: Epoch): Promise<number> {
+    const { commits, epochs } = this.#options
+    return new Promise((resolve, reject) => {
+      const onLost = (): void => reject(unconfirmed())
+      if (!epochs.isCurrent(epoch)) return onLost()
+      const value = { sessions: [], lowWatermarks: [] }
+      commits.proposeInternal(
+        { kind: 'keepSessions', value },
+        {
+          orderingKey: epoch.database,
+          onApplied: ({ index }) => (epochs.isCurrent(epoch) ? resolve(index) : onLost()),
+          onLost,
+        },
+      )
+    })
+  }
+
   /** Creates a database without a client's request. An existing one of this name stays as it is. */
   async createInternally(name: string, provisional = false): Promise<void> {
     const request = { session: 0, sequenceNumber: 0, lowWatermark: 0 }
@@ -434,6 +461,12 @@ function isCancelled({ cancelled, request }: PendingWrite): boolean {
 
 function transactionLost(): QuorumliteError {
   const message = 'the transaction was rolled back before its commit'
+  return new QuorumliteError('TRANSACTION_LOST', message)
+}
+
+export function unconfirmed(): QuorumliteError {
+  const message =
+    'the transaction was rolled back, and what it has read may not have been committed'
   return new QuorumliteError('TRANSACTION_LOST', message)
 }
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert'
 import type { Execution } from '@quorumlite/sql'
 
+export type Epoch = Omit<Execution, 'speculation'>
+
 /** A database as this leader's writer has it: ahead of the log by the speculative commits. */
 interface Writer {
   /** Counts how often its speculative commits were aborted. */
@@ -25,7 +27,11 @@ export class WriterEpochs {
     return this.#term
   }
 
-  isCurrent({ term, database, epoch }: Execution): boolean {
+  current(database: number): Epoch {
+    return { term: this.#term, database, epoch: this.#writerOf(database).epoch }
+  }
+
+  isCurrent({ term, database, epoch }: Epoch): boolean {
     return term === this.#term && epoch === this.#writers.get(database)?.epoch
   }
 

@@ -1,0 +1,155 @@
+import type { Connection, StatementInputs } from '@quorumlite/sqlite'
+import {
+  type Failure,
+  firstTokens,
+  firstWord,
+  type Statement,
+  type StatementResult,
+} from '@quorumlite/wire'
+import { failure, wasStopped } from '../execution/errors.ts'
+import type { RequestTimer } from '../execution/request-timer.ts'
+import { EMPTY_RESULT, ResultBudget } from '../execution/result-encoding.ts'
+import { prepareOrNot } from '../execution/statement-execution.ts'
+import type { StepOutcome, TransactionStatements } from './transaction-statements.ts'
+import type { WriterServices } from './writer-services.ts'
+
+// Each statement runs again for each later one, so the work grows with their square. Above one of
+// these figures, a transaction keeps the writer.
+const STATEMENTS_MAX = 32
+/** Of SQL, parameters and results. */
+const BYTES_MAX = 128 * 1024
+/** Of SQLite's virtual machine: a few milliseconds. */
+const STEPS_MAX = 100_000
+/** For steps that are slow. A busy machine must not reach it. */
+const TIME_MS_MAX = 100
+
+const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
+const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
+const HAS_INTEGER_KEY = `select count(*) = 1 and type = 'INTEGER' collate nocase from pragma_table_info(?) where pk > 0`
+
+interface LoggedStatement {
+  readonly statement: Statement
+  readonly inputs: StatementInputs
+  readonly hidesRowid: boolean
+  /** As its client has seen it. */
+  readonly outcome: Uint8Array | Failure
+}
+
+/** The statements of a concurrent transaction with their outcomes, by which they can run again on a later version. */
+export class StatementLog {
+  readonly #services: WriterServices
+  /** Undefined once a statement would not repeat, or would cost too much. */
+  #logged: LoggedStatement[] | undefined = []
+  #bytes = 0
+  #steps = 0
+  #timeMs = 0
+
+  constructor(services: WriterServices) {
+    this.#services = services
+  }
+
+  get canRepeat(): boolean {
+    return this.#logged !== undefined
+  }
+
+  /** Runs a statement for the first time. */
+  add(
+    writer: Connection,
+    statements: TransactionStatements,
+    statement: Statement,
+    budget: ResultBudget,
+    timer: RequestTimer,
+  ): StepOutcome {
+    const { engine, scheduler } = this.#services
+    const startedMs = scheduler.clock.nowMs()
+    const stepsBefore = engine.steps
+    const inputs: StatementInputs = {}
+    let hidesRowid = false
+    let repeats = false
+    const outcome = statements.step(statement, budget, timer, (run) => {
+      repeats = isRepeatable(writer, statement)
+      hidesRowid = repeats && insertsWithoutIntegerKey(writer, statement.sql)
+      const result = visiblePart(engine.withInputs(inputs, run), hidesRowid)
+      if (hasGeneratedId(statement, result)) repeats = false
+      return result
+    })
+    const seen = 'result' in outcome ? outcome.result : outcome.failure
+    this.#bytes += statement.sql.length + statement.parameters.cells.length
+    this.#bytes += 'code' in seen ? seen.message.length : seen.length
+    this.#steps += engine.steps - stepsBefore
+    this.#timeMs += scheduler.clock.nowMs() - startedMs
+    // Other errors than SQLite's depend on the state of the node.
+    if (!repeats || this.#isFull || ('code' in seen && seen.sqliteCode === undefined))
+      this.#logged = undefined
+    // A copy, because the buffer of a result may move to another thread.
+    const kept = this.#logged && ('code' in seen ? seen : seen.slice())
+    if (kept) this.#logged?.push({ statement, inputs, hidesRowid, outcome: kept })
+    return outcome
+  }
+
+  /** Runs all statements again. Returns why the transaction ends, if an outcome is not the same. */
+  repeat(statements: TransactionStatements, timer: RequestTimer): StepOutcome | undefined {
+    const { engine } = this.#services
+    for (const [index, { statement, inputs, hidesRowid, outcome }] of this.#logged!.entries()) {
+      const budget = new ResultBudget(BYTES_MAX, statement.rowsBytesMax)
+      const again = statements.step(statement, budget, timer, (run) => {
+        timer.check()
+        return visiblePart(engine.withInputs(inputs, run), hidesRowid)
+      })
+      if (isSame(outcome, again)) continue
+      if ('failure' in again && wasStopped(again.failure)) return again
+      const message = `another transaction has changed the outcome of statement ${index + 1} of this one, which was rolled back`
+      return { failure: failure('TRANSACTION_CONFLICT', message), endsTransaction: true }
+    }
+    return undefined
+  }
+
+  get #isFull(): boolean {
+    const count = this.#logged?.length ?? 0
+    const isSlow = this.#steps > STEPS_MAX || this.#timeMs > TIME_MS_MAX
+    return count >= STATEMENTS_MAX || this.#bytes > BYTES_MAX || isSlow
+  }
+}
+
+function isSame(first: Uint8Array | Failure, again: StepOutcome): boolean {
+  if ('result' in again) return !('code' in first) && Buffer.compare(first, again.result) === 0
+  const { code, message } = again.failure
+  return (
+    !again.endsTransaction && 'code' in first && first.code === code && first.message === message
+  )
+}
+
+/** False for changes of the schema, for scripts, and for functions in JavaScript, which may have effects of their own. */
+function isRepeatable(writer: Connection, { sql, describe }: Statement): boolean {
+  const verb = firstWord(sql)
+  if (describe || CONTROL_VERBS.has(verb)) return true
+  return DATA_VERBS.has(verb) && prepareOrNot(writer, sql)?.mayCallFunction === false
+}
+
+/** The rowid of such a table is no value of the row. If it were reported, any two inserts would conflict. */
+function insertsWithoutIntegerKey(writer: Connection, sql: string): boolean {
+  const verb = firstWord(sql)
+  if (verb !== 'insert' && verb !== 'replace') return false
+  // INSERT OR IGNORE INTO main . name
+  const tokens = firstTokens(sql, 7)
+  const into = tokens.findIndex((token) => token.text.toLowerCase() === 'into')
+  const name = tokens[tokens[into + 2]?.text === '.' ? into + 3 : into + 1]
+  return name !== undefined && writer.cached(HAS_INTEGER_KEY).get([unquote(name.text)])?.[0] !== 1
+}
+
+function unquote(name: string): string {
+  const quote = name[0]!
+  if (quote === '[') return name.slice(1, -1)
+  return '"\'`'.includes(quote) ? name.slice(1, -1).replaceAll(quote + quote, quote) : name
+}
+
+function visiblePart(result: StatementResult, hidesRowid: boolean): StatementResult {
+  return hidesRowid ? { ...result, lastInsertRowid: EMPTY_RESULT.lastInsertRowid } : result
+}
+
+/** An id that is among the parameters counts as chosen by the client. If it was not, the transaction may conflict. */
+function hasGeneratedId({ parameters }: Statement, { lastInsertRowid }: StatementResult): boolean {
+  if (lastInsertRowid.length === 0) return false
+  const { buffer, byteOffset, length } = parameters.cells
+  return !Buffer.from(buffer, byteOffset, length).includes(Buffer.from(lastInsertRowid))
+}

@@ -1,0 +1,151 @@
+// The interactive transactions of the workload, which hold the writer or are concurrent.
+
+import type { Database, Row, Transaction, TransactionOptions } from '@quorumlite/client'
+import { QuorumliteError, type SqlValue } from '@quorumlite/wire'
+import type { ListStep } from '../../../checkers/list-append.ts'
+import type { Coverage } from '../../coverage.ts'
+import type { SeededRandom } from '../../random.ts'
+import type { JournalPart } from '../checks/committed-reads.ts'
+import type { History, Write } from './history.ts'
+import { ACCOUNTS, JOURNAL, KEYS } from './schema.ts'
+
+/** How many rows at the end of the journal `readTail` returns. */
+const TAIL_ROWS = 6
+
+type Execute = (sql: string, params: SqlValue[]) => Promise<void>
+
+export class Transactions {
+  readonly #random: SeededRandom
+  readonly #coverage: Coverage
+  readonly #history: History
+  readonly #pause: (durationMs: number) => Promise<void>
+
+  constructor(
+    { random, coverage }: { readonly random: SeededRandom; readonly coverage: Coverage },
+    history: History,
+    pause: (durationMs: number) => Promise<void>,
+  ) {
+    this.#random = random
+    this.#coverage = coverage
+    this.#history = history
+    this.#pause = pause
+  }
+
+  changeLists(database: Database, write: Write, concurrent: boolean): Promise<void> {
+    const random = this.#random
+    const kinds = Array.from({ length: 1 + random.below(3) }, () => random.chance(0.6))
+    const options = { concurrent, long: !concurrent && random.chance(0.5) }
+    // A pause of 300 ms in each run would exceed the time that the checks allow for the workload.
+    const pauseMs = concurrent ? 80 : 300
+    return this.#run(database, write, options, async (tx, execute) => {
+      const steps: ListStep[] = (write.steps = [])
+      for (const [i, isAppend] of kinds.entries()) {
+        const key = random.below(KEYS)
+        if (isAppend) {
+          const value = write.number * 10 + i
+          const table = concurrent && random.chance(0.8) ? 'new_item' : 'item'
+          await execute(`insert into ${table} (list, value) values (?, ?)`, [key, value])
+          steps.push({ kind: 'append', key, value })
+        } else steps.push({ kind: 'read', key, values: await readList(tx, key) })
+        if (random.chance(concurrent ? 0.3 : 0.1)) await this.#pause(random.next() * pauseMs)
+      }
+      if (random.chance(0.05)) throw new GaveUp()
+    })
+  }
+
+  transfer(database: Database, write: Write, concurrent: boolean): Promise<void> {
+    const random = this.#random
+    const [from, to] = [random.below(ACCOUNTS), random.below(ACCOUNTS)]
+    const amount = 1 + random.below(60)
+    return this.#run(database, write, { concurrent }, async (tx, execute) => {
+      const [row] = await tx.query('select balance from account where id = ?', [from])
+      const balance = Number(row?.['balance'])
+      if (balance < amount || from === to) return
+      // An update that depends on the read, and one that does not.
+      await execute('update account set balance = ? where id = ?', [balance - amount, from])
+      await execute('update account set balance = balance + ? where id = ?', [amount, to])
+    })
+  }
+
+  /** Reads in a concurrent transaction, and rolls back. What it returns has to be as recent as any other read. */
+  async peekLists(database: Database): Promise<ListStep[]> {
+    const random = this.#random
+    let steps: ListStep[] = []
+    const keys = [random.below(KEYS), random.below(KEYS)]
+    const throws = random.chance(0.5)
+    let runs = 0
+    try {
+      await database.transaction(
+        async (tx) => {
+          // The third run holds the writer, and only its COMMIT would confirm the leadership.
+          if (++runs > 2) throw new QuorumliteError('ABORTED', 'it has conflicted twice')
+          steps = []
+          for (const key of keys) steps.push({ kind: 'read', key, values: await readList(tx, key) })
+          if (throws) throw new GaveUp()
+          await tx.rollback()
+        },
+        { concurrent: true },
+      )
+    } catch (error) {
+      if (!(error instanceof GaveUp)) throw error
+    }
+    return steps
+  }
+
+  /** What a concurrent transaction has read counts only if its function has decided its end. */
+  async #run(
+    database: Database,
+    write: Write,
+    options: TransactionOptions,
+    work: (tx: Transaction, execute: Execute) => Promise<void>,
+  ): Promise<void> {
+    const random = this.#random
+    let tail: JournalPart | undefined
+    let runs = 0
+    try {
+      await database.transaction(async (tx) => {
+        if (++runs > 1) this.#coverage.count('conflict')
+        const execute: Execute = async (sql, params) => {
+          write.statements.push({ sql, params })
+          await tx.execute(sql, params)
+        }
+        write.statements = []
+        tail = undefined
+        if (random.chance(0.3)) tail = await readTail((sql) => tx.query(sql))
+        const yields = options.concurrent && random.chance(0.8)
+        await execute(yields ? 'insert into new_entry values (?)' : JOURNAL, [write.number])
+        await work(tx, execute)
+      }, options)
+    } catch (error) {
+      write.mayHaveSpeculated = options.concurrent === true && !(error instanceof GaveUp)
+      if (write.mayHaveSpeculated) tail = undefined
+      throw error
+    } finally {
+      if (tail) this.#history.journals.push(tail)
+    }
+  }
+}
+
+class GaveUp extends QuorumliteError {
+  constructor() {
+    // With the code of SQLite, the driver treats it as any error that may depend on the data.
+    super('ABORTED', 'the function gave up', { details: { sqliteCode: 4 } })
+  }
+}
+
+/** Reads the last rows of the journal, where uncommitted writes would appear. */
+export async function readTail(
+  query: (sql: string) => Promise<readonly Row[]>,
+): Promise<JournalPart> {
+  const sql = `select place, number from journal order by place desc limit ${TAIL_ROWS}`
+  const rows = (await query(sql)).toReversed()
+  return {
+    from: Number(rows[0]?.['place'] ?? 1),
+    numbers: rows.map((row) => Number(row['number'])),
+  }
+}
+
+export async function readList(tx: Transaction, key: number): Promise<number[]> {
+  const rows = await tx.query('select value from item where list = ? order by place', [key])
+  return rows.map((row) => Number(row['value']))
+}

@@ -1,0 +1,60 @@
+// Planted bugs in transactions that yield the writer.
+
+import { type Mutant, mutantsOf, mutantsOfTests } from './mutant.ts'
+
+const LOG = 'sql/src/writer/statement-log.ts'
+const DRIVER = 'client/src/transactions/interactive-transaction.ts'
+const ENGINE = 'sqlite/src/engine/engine-base.ts'
+
+export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf('full', {
+    'a concurrent transaction ignores that its results have changed': [
+      LOG,
+      'Buffer.compare(first, again.result) === 0',
+      'true',
+    ],
+    'a concurrent transaction commits without its earlier statements': [
+      'sql/src/writer/concurrent-session.ts',
+      'this.#log.repeat(session.statements, timer)',
+      'void timer',
+    ],
+    'a concurrent transaction is rolled back without a confirmation': [
+      'node/src/server/transaction-handler.ts',
+      'if (!confirms) done()',
+      'if (!confirms || epoch) done()',
+    ],
+  }),
+  ...mutantsOfTests('test/integration/concurrent-transactions.test.ts', {
+    'conflicts when another write changes': {
+      'a statement that failed may succeed when it runs again': [
+        LOG,
+        "return !('code' in first) &&",
+        "return 'code' in first ||",
+      ],
+    },
+    'keeps the time and the random values of each statement': {
+      'later statements continue the random values of a concurrent transaction': [
+        ENGINE,
+        'if (inputs.seed && !this.closed)',
+        'if (false)',
+      ],
+    },
+    'is not passed on by': {
+      'the error of a function is passed on before what it saw is committed': [
+        DRIVER,
+        'return this.#loss ?? error',
+        'return error',
+      ],
+      'a function can hide that its rollback was not confirmed': [
+        DRIVER,
+        'if (this.#loss) throw this.#loss',
+        '',
+      ],
+      'an error that ends a concurrent transaction is passed on at once': [
+        DRIVER,
+        'if (!this.#isUnconfirmed) this.abandon(toReason(error))',
+        'if (!this.#isUnconfirmed || ended) this.abandon(toReason(error))',
+      ],
+    },
+  }),
+]
