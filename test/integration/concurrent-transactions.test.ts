@@ -1,8 +1,15 @@
 // Transactions that yield the writer between their statements, and BEGIN with the first statement.
 
+import { setImmediate } from 'node:timers/promises'
 import type { Database, OpenTransaction, Transaction } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
-import type { QuorumliteError, SqlValue } from '@quorumlite/wire'
+import {
+  encodeStatement,
+  type QuorumliteError,
+  real,
+  type SqlParameter,
+  type SqlValue,
+} from '@quorumlite/wire'
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../sim/random.ts'
 import type { InlineCluster } from '../support/inline-cluster.ts'
@@ -154,24 +161,32 @@ describe('a concurrent transaction', () => {
 
   test('reports the rowid only of tables with an INTEGER PRIMARY KEY', () =>
     run(async (db) => {
-      await db.execute('create table "a ""b" (id integer, primary key (id))')
+      await db.execute(
+        'create table "a ""b" (id integer, primary key (id)); create virtual table f using fts5(a)',
+      )
       const rowids = await db.transaction(async (tx) => {
         const texts = [
           "insert into note values ('a')",
           'insert or ignore into main."a ""b" values (null)',
           'REPLACE /* into note */ INTO [account] values (null, 1)',
           "insert into `note` values ('b')",
+          "insert into f values ('c')",
         ]
         const results = await Promise.all(texts.map((sql) => tx.execute(sql)))
         return results.map(({ lastInsertRowid }) => lastInsertRowid)
       }, CONCURRENT)
-      expect(rowids).toEqual([undefined, 1, 4, undefined])
+      expect(rowids).toEqual([undefined, 1, 4, undefined, 1])
     }))
 
   const COUNT =
     'with recursive n(i) as (select 1 union all select i + 1 from n limit ?) select max(i) from n'
-  test.each<[string, boolean, string, SqlValue[], number?]>([
+  test.each<[string, boolean, string, SqlParameter[], number?]>([
     ['an id of the client', true, 'insert into account values (?, 0)', [50]],
+    ['the same as a text', true, 'insert into account values (?, 0)', ['50']],
+    ['the same as a REAL', true, 'insert into account values (?, 0)', [real(50)]],
+    ['the same as a literal', true, 'insert into account values (50, 0)', []],
+    ['savepoints and settings', true, 'pragma foreign_keys = off; savepoint a; release a;', []],
+    ['a script that begins with one', false, 'savepoint a; create table more (a)', []],
     ['a short query', true, COUNT, [100]],
     ['32 statements', true, 'select 1', [], 32],
     ['a generated id', false, 'insert into account values (null, ?)', [50]],
@@ -188,6 +203,49 @@ describe('a concurrent transaction', () => {
       expect(await yields(db, tx, cluster)).toBe(expected)
     }),
   )
+
+  test('keeps the writer when its earlier statements have become expensive', () =>
+    run(async (db, { cluster }) => {
+      const tx = await db.begin(CONCURRENT)
+      await tx.query('select 1 from note where length(text) = 99')
+      await db.execute(`insert into note ${COUNT.replace('max(i)', 'i')}`, [50_000])
+      await tx.query('select 1')
+      expect(await yields(db, tx, cluster)).toBe(false)
+    }))
+
+  test('counts all bytes of a statement that it keeps', () =>
+    run(async (db, { cluster }) => {
+      const tx = await db.begin(CONCURRENT)
+      const parameters = { cells: new Uint8Array(0), names: ['x'.repeat(200_000)] }
+      await (tx as unknown as { send(bytes: Uint8Array): Promise<unknown> }).send(
+        encodeStatement({ sql: 'select 1', parameters }),
+      )
+      expect(await yields(db, tx, cluster)).toBe(false)
+    }))
+
+  test('can begin after as many as the node admits were forgotten', () =>
+    run(async (db) => {
+      const forget = async (): Promise<unknown> =>
+        (await db.begin({ ...CONCURRENT, durationMs: 200 })).query('select 1')
+      await Promise.all(Array.from({ length: 64 }, forget))
+      await db.transaction((tx) => tx.execute(DEPOSIT), CONCURRENT)
+      expect(await valuesOf(db, BALANCE)).toEqual([101])
+    }))
+
+  test('fails if its second run gets rows that the first one has used up', () =>
+    run(async (db, { cluster }) => {
+      const other = (await cluster.connecting()).database(db.name)
+      const rows = [['a'], ['b']].values()
+      const loading = db.transaction(async (tx) => {
+        await tx.query(BALANCE)
+        await tx.executeMany('insert into note values (?)', rows)
+        await other.execute(DEPOSIT)
+      }, CONCURRENT)
+      await expect(loading).rejects.toMatchObject({
+        code: 'INVALID_ARGUMENT',
+        hint: expect.stringContaining('several times'),
+      })
+    }))
 
   test('is shown as the blocker of a write only if it keeps the writer', () =>
     run(async (db, { cluster, client }) => {
@@ -229,7 +287,8 @@ describe('a concurrent transaction', () => {
       const db = (await cluster.connecting(CONCURRENT)).database(name)
       for (const [options, expected] of [
         [{}, true],
-        [{ timeoutMs: 60_000 }, true],
+        [{ timeoutMs: 60_000 }, false],
+        [{ timeoutMs: 60_000, concurrent: true }, true],
         [{ long: true }, false],
         [{ concurrent: false }, false],
       ] as const) {
@@ -247,6 +306,21 @@ describe('what a concurrent transaction has read from a leader that is cut off',
     ['an error of its function', () => Promise.reject(INSUFFICIENT)],
     ['a rollback', (tx) => tx.rollback()],
     ['a rollback whose error is ignored', (tx) => tx.rollback().catch(() => undefined)],
+    [
+      'an error after a rollback that is not awaited',
+      async (tx) => {
+        tx.rollback().catch(() => undefined)
+        await setImmediate()
+        throw INSUFFICIENT
+      },
+    ],
+    [
+      'a commit after an error that has ended it',
+      async (tx) => {
+        await tx.execute('insert or rollback into account values (1, 0)').catch(() => undefined)
+        await tx.query('select 1').catch(() => undefined)
+      },
+    ],
     ['a commit without writes', async () => undefined],
     ['an error that ends it', (tx) => tx.execute('insert or rollback into account values (1, 0)')],
     [
@@ -279,13 +353,23 @@ describe('what a concurrent transaction has read from a leader that is cut off',
     }),
   )
 
+  test('is not passed on by the rollback of one that was lost', () =>
+    run(async (db, { cluster }) => {
+      const tx = await db.begin(CONCURRENT)
+      await tx.query(BALANCE)
+      cluster.crash(cluster.leader()!)
+      await expect(tx.query(BALANCE)).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+      await expect(tx.rollback()).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
+    }))
+
   test('is passed on while the leader has its majority, and later reads see it', () =>
     run(async (db, { client }) => {
       const before = client.position!.index
       const refuse: End = (tx) => tx.query(BALANCE).then(() => Promise.reject(INSUFFICIENT))
       await expect(db.transaction(refuse, CONCURRENT)).rejects.toBe(INSUFFICIENT)
       expect(client.position!.index).toBeGreaterThan(before)
-      await expect(db.transaction(ends[4]![1], CONCURRENT)).rejects.toMatchObject({
+      const collide: End = (tx) => tx.execute('insert or rollback into account values (1, 0)')
+      await expect(db.transaction(collide, CONCURRENT)).rejects.toMatchObject({
         code: 'CONSTRAINT_PRIMARYKEY',
       })
     }))

@@ -42,6 +42,9 @@ export const WRITES_MAX: number = 2 * OUTSTANDING_REQUESTS_MAX
 /** BEGINs that wait at the leader for one database. The rest of its limit is for transactions that are open or cancelled. */
 export const WAITING_BEGINS_MAX: number = TRANSACTIONS_PER_STREAM_MAX / 2
 
+/** BEGINs of concurrent transactions in flight for one database. Above the leader's limit, so many try again. */
+export const CONCURRENT_BEGINS_MAX = 16
+
 /** A connection with requests in flight that has received nothing for this long is probed ... */
 export const SILENCE_MS = 400
 /** ... after this much longer without an answer, the other nodes are asked for a new leader ... */

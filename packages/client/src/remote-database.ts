@@ -52,7 +52,11 @@ import {
 } from './scripts/handle-settings.ts'
 import { Deadline } from './timing/deadline.ts'
 import { CallTracer, traced } from './tracing/call-tracer.ts'
-import type { TransactionDefaults, TransactionRunner } from './transactions/transaction-runner.ts'
+import {
+  isConcurrent,
+  type TransactionDefaults,
+  type TransactionRunner,
+} from './transactions/transaction-runner.ts'
 import type { ExactlyOnceRequests, ExecutedWrite } from './writes/exactly-once-requests.ts'
 import { executeMany } from './writes/execute-many.ts'
 import { toSendBatch } from './writes/send-batch.ts'
@@ -324,8 +328,7 @@ export class RemoteDatabase implements Database {
       timeoutMs: options.timeoutMs ?? this.context.timeoutMs,
       format: this.#format(options),
       rowsBytesMax: options.rowsBytesMax ?? this.context.rowsBytesMax,
-      concurrent:
-        (options.concurrent ?? this.context.concurrent) && !options.readOnly && !options.long,
+      concurrent: isConcurrent(options, this.context.concurrent),
       tracer: this.#tracer,
       paramsInErrors: this.context.paramsInErrors,
       pragmas: toPragmas(this.#settingsOf(options).takeChanged()),

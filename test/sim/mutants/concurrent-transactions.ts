@@ -42,18 +42,18 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
     'is not passed on by': {
       'the error of a function is passed on before what it saw is committed': [
         DRIVER,
-        'return this.#loss ?? error',
-        'return error',
+        'return (await this.#confirm()) ?? error',
+        'return (void this.#confirm()) ?? error',
       ],
       'a function can hide that its rollback was not confirmed': [
         DRIVER,
-        'if (this.#loss) throw this.#loss',
-        '',
+        'if (this.#isRolledBack) return this.confirm()',
+        'if (this.#isRolledBack) return',
       ],
       'an error that ends a concurrent transaction is passed on at once': [
         DRIVER,
-        'if (!this.#isUnconfirmed) this.abandon(toReason(error))',
-        'if (!this.#isUnconfirmed || ended) this.abandon(toReason(error))',
+        'this.#isUnconfirmed && mayDependOnData(error)',
+        'this.#isUnconfirmed && !this.ended && mayDependOnData(error)',
       ],
     },
   }),

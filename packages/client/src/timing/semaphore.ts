@@ -16,18 +16,16 @@ export class Semaphore {
 
   /** Runs `work` once a permit is free. @throws the deadline's reason if it ends before that */
   async run<T>(work: () => Promise<T>, deadline: Deadline): Promise<T> {
-    const waiting = this.acquire(deadline)
-    if (waiting) await waiting
+    if (this.#running < this.#permits) this.#running++
+    else await this.#acquire(deadline)
     try {
       return await work()
     } finally {
-      this.release()
+      this.#release()
     }
   }
 
-  /** Undefined if a permit was free. @throws as `run` */
-  acquire(deadline: Deadline): Promise<void> | undefined {
-    if (this.#running < this.#permits) return void this.#running++
+  #acquire(deadline: Deadline): Promise<void> {
     return new Promise((resolve, reject) => {
       if (deadline.reason) return reject(deadline.reason)
       const begin = (): void => {
@@ -43,7 +41,7 @@ export class Semaphore {
   }
 
   /** Passes the permit on to the first waiter. */
-  release(): void {
+  #release(): void {
     const next = this.#waiters.shift()
     if (next) next()
     else this.#running--

@@ -27,8 +27,6 @@ import { type Beginning, type LevelContext, TransactionLevel } from './transacti
 export interface BeginOutcome extends Beginning {
   /** Set if the first statement was sent behind BEGIN. */
   readonly first: Promise<Uint8Array> | undefined
-  /** To be called at the end of the transaction. */
-  readonly release: (() => void) | undefined
 }
 
 export interface TransactionContext extends LevelContext {
@@ -58,8 +56,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   readonly #context: TransactionContext
   beginning: Beginning | undefined
   #beginError: QuorumliteError | undefined
-  /** It was rolled back, and the node has not confirmed what it has seen. */
-  #loss: QuorumliteError | undefined
+  /** Of its rollback. Resolves with an error if the node has not confirmed what it has seen. */
+  #confirmation: Promise<QuorumliteError | undefined> | undefined
   #isRolledBack = false
   /** It is concurrent, and may have seen commits that are not replicated yet. */
   #isUnconfirmed = false
@@ -89,53 +87,52 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 
   rollback(): Promise<void> {
-    return this.enqueue(() => {
+    return this.enqueue(async () => {
       this.#isRolledBack = true
-      return this.#rollBack(closed('it was rolled back'))
+      this.queue.end(closed('it was rolled back'))
+      if (this.#isUnconfirmed) return this.confirm()
+      // The node rolls back the transactions of a lost connection.
+      await this.#sendRollback(false).catch((error: unknown) => {
+        if (!(error instanceof ConnectionLostError)) throw error
+      })
     })
   }
 
   /** Rolls back after an error of its function. Returns the error for the caller. */
   async fail(error: unknown): Promise<unknown> {
-    const { ended } = this
     if (this.#beginError) return callError(this.#beginError, this.#context, 'BEGIN')
-    if (ended?.code === 'TRANSACTION_CONFLICT') return ended
-    if (!this.#isUnconfirmed) this.abandon(toReason(error))
-    else if (ended && !this.canConfirm) return mayDependOnData(error) ? ended : error
-    else await this.#rollBack(ended ?? toReason(error)).catch(() => undefined)
-    return this.#loss ?? error
+    if (this.ended?.code === 'TRANSACTION_CONFLICT') return this.ended
+    if (this.#isUnconfirmed && mayDependOnData(error)) {
+      if (!this.ended) this.queue.end(toReason(error))
+      return (await this.#confirm()) ?? error
+    }
+    this.abandon(toReason(error))
+    return error
   }
 
-  /** The node has ended it, and can still confirm what it has seen. */
-  protected get canConfirm(): boolean {
-    return this.#isUnconfirmed && CONFIRMED_CODES.has(this.ended?.code ?? 'CLOSED')
+  /** For a transaction that has ended. @throws QuorumliteError TRANSACTION_LOST if what it has seen may not be committed */
+  protected async confirm(): Promise<void> {
+    const loss = this.#isUnconfirmed ? await this.#confirm() : undefined
+    if (loss) throw loss
   }
 
-  /** For a transaction that `canConfirm`. */
-  protected confirm(): Promise<void> {
-    return this.#rollBack(this.ended!)
+  /** The node has forgotten a transaction that was abandoned, and answers that it is lost. */
+  #confirm(): Promise<QuorumliteError | undefined> {
+    const toLoss = (error: unknown): QuorumliteError => {
+      const isFinal =
+        this.#context.scope.reason ?? toQuorumliteError(error).code === 'TRANSACTION_LOST'
+      return isFinal ? toQuorumliteError(error) : lost(error)
+    }
+    return (this.#confirmation ??= this.#sendRollback(true).then(() => undefined, toLoss))
   }
 
-  async #rollBack(reason: QuorumliteError): Promise<void> {
-    const confirms = this.#isUnconfirmed
-    this.#isUnconfirmed = false
-    this.queue.end(reason)
+  async #sendRollback(confirms: boolean): Promise<void> {
     if (!this.beginning) return
     const { connection, begun } = this.beginning
     using deadline = this.#deadline()
     const value = { transaction: begun.transaction, ...(confirms && { confirms }) }
-    try {
-      const done = await connection.request({ kind: 'rollback', value }, 'done', deadline)
-      this.#context.observe(done.position)
-    } catch (error) {
-      if (confirms) {
-        const isFinal =
-          this.#context.scope.reason || toQuorumliteError(error).code === 'TRANSACTION_LOST'
-        throw (this.#loss = isFinal ? toQuorumliteError(error) : lost(error))
-      }
-      // The node rolls back the transactions of a lost connection.
-      if (!(error instanceof ConnectionLostError)) throw error
-    }
+    const { position } = await connection.request({ kind: 'rollback', value }, 'done', deadline)
+    this.#context.observe(position)
   }
 
   /** A transaction whose BEGIN fails has ended. */
@@ -149,19 +146,15 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
       if (!this.ended) this.queue.end((this.#beginError = toQuorumliteError(error)))
       throw error
     }
-    const { connection, begun, release } = outcome
+    const { connection, begun } = outcome
     if (this.ended) {
       connection.send({ kind: 'rollback', value: { transaction: begun.transaction } })
-      release?.()
       throw this.ended
     }
     this.beginning = outcome
     this.#isUnconfirmed = concurrent && connection.protocol >= CONCURRENT_TRANSACTIONS_PROTOCOL
-    const keptAlive = readOnly ? undefined : connection.keepAlive()
-    this.queue.onEnd(() => {
-      keptAlive?.[Symbol.dispose]()
-      release?.()
-    })
+    const keptAlive = !readOnly && connection.keepAlive()
+    if (keptAlive) this.queue.onEnd(() => keptAlive[Symbol.dispose]())
     return outcome
   }
 
@@ -172,15 +165,10 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
    */
   async commit(): Promise<void> {
     const ignored = await this.queue.close()
-    if (this.#loss) throw this.#loss
-    if (this.#isRolledBack) return
-    if (ignored && this.#isUnconfirmed) throw await this.fail(ignored.error)
-    if (ignored) {
-      this.abandon(closed('one of its statements failed'))
-      throw ignored.error
-    }
+    if (this.#isRolledBack) return this.confirm()
+    if (ignored) throw await this.fail(ignored.error)
     if (this.#context.readOnly) return this.abandon(closed('it was committed'))
-    if (this.ended) throw this.ended
+    if (this.ended) throw await this.fail(this.ended)
     if (!this.beginning) return this.queue.end(closed('it was committed'))
     // Its outcome follows in the log what it has seen.
     this.#isUnconfirmed = false
@@ -294,6 +282,8 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   #onFailure(error: QuorumliteError, deadline: Deadline): QuorumliteError {
     if (deadline.reason) {
       this.abandon(lost(error))
+      if (this.#context.concurrent && error.code === 'TIMEOUT')
+        return new QuorumliteError('TIMEOUT', error.message, { cause: error, hint: WRITER_HINT })
     } else if (END_CODES.has(error.code)) {
       this.queue.end(error)
     } else if (error instanceof ConnectionLostError || LOSS_CODES.has(error.code)) {
@@ -305,18 +295,16 @@ export class InteractiveTransaction extends TransactionLevel implements Guardabl
   }
 }
 
-/** The node has ended this transaction, for a reason that leaves its results valid. */
-const CONFIRMED_CODES: ReadonlySet<ErrorCode> = new Set([
-  'CANCELLED',
-  'TRANSACTION_ROLLED_BACK',
-  'TRANSACTION_TIMEOUT',
-])
+const WRITER_HINT =
+  'The transaction was rolled back. Its statement may have waited for the writer: `quorumlite activity` shows who holds it.'
 
 /** The node has ended this transaction. */
 const END_CODES: ReadonlySet<ErrorCode> = new Set([
-  ...CONFIRMED_CODES,
+  'CANCELLED',
   'TRANSACTION_CONFLICT',
   'TRANSACTION_LOST',
+  'TRANSACTION_ROLLED_BACK',
+  'TRANSACTION_TIMEOUT',
 ])
 
 /** With these errors a node ends all of its transactions. */
@@ -338,7 +326,8 @@ function lost(cause: unknown): WriteError {
 /** False for errors of the driver and the cluster, also if a tool has wrapped them. */
 function mayDependOnData(error: unknown): boolean {
   const own = error instanceof QuorumliteError ? error : error instanceof Error && error.cause
-  return !(own instanceof QuorumliteError) || own.details.sqliteCode !== undefined
+  if (!(own instanceof QuorumliteError)) return true
+  return own.details.sqliteCode !== undefined || own.code === 'TRANSACTION_ROLLED_BACK'
 }
 
 export function toReason(error: unknown): QuorumliteError {

@@ -110,6 +110,7 @@ export abstract class TransactionLevel implements Transaction {
     // The nested transaction keeps other statements waiting, and undoes all chunks if one fails.
     return this.transaction(async () => {
       try {
+        checkUnused(rows)
         const { rowCount, changes } = await executeMany(
           sql,
           rows,
@@ -272,6 +273,21 @@ class NestedTransaction extends TransactionLevel {
   #control(sql: string): Promise<StatementResult> {
     return this.send(encodeForWire(encodeStatement(sql)))
   }
+}
+
+const usedSources = new WeakSet<RowSource>()
+
+/** When the function of a transaction runs again, an iterator or a stream from outside of it would be empty. */
+function checkUnused(rows: RowSource): void {
+  if (typeof rows !== 'object' || rows === null || !('next' in rows || 'pipe' in rows)) return
+  if (!usedSources.has(rows)) return void usedSources.add(rows)
+  throw new QuorumliteError(
+    'INVALID_ARGUMENT',
+    'an earlier executeMany has read these rows, and they cannot be read again',
+    {
+      hint: 'The function of a transaction may run several times. Create the iterator or stream within it, or give an array.',
+    },
+  )
 }
 
 function outerUsed(): QuorumliteError {

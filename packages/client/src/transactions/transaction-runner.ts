@@ -1,7 +1,6 @@
 import type { Clock } from '@quorumlite/runtime'
 import {
   type ClientRequestBody,
-  CONCURRENT_TRANSACTIONS_MAX,
   CONCURRENT_TRANSACTIONS_PROTOCOL,
   LONGEST_TRANSACTION,
   QuorumliteError,
@@ -15,7 +14,7 @@ import type { MajorityWatch } from '../connections/majority-watch.ts'
 import type { NodeConnection } from '../connections/node-connection.ts'
 import type { Router } from '../connections/router.ts'
 import type { RowFormat } from '../encoding/decode-result.ts'
-import { OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
+import { CONCURRENT_BEGINS_MAX, OPERATION_TIMEOUT_MS, WAITING_BEGINS_MAX } from '../limits.ts'
 import type { ReadRequests } from '../reads/read-requests.ts'
 import type { Deadline } from '../timing/deadline.ts'
 import { Semaphore } from '../timing/semaphore.ts'
@@ -64,10 +63,8 @@ export interface TransactionDefaults {
 /** Opens interactive transactions, and runs those that are functions. */
 export class TransactionRunner {
   readonly #options: TransactionRunnerOptions
-  /** By database, while BEGINs wait for its writer. */
+  /** By mode and database, while BEGINs are not answered. */
   readonly #begins = new Map<string, Semaphore>()
-  /** By database, while it has concurrent transactions. */
-  readonly #concurrent = new Map<string, Semaphore>()
   /** By database, while it has guarded transactions. */
   readonly #guards = new Map<string, Set<TransactionGuard>>()
 
@@ -183,11 +180,11 @@ export class TransactionRunner {
     scope: Deadline,
   ): TransactionContext {
     const { reads, commits, majority, clock } = this.#options
-    const { readOnly = false, long, timeoutMs = 0 } = options
+    const { readOnly = false, long } = options
     const { concurrent } = defaults
     if (!readOnly) this.checkOutsideTransaction(database)
     const duration = durationOf(options, defaults)
-    const hasRaisedTimeout = long === undefined && !concurrent && timeoutMs > OPERATION_TIMEOUT_MS
+    const hasRaisedTimeout = !concurrent && asksForThread(options)
     const mode = { long: long ?? false, hasRaisedTimeout, concurrent }
     const request = { database, readOnly, ...duration, ...mode, ...reads.requirement(options) }
     return {
@@ -226,15 +223,16 @@ export class TransactionRunner {
     // Opened before BEGIN, so that COMMIT need not wait for a session while the transaction blocks
     // other writers.
     await commitSessions.prepare(deadline)
-    const release = await (concurrent
-      ? acquire(this.#concurrent, database, CONCURRENT_TRANSACTIONS_MAX, deadline)
-      : acquire(this.#begins, database, WAITING_BEGINS_MAX, deadline))
-    let outcome: BeginOutcome | undefined
+    // Concurrent ones are answered at once, so they do not queue behind those that wait for the writer.
+    const key = `${concurrent} ${database}`
+    const begins =
+      this.#begins.get(key) ??
+      new Semaphore(concurrent ? CONCURRENT_BEGINS_MAX : WAITING_BEGINS_MAX)
+    this.#begins.set(key, begins)
     try {
-      outcome = await router.withLeader(deadline, send)
-      return concurrent ? { ...outcome, release } : outcome
+      return await begins.run(() => router.withLeader(deadline, send), deadline)
     } finally {
-      if (!outcome || !concurrent) release()
+      if (begins.isIdle) this.#begins.delete(key)
     }
   }
 
@@ -267,23 +265,7 @@ export class TransactionRunner {
         connection.send({ kind: 'rollback', value: { transaction } })
       },
     })
-    return { connection, begun, position: reads.observe(begun.position), first, release: undefined }
-  }
-}
-
-/** Waits for a permit of the database. Returns the function that releases it. */
-async function acquire(
-  all: Map<string, Semaphore>,
-  database: string,
-  permits: number,
-  deadline: Deadline,
-): Promise<() => void> {
-  const semaphore = all.get(database) ?? new Semaphore(permits)
-  all.set(database, semaphore)
-  await semaphore.acquire(deadline)
-  return () => {
-    semaphore.release()
-    if (semaphore.isIdle) all.delete(database)
+    return { connection, begun, position: reads.observe(begun.position), first }
   }
 }
 
@@ -293,6 +275,16 @@ async function beginNow(tx: InteractiveTransaction, defaults: TransactionDefault
   } catch (error) {
     throw callError(error, defaults, 'BEGIN')
   }
+}
+
+/** The default of a client gives way to a call that asks for a write thread. */
+export function isConcurrent(options: BeginOptions, byDefault: boolean): boolean {
+  if (options.readOnly || options.long) return false
+  return options.concurrent ?? (byDefault && !asksForThread(options))
+}
+
+function asksForThread({ long, timeoutMs = 0 }: BeginOptions): boolean {
+  return long === undefined && timeoutMs > OPERATION_TIMEOUT_MS
 }
 
 function durationOf(
@@ -349,7 +341,7 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
   override async commit(): Promise<void> {
     this.#guard?.release()
     if (!this.#committing || this.#isCommitted) {
-      if (this.ended) throw this.ended
+      if (this.ended) throw await this.fail(this.ended)
       this.#committing = this.#commit()
     }
     await this.#committing
@@ -357,10 +349,9 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
 
   override async rollback(): Promise<void> {
     if (this.#isCommitted) throw this.ended
-    // Any other end was a rollback.
-    if (this.ended && !this.canConfirm) return this.#scope[Symbol.dispose]()
     this.#guard?.release()
     try {
+      // Any other end was a rollback.
       await (this.ended ? this.confirm() : super.rollback())
     } finally {
       this.#scope[Symbol.dispose]()
@@ -368,7 +359,8 @@ class ExplicitTransaction extends InteractiveTransaction implements OpenTransact
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.ended || this.canConfirm) await this.rollback()
+    // A loss is the error that leaves the block already.
+    if (!this.ended || this.ended.code === 'TRANSACTION_ROLLED_BACK') await this.rollback()
     this.#scope[Symbol.dispose]()
   }
 

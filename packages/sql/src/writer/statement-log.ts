@@ -1,12 +1,18 @@
 import type { Connection, StatementInputs } from '@quorumlite/sqlite'
 import {
+  decodeParameters,
+  decodeRows,
+  decodeStatement,
+  encodeStatement,
   type Failure,
   firstTokens,
   firstWord,
+  type SqlValue,
   type Statement,
   type StatementResult,
+  tokenize,
 } from '@quorumlite/wire'
-import { failure, wasStopped } from '../execution/errors.ts'
+import { failure } from '../execution/errors.ts'
 import type { RequestTimer } from '../execution/request-timer.ts'
 import { EMPTY_RESULT, ResultBudget } from '../execution/result-encoding.ts'
 import { prepareOrNot } from '../execution/statement-execution.ts'
@@ -23,9 +29,12 @@ const STEPS_MAX = 100_000
 /** For steps that are slow. A busy machine must not reach it. */
 const TIME_MS_MAX = 100
 
+/** The driver must not run the transaction again after these. */
+const FINAL_CODES = new Set(['CANCELLED', 'ENGINE_FAILED'])
 const DATA_VERBS = new Set(['select', 'values', 'with', 'insert', 'replace', 'update', 'delete'])
 const CONTROL_VERBS = new Set(['savepoint', 'release', 'rollback', 'pragma'])
-const HAS_INTEGER_KEY = `select count(*) = 1 and type = 'INTEGER' collate nocase from pragma_table_info(?) where pk > 0`
+/** Hidden columns are those of virtual tables, whose key is the rowid. */
+const HAS_INTEGER_KEY = `select sum(pk > 0) = 1 and sum(pk > 0 and type = 'INTEGER' collate nocase) or sum(hidden = 1) from pragma_table_xinfo(?)`
 
 interface LoggedStatement {
   readonly statement: Statement
@@ -41,6 +50,7 @@ export class StatementLog {
   /** Undefined once a statement would not repeat, or would cost too much. */
   #logged: LoggedStatement[] | undefined = []
   #bytes = 0
+  /** Of the last run of all statements. */
   #steps = 0
   #timeMs = 0
 
@@ -60,54 +70,71 @@ export class StatementLog {
     budget: ResultBudget,
     timer: RequestTimer,
   ): StepOutcome {
-    const { engine, scheduler } = this.#services
-    const startedMs = scheduler.clock.nowMs()
-    const stepsBefore = engine.steps
+    const { engine } = this.#services
     const inputs: StatementInputs = {}
     let hidesRowid = false
     let repeats = false
-    const outcome = statements.step(statement, budget, timer, (run) => {
-      repeats = isRepeatable(writer, statement)
-      hidesRowid = repeats && insertsWithoutIntegerKey(writer, statement.sql)
-      const result = visiblePart(engine.withInputs(inputs, run), hidesRowid)
-      if (hasGeneratedId(statement, result)) repeats = false
-      return result
-    })
+    const outcome = this.#measure(() =>
+      statements.step(statement, budget, timer, (run) => {
+        repeats = isRepeatable(writer, statement)
+        hidesRowid = repeats && insertsWithoutIntegerKey(writer, statement.sql)
+        const result = visiblePart(engine.withInputs(inputs, run), hidesRowid)
+        if (hasGeneratedId(statement, result)) repeats = false
+        return result
+      }),
+    )
     const seen = 'result' in outcome ? outcome.result : outcome.failure
-    this.#bytes += statement.sql.length + statement.parameters.cells.length
-    this.#bytes += 'code' in seen ? seen.message.length : seen.length
-    this.#steps += engine.steps - stepsBefore
-    this.#timeMs += scheduler.clock.nowMs() - startedMs
     // Other errors than SQLite's depend on the state of the node.
-    if (!repeats || this.#isFull || ('code' in seen && seen.sqliteCode === undefined))
-      this.#logged = undefined
-    // A copy, because the buffer of a result may move to another thread.
-    const kept = this.#logged && ('code' in seen ? seen : seen.slice())
-    if (kept) this.#logged?.push({ statement, inputs, hidesRowid, outcome: kept })
+    if (!repeats || ('code' in seen && seen.sqliteCode === undefined)) this.#logged = undefined
+    else this.#keep({ statement, inputs, hidesRowid, outcome: seen })
     return outcome
   }
 
   /** Runs all statements again. Returns why the transaction ends, if an outcome is not the same. */
   repeat(statements: TransactionStatements, timer: RequestTimer): StepOutcome | undefined {
     const { engine } = this.#services
+    this.#steps = this.#timeMs = 0
     for (const [index, { statement, inputs, hidesRowid, outcome }] of this.#logged!.entries()) {
       const budget = new ResultBudget(BYTES_MAX, statement.rowsBytesMax)
-      const again = statements.step(statement, budget, timer, (run) => {
-        timer.check()
-        return visiblePart(engine.withInputs(inputs, run), hidesRowid)
-      })
+      const again = this.#measure(() =>
+        statements.step(statement, budget, timer, (run) => {
+          timer.check()
+          return visiblePart(engine.withInputs(inputs, run), hidesRowid)
+        }),
+      )
       if (isSame(outcome, again)) continue
-      if ('failure' in again && wasStopped(again.failure)) return again
+      if ('failure' in again && FINAL_CODES.has(again.failure.code)) return again
       const message = `another transaction has changed the outcome of statement ${index + 1} of this one, which was rolled back`
       return { failure: failure('TRANSACTION_CONFLICT', message), endsTransaction: true }
     }
     return undefined
   }
 
-  get #isFull(): boolean {
-    const count = this.#logged?.length ?? 0
-    const isSlow = this.#steps > STEPS_MAX || this.#timeMs > TIME_MS_MAX
-    return count >= STATEMENTS_MAX || this.#bytes > BYTES_MAX || isSlow
+  /** Keeps copies: a statement is a view of a request of any size, and the buffer of a result may move to another thread. */
+  #keep(logged: LoggedStatement): void {
+    const { statement, outcome } = logged
+    const mayFit = statement.sql.length + statement.parameters.cells.length <= BYTES_MAX
+    const encoded = this.#logged && mayFit ? encodeStatement(statement) : undefined
+    this.#bytes +=
+      (encoded?.length ?? Infinity) + ('code' in outcome ? outcome.message : outcome).length
+    const isFull = this.#bytes > BYTES_MAX || this.#logged?.length === STATEMENTS_MAX
+    if (!encoded || isFull) return void (this.#logged = undefined)
+    this.#logged!.push({
+      ...logged,
+      statement: decodeStatement(new Uint8Array(encoded)),
+      outcome: 'code' in outcome ? outcome : new Uint8Array(outcome),
+    })
+  }
+
+  #measure(run: () => StepOutcome): StepOutcome {
+    const { engine, scheduler } = this.#services
+    const startedMs = scheduler.clock.nowMs()
+    const stepsBefore = engine.steps
+    const outcome = run()
+    this.#steps += engine.steps - stepsBefore
+    this.#timeMs += scheduler.clock.nowMs() - startedMs
+    if (this.#steps > STEPS_MAX || this.#timeMs > TIME_MS_MAX) this.#logged = undefined
+    return outcome
   }
 }
 
@@ -122,8 +149,19 @@ function isSame(first: Uint8Array | Failure, again: StepOutcome): boolean {
 /** False for changes of the schema, for scripts, and for functions in JavaScript, which may have effects of their own. */
 function isRepeatable(writer: Connection, { sql, describe }: Statement): boolean {
   const verb = firstWord(sql)
-  if (describe || CONTROL_VERBS.has(verb)) return true
+  if (describe) return true
+  if (CONTROL_VERBS.has(verb)) return sql.length <= BYTES_MAX && isOnlyControl(sql)
   return DATA_VERBS.has(verb) && prepareOrNot(writer, sql)?.mayCallFunction === false
+}
+
+function isOnlyControl(sql: string): boolean {
+  let isAtStart = true
+  for (const { kind, text } of tokenize(sql)) {
+    if (kind === 'blank') continue
+    if (isAtStart && text !== ';' && !CONTROL_VERBS.has(text.toLowerCase())) return false
+    isAtStart = text === ';'
+  }
+  return true
 }
 
 /** The rowid of such a table is no value of the row. If it were reported, any two inserts would conflict. */
@@ -147,9 +185,21 @@ function visiblePart(result: StatementResult, hidesRowid: boolean): StatementRes
   return hidesRowid ? { ...result, lastInsertRowid: EMPTY_RESULT.lastInsertRowid } : result
 }
 
-/** An id that is among the parameters counts as chosen by the client. If it was not, the transaction may conflict. */
-function hasGeneratedId({ parameters }: Statement, { lastInsertRowid }: StatementResult): boolean {
+/** An id that the statement or its parameters contain counts as chosen by the client. If it was not, the transaction may conflict. */
+function hasGeneratedId(
+  { sql, parameters }: Statement,
+  { lastInsertRowid }: StatementResult,
+): boolean {
   if (lastInsertRowid.length === 0) return false
-  const { buffer, byteOffset, length } = parameters.cells
-  return !Buffer.from(buffer, byteOffset, length).includes(Buffer.from(lastInsertRowid))
+  if (sql.length + parameters.cells.length > BYTES_MAX) return true
+  const id = String(decodeRows(lastInsertRowid, 1, ['rowid'], 'mixed')[0]![0] as number | bigint)
+  if (new RegExp(`[(,\\s]${id}\\s*[,)]`).test(sql)) return false
+  // Adapters bind numbers as REAL.
+  const isId = (value: SqlValue): boolean => typeof value !== 'object' && String(value) === id
+  try {
+    return !decodeParameters(parameters.cells).some(isId)
+  } catch {
+    // The statement has run, so it must not fail for cells that only SQLite accepts.
+    return true
+  }
 }
