@@ -1,3 +1,4 @@
+import type { Channel } from '@quorumlite/transport'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { FakeCluster } from './support/fake-cluster.ts'
 
@@ -19,6 +20,28 @@ it('a write waits for a long election if a majority of the voters is up', async 
   const write = client.execute('second')
   await cluster.clock.advance(8000)
   cluster.lead(2)
+  await cluster.settle(write)
+  expect(cluster.log.count('second')).toBe(1)
+})
+
+it.each([
+  [
+    'abort handshakes',
+    (channel: Channel) => channel.onFrame(() => channel.abort(new Error('late'))),
+  ],
+  ['do not finish handshakes', () => undefined],
+])('a write waits for overloaded voters that %s', async (_, intercept) => {
+  const client = await cluster.connect()
+  await cluster.settle(client.execute('first'))
+  for (const node of cluster.nodes.values()) {
+    node.intercept = intercept
+    node.dropStreams()
+  }
+  await cluster.clock.advance(100)
+  const write = client.execute('second', [], { timeoutMs: 60_000 })
+  write.catch(() => undefined)
+  await cluster.clock.advance(20_000)
+  for (const node of cluster.nodes.values()) node.intercept = undefined
   await cluster.settle(write)
   expect(cluster.log.count('second')).toBe(1)
 })

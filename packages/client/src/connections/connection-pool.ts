@@ -24,7 +24,13 @@ import type { ClusterTopology, MemberTarget, Target } from './cluster-topology.t
 import { NodeConnection } from './node-connection.ts'
 import type { PositionTracker } from './position-tracker.ts'
 import { shuffled } from './shuffled.ts'
-import { closedAsUnavailable, isOtherTimeline, isPermanent, TargetErrors } from './target-errors.ts'
+import {
+  closedAsUnavailable,
+  isOtherTimeline,
+  isPermanent,
+  TargetErrors,
+  UnfinishedHandshakeError,
+} from './target-errors.ts'
 
 export interface ConnectionPoolOptions {
   readonly transport: Dialer
@@ -306,6 +312,11 @@ export class ConnectionPool {
       clock,
       random,
       credential: await credential(),
+    }).catch((error: QuorumliteError) => {
+      const isUnfinished = error.code === 'CLOSED' || error.code === 'TIMEOUT'
+      throw isUnfinished && !this.#closing.signal.aborted
+        ? new UnfinishedHandshakeError(error)
+        : error
     })
     if (remote.nodeId === 0) {
       discard(channel)

@@ -76,7 +76,7 @@ export class MajorityWatch {
     const { topology, pool } = this.#options
     const { voters, leaderReportedMs } = topology
     if (leaderReportedMs === undefined || leaderReportedMs >= startedMs) return undefined
-    const isDown = (id: number): boolean => !pool.get(id) && pool.errors.has(topology.target(id))
+    const isDown = (id: number): boolean => !pool.get(id) && pool.errors.isDown(topology.target(id))
     const up = voters.filter((id) => !isDown(id)).length
     const majority = Math.floor(voters.length / 2) + 1
     if (up >= majority) return undefined

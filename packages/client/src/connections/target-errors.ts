@@ -14,6 +14,12 @@ export class TargetErrors {
     return this.#errors.has(name)
   }
 
+  /** Whether the last attempt has failed without a sign that the node runs. */
+  isDown({ name }: Target): boolean {
+    const error = this.#errors.get(name)
+    return error !== undefined && !(error instanceof UnfinishedHandshakeError)
+  }
+
   set({ name }: Target, error: Error): void {
     this.#errors.set(name, error)
   }
@@ -65,6 +71,16 @@ export class TargetErrors {
     const refusal = this.otherTimeline
     const options = refusal ? { cause: refusal, hint: refusal.hint } : { cause: errors[0] }
     return new QuorumliteError('UNAVAILABLE', lines.join('; '), options)
+  }
+}
+
+/**
+ * A node has accepted a stream, and one end has given up on the handshake. So the node runs, but it
+ * or this process is overloaded. If it is stopping, the next dial shows that.
+ */
+export class UnfinishedHandshakeError extends QuorumliteError {
+  constructor(cause: QuorumliteError) {
+    super('UNAVAILABLE', cause.message, { cause })
   }
 }
 

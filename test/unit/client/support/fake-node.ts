@@ -43,6 +43,8 @@ export class FakeNode {
   script: Script = () => false
   status: Partial<NodeStatus> = {}
   answerDelayMs = 0
+  /** Gets new streams instead of the handshake. */
+  intercept: ((channel: Channel) => void) | undefined
 
   constructor(nodeId: number, cluster: FakeCluster, transport: Transport) {
     this.nodeId = nodeId
@@ -56,6 +58,7 @@ export class FakeNode {
 
   async start(secret: Uint8Array): Promise<void> {
     await this.transport.handle(CLIENT_PROTOCOL, (channel) => {
+      if (this.intercept) return this.intercept(channel)
       const { clock, random, clusterId } = this.cluster
       const side = { clusterId, nodeId: this.nodeId, storageId: `storage-${this.nodeId}` }
       const localPeer = this.transport.peerId
