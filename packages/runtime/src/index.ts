@@ -5,6 +5,7 @@ import './dispose-symbols.ts'
 
 export { collectBuffers, startBufferCollector } from './buffer-collector.ts'
 export { queueMicrotask, systemClock, type Clock, type Timer } from './clock.ts'
+export { FREED_BYTES_MIN, freeBuffer } from './free-buffer.ts'
 export { createInlinePorts, type PortDelay } from './inline-port.ts'
 export { MessageReader, MessageWriter, type MessageCodec } from './message-packing.ts'
 export type { Port } from './port.ts'

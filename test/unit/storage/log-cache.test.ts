@@ -65,3 +65,18 @@ it('the last record stays in memory, even if it is large', async () => {
   expect(() => group.entries(1, 2, 1)).toThrow('is corrupt')
   await storage.close()
 })
+
+it('large entries that were read stay valid when their records leave the cache', async () => {
+  const storage = await openStorage({ ...createDisk().open(), logCacheBytes: 100_000 })
+  const group = storage.group(GROUP)
+  const dataOf = (index: number): Uint8Array => new Uint8Array(40_000).fill(index)
+  const read: Uint8Array[] = []
+  for (let index = 1; index <= 5; index++) {
+    await group.append({ entries: [{ ...entry(index, 1, 0), data: dataOf(index) }] })
+    read.push(group.entries(index, index + 1, 1)[0]!.data)
+  }
+  // Replaces the last record.
+  await group.append({ entries: [entry(5, 2, 0)] })
+  expect(read.map((data, i) => Buffer.compare(data, dataOf(i + 1)))).toEqual([0, 0, 0, 0, 0])
+  await storage.close()
+})

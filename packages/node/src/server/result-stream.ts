@@ -1,3 +1,4 @@
+import { freeBuffer } from '@quorumlite/runtime'
 import { raisedTimeOf } from '@quorumlite/sql'
 import {
   PAGE_BYTES,
@@ -231,11 +232,11 @@ export class ResultStream {
     // Most results are a single chunk.
     if (chunk.value.last && !this.#isSending) {
       this.#onEnd()
-      void this.#responder.sendChunk(chunk)
+      void this.#sendNow(chunk)
       return
     }
     this.#queue.push(chunk)
-    this.#quotas.unreadBytes.add(this.#responder.stream, bytesOf(chunk))
+    this.#quotas.unreadBytes.add(this.#responder.stream, bytesOf(chunk).length)
     if (!this.#isSending) void this.#sendQueued()
   }
 
@@ -245,7 +246,7 @@ export class ResultStream {
       const chunk = this.#dequeue()
       if (chunk.value.last) this.#onEnd()
       if (this.#clientGrantsCredit) this.#unacknowledged++
-      const drained = this.#responder.sendChunk(chunk)
+      const drained = this.#sendNow(chunk)
       if (drained) await drained
       const growth = this.#chunksAhead < CHUNKS_AHEAD_MAX ? 1 : 0
       this.#chunksAhead += growth
@@ -255,9 +256,16 @@ export class ResultStream {
     this.#isSending = false
   }
 
+  /** The frame is a copy, so the bytes from the SQL worker are not needed afterwards. */
+  #sendNow(chunk: ChunkBody): Promise<void> | undefined {
+    const drained = this.#responder.sendChunk(chunk)
+    freeBuffer(bytesOf(chunk))
+    return drained
+  }
+
   #dequeue(): ChunkBody {
     const chunk = this.#queue.shift()!
-    this.#quotas.unreadBytes.release(this.#responder.stream, bytesOf(chunk))
+    this.#quotas.unreadBytes.release(this.#responder.stream, bytesOf(chunk).length)
     return chunk
   }
 
@@ -277,8 +285,8 @@ export class ResultStream {
   }
 }
 
-function bytesOf({ kind, value }: ChunkBody): number {
-  return (kind === 'rows' ? value.cells : value.data).length
+function bytesOf({ kind, value }: ChunkBody): Uint8Array {
+  return kind === 'rows' ? value.cells : value.data
 }
 
 function cancelled(): QuorumliteError {

@@ -30,7 +30,7 @@ export interface PublishCommitCommand {
 export interface ApplyCommitCommand {
   readonly kind: 'applyCommit'
   readonly database: number
-  /** Encoded page records. */
+  /** Encoded page records. The SQL worker frees them. */
   readonly pages: Uint8Array
 }
 /**
@@ -42,6 +42,7 @@ export interface StageFragmentCommand {
   readonly database: number
   /** Discards the fragments of an earlier commit. */
   readonly first: boolean
+  /** The SQL worker frees them. */
   readonly pages: Uint8Array
 }
 /** All fragments are staged: publishes the commit. `header` has their number. */

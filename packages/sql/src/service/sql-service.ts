@@ -1,6 +1,6 @@
 import assert from 'node:assert'
 import type { Engine, PageStore } from '@quorumlite/sqlite'
-import type { Port } from '@quorumlite/runtime'
+import { freeBuffer, type Port } from '@quorumlite/runtime'
 import { errorToFailure, failureToError, type Failure, type NodeLimits } from '@quorumlite/wire'
 import { DatabaseFactory } from '../databases/database-factory.ts'
 import type { Database } from '../databases/database.ts'
@@ -320,9 +320,11 @@ export class SqlService {
       case 'publishCommit':
         return databases.get(command.database).writer.publish(command.speculation)
       case 'applyCommit':
-        return databases.get(command.database).writer.apply(command.pages)
+        databases.get(command.database).writer.apply(command.pages)
+        return freeBuffer(command.pages)
       case 'stageFragment':
-        return databases.get(command.database).writer.stageFragment(command.pages, command.first)
+        databases.get(command.database).writer.stageFragment(command.pages, command.first)
+        return freeBuffer(command.pages)
       case 'applyStagedCommit':
         return databases.get(command.database).writer.applyStaged(command.header)
       case 'discardStagedCommit':

@@ -2,10 +2,11 @@
 // would first read the page from disk. Bytes that the page already contains are written again
 // unchanged.
 
+import { freeBuffer } from '@quorumlite/runtime'
 import type { JournalFile } from './journal-files.ts'
 
 const PAGE_BYTES = 4096
-/** A larger buffer is released after the write. */
+/** A larger buffer is freed after the write. */
 const BUFFER_BYTES_MAX = 256 * 1024
 
 export class SegmentWriter {
@@ -40,6 +41,7 @@ export class SegmentWriter {
     const lastPage = length - (length % PAGE_BYTES)
     this.#buffer = padded > BUFFER_BYTES_MAX ? new Uint8Array(4 * PAGE_BYTES) : buffer
     this.#buffer.set(buffer.subarray(lastPage, length))
+    if (this.#buffer !== buffer) freeBuffer(buffer)
   }
 
   close(): void {

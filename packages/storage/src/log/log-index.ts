@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 
 import type { Index, Term } from '@quorumlite/raft'
+import { FREED_BYTES_MIN, freeBuffer } from '@quorumlite/runtime'
 
 import type { RecordLocation, TermRun } from '../journal/journal-record.ts'
 
@@ -22,7 +23,7 @@ export interface LogRecord extends RecordLocation {
   readonly firstIndex: Index
   readonly lastIndex: Index
   readonly terms: readonly TermRun[]
-  /** Undefined if the record is not in memory. */
+  /** Undefined if the record is not in memory. `push` takes them over, and frees them later. */
   readonly bytes: Uint8Array | undefined
 }
 
@@ -113,9 +114,11 @@ export class LogIndex {
     return this.#compactedIndex
   }
 
-  /** The bytes of the record that contains `firstIndex`, if they are in memory. */
+  /** The bytes of the record that contains `firstIndex`, if they are in memory. They stay valid. */
   cached(firstIndex: Index): Uint8Array | undefined {
-    return (this.#records[this.#positionOf(firstIndex)] as IndexedRecord).bytes
+    const { bytes } = this.#records[this.#positionOf(firstIndex)] as IndexedRecord
+    // A large record is freed at its eviction. Its copy is short-lived, and so cheap to collect.
+    return bytes && bytes.length >= FREED_BYTES_MIN ? bytes.slice() : bytes
   }
 
   /** Removes the entries from `index` on. A record that also contains earlier entries stays. */
@@ -124,9 +127,8 @@ export class LogIndex {
     if (index > this.#lastIndex) return
     const position = this.#positionOf(index)
     const isCut = (this.#records[position] as IndexedRecord).firstIndex < index
-    for (const record of this.#records.splice(isCut ? position + 1 : position)) {
-      if (record.bytes !== undefined) this.#cacheBytes -= record.byteLength
-    }
+    for (const record of this.#records.splice(isCut ? position + 1 : position))
+      this.#uncache(record)
     this.#cachedFrom = Math.min(this.#cachedFrom, this.#records.length)
     this.#lastIndex = index - 1
     while ((this.#terms.at(-1) as TermRun).startIndex > this.#lastIndex) this.#terms.pop()
@@ -146,20 +148,23 @@ export class LogIndex {
 
   /** Removes the first `count` records. */
   #drop(count: number): void {
-    for (const record of this.#records.splice(0, count)) {
-      if (record.bytes !== undefined) this.#cacheBytes -= record.byteLength
-    }
+    for (const record of this.#records.splice(0, count)) this.#uncache(record)
     this.#cachedFrom = Math.max(0, this.#cachedFrom - count)
   }
 
   #evict(): void {
     // The last record always stays, because it is about to be sent to the followers.
     while (this.#isFull && this.#cachedFrom < this.#records.length - 1) {
-      const record = this.#records[this.#cachedFrom] as IndexedRecord
-      if (record.bytes !== undefined) this.#cacheBytes -= record.byteLength
-      record.bytes = undefined
+      this.#uncache(this.#records[this.#cachedFrom] as IndexedRecord)
       this.#cachedFrom += 1
     }
+  }
+
+  #uncache(record: IndexedRecord): void {
+    if (record.bytes === undefined) return
+    this.#cacheBytes -= record.byteLength
+    freeBuffer(record.bytes)
+    record.bytes = undefined
   }
 
   get #isFull(): boolean {

@@ -152,10 +152,12 @@ export class ApplyQueue {
     const records = new DataView(pages.buffer, pages.byteOffset).getUint32(RECORD_COUNT_AT, true)
     this.#unmarkedBytes += records * PAGE_BYTES
     if (fragmented) return this.#staging.complete(fragmented, pages.slice())
-    // Small commits are copied into the message anyway. The others must not be views of the log's
-    // memory.
-    const own = pages.length > PACKED_BYTES_MAX ? pages.slice() : pages
-    this.#sql.send({ kind: 'applyCommit', database, pages: own })
+    // Small commits are copied into the message anyway.
+    if (pages.length <= PACKED_BYTES_MAX)
+      return this.#sql.send({ kind: 'applyCommit', database, pages })
+    // A copy, because the buffer is transferred to the other thread.
+    const own = new Uint8Array(pages)
+    this.#sql.send({ kind: 'applyCommit', database, pages: own }, [own.buffer])
   }
 
   #setSizeLimit(database: number, pagesMax: number): void {

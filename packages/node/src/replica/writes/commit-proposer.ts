@@ -6,7 +6,7 @@ import {
   type AdoptDraft,
   type EntryPayload,
 } from '@quorumlite/wire'
-import type { Clock } from '@quorumlite/runtime'
+import { type Clock, freeBuffer } from '@quorumlite/runtime'
 import type { Executed, Execution, SqlClient } from '@quorumlite/sql'
 import type { NodeLimits } from '../../api/limits.ts'
 import type { Proposal, Proposals } from '../raft/proposals.ts'
@@ -99,6 +99,7 @@ export class CommitProposer {
       : isFragmented
         ? this.#fragment(commit, execution)
         : encodeCommit(commit, pages)
+    freeBuffer(pages)
     const onAppended = (): void => stages.end('propose', writes)
     const onApplied: Proposal['onApplied'] = ({ index }, applied) => {
       stages.end('replicate', writes)

@@ -1,3 +1,4 @@
+import { freeBuffer } from '@quorumlite/runtime'
 import { encodeEntryPayload } from '@quorumlite/wire'
 import type { EncodedFragment } from '@quorumlite/sql'
 import type { FragmentSource } from '../raft/proposals.ts'
@@ -64,7 +65,9 @@ export class FragmentedProposal implements FragmentSource {
     const { commit, commitId } = this.#options
     const { logClockMs, database, term } = commit
     const value = { database, term, commitId, ordinal: this.#proposed, pages }
-    return encodeEntryPayload({ logClockMs, body: { kind: 'fragment', value } })
+    const payload = encodeEntryPayload({ logClockMs, body: { kind: 'fragment', value } })
+    freeBuffer(pages)
+    return payload
   }
 
   /**
