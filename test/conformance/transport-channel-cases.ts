@@ -63,6 +63,26 @@ async function carriesTheLargestFrames(harness: TransportHarness): Promise<void>
   assert.equal(text([received[2]!])[0], 'after')
 }
 
+async function freesFramesAfterSendingThem(harness: TransportHarness): Promise<void> {
+  const { local, remote } = await openPair(harness)
+  const received = collect(remote)
+  remote.pause()
+  const length = STREAM_WINDOW_BYTES * 0.75
+  const frames = [1, 3, 5, 7].map((seed) => pattern(length, seed))
+  for (const [i, frame] of frames.entries()) {
+    local.send(frame, i === 2 ? undefined : 'free')
+    local.flush()
+  }
+  await harness.quiesce()
+  remote.resume()
+  await harness.until(() => received.length === frames.length)
+  received.forEach((frame, i) => assertSameBytes(frame, pattern(length, 2 * i + 1)))
+  assert.deepEqual(
+    frames.map((frame) => frame.length),
+    [0, 0, length, 0],
+  )
+}
+
 async function refusesToSendMore(harness: TransportHarness): Promise<void> {
   const { local, remote } = await openPair(harness)
   const received = collect(remote)
@@ -301,6 +321,10 @@ export const channelContract: readonly TransportContractCase[] = [
   { name: 'delivers whole frames of any size, in order', run: deliversWholeFramesInOrder },
   { name: 'delivers many frames over many ticks', run: deliversManyFramesOverManyTicks },
   { name: 'carries the largest frames', run: carriesTheLargestFrames },
+  {
+    name: 'frees the frames that it is given, after sending them',
+    run: freesFramesAfterSendingThem,
+  },
   { name: 'refuses to send larger frames, and stays open', run: refusesToSendMore },
   {
     name: 'aborts only the channel that receives a frame above its limit',

@@ -58,10 +58,10 @@ export async function openChannel(
   return { local, remote: accepted[0]! }
 }
 
-/** Collects copies of the frames that arrive. */
+/** Collects the frames that arrive. They belong to the listener, so they are not copied. */
 export function collect(channel: Channel): Uint8Array[] {
   const frames: Uint8Array[] = []
-  channel.onFrame((frame) => frames.push(frame.slice()))
+  channel.onFrame((frame) => frames.push(frame))
   return frames
 }
 

@@ -1,8 +1,11 @@
-// The ordered byte stream below a channel. Streams of libp2p and of the simulated network implement
+// The ordered byte stream below a channel. Streams of yamux and of the simulated network implement
 // it, so that both use the same code for frames, queues and closing (framed-channel.ts).
 
 export interface ByteStreamEvents {
-  /** Bytes in order, in chunks of any size. Not called between `pause()` and `resume()`. */
+  /**
+   * Bytes in order, in chunks of any size. They are only valid during the call. Not called between
+   * `pause()` and `resume()`.
+   */
   onData(bytes: Uint8Array): void
   /** The stream has sent buffered bytes: `needsDrain` and `unsentBytes` may have changed. */
   onDrain(): void
@@ -15,8 +18,8 @@ export interface ByteStreamEvents {
 export interface ByteStream {
   /** Call it once, in the same turn of the event loop in which the stream was created. */
   attach(events: ByteStreamEvents): void
-  /** Sends or buffers all of `bytes`. Has no effect on a closed stream. */
-  write(bytes: Uint8Array): void
+  /** Sends or buffers all parts, which must not change afterwards. Has no effect on a closed stream. */
+  write(parts: readonly Uint8Array[]): void
   /** The stream cannot send at the moment. Further bytes would only be buffered. */
   readonly needsDrain: boolean
   /** Bytes that `write` has buffered. */

@@ -3,13 +3,20 @@
 
 import assert from 'node:assert'
 import {
-  encodeFrames,
   FRAME_BYTES_MAX,
   FRAME_HEADER_BYTES,
+  frameParts,
   FrameReader,
   QuorumliteError,
 } from '@quorumlite/wire'
-import { type Clock, type Timer, collectBuffers, queueMicrotask } from '@quorumlite/runtime'
+import {
+  type Clock,
+  type Timer,
+  collectBuffers,
+  FREED_BYTES_MIN,
+  freeBuffer,
+  queueMicrotask,
+} from '@quorumlite/runtime'
 import type { ByteStream } from './byte-stream.ts'
 import {
   CHANNEL_CLOSE_TIMEOUT_MS,
@@ -53,6 +60,10 @@ class FramedChannel implements Channel {
 
   #outbox: Uint8Array[] = []
   #outboxBytes = 0
+  /** Frames in the outbox or in the stream's buffer that belong to this channel. */
+  #toFree: Uint8Array[] = []
+  /** How many of them have left the outbox. */
+  #toFreeWritten = 0
   #flushTimer: Timer | undefined
   #closeTimer: Timer | undefined
   #drainWaiters: DrainWaiter[] = []
@@ -94,7 +105,7 @@ class FramedChannel implements Channel {
     this.#adjustFlow()
   }
 
-  send(frame: Uint8Array): boolean {
+  send(frame: Uint8Array, afterwards?: 'free'): boolean {
     if (frame.byteLength > FRAME_BYTES_MAX) {
       throw new QuorumliteError(
         'FRAME_TOO_LARGE',
@@ -103,6 +114,7 @@ class FramedChannel implements Channel {
     }
     if (this.#state !== 'open') return false
     this.#outbox.push(frame)
+    if (afterwards === 'free' && frame.length >= FREED_BYTES_MIN) this.#toFree.push(frame)
     this.#outboxBytes += FRAME_HEADER_BYTES + frame.byteLength
     const queuedBytes = this.#queuedBytes()
     if (queuedBytes > CHANNEL_QUEUE_BYTES_MAX) {
@@ -204,14 +216,23 @@ class FramedChannel implements Channel {
     for (const waiter of waiters) waiter.resolve()
   }
 
-  /** Writes all queued frames at once: each write costs a Noise frame, several system calls and a window update. */
+  /** Writes all queued frames at once: each write costs a Noise message and a system call. */
   #flush(): void {
+    this.#freeSent()
     if (this.#outbox.length === 0) return
-    const bytes = encodeFrames(this.#outbox)
+    const parts = frameParts(this.#outbox)
     this.#outbox = []
     this.#outboxBytes = 0
-    this.#stream.write(bytes)
+    this.#toFreeWritten = this.#toFree.length
+    this.#stream.write(parts)
+    this.#freeSent()
     collectBuffers()
+  }
+
+  #freeSent(): void {
+    if (this.#toFreeWritten === 0 || this.#stream.unsentBytes > 0) return
+    for (const frame of this.#toFree.splice(0, this.#toFreeWritten)) freeBuffer(frame)
+    this.#toFreeWritten = 0
   }
 
   // Receiving
@@ -280,6 +301,7 @@ class FramedChannel implements Channel {
     this.#closeTimer?.cancel()
     this.#outbox = []
     this.#outboxBytes = 0
+    this.#toFree = []
     this.#inbox = []
     const waiters = this.#drainWaiters
     this.#drainWaiters = []

@@ -24,6 +24,15 @@ export const STREAM_WINDOW_BYTES: number = 1024 * 1024
 /** Streams of one protocol that one connection may carry in each direction. */
 export const STREAMS_PER_CONNECTION_MAX = 256
 
+/** Streams that each end may have open on one connection, including those that have no protocol yet. */
+export const SESSION_STREAMS_MAX = 1000
+
+/** While a socket has this many unsent bytes, the data of its streams waits in their queues. */
+export const LINK_HIGH_WATER_BYTES: number = 128 * 1024
+
+/** A connection with more unsent bytes is aborted: its peer asks for responses and does not read them. */
+export const LINK_QUEUE_BYTES_MAX: number = 512 * 1024
+
 /** Client streams that a node forwards to other nodes. They may all share one connection. */
 export const RELAYED_STREAMS_MAX: number = STREAMS_PER_CONNECTION_MAX
 
@@ -112,6 +121,8 @@ export const DUPLICATE_CONNECTION_MS = 1000
 assert(CHANNEL_LOW_WATER_BYTES < CHANNEL_HIGH_WATER_BYTES)
 assert(CHANNEL_HIGH_WATER_BYTES + 2 * FRAME_BYTES_MAX <= CHANNEL_QUEUE_BYTES_MAX)
 assert(STRANGER_LIMITS.timeoutMs > DIAL_TIMEOUT_MS + HANDSHAKE_TIMEOUT_MS)
+assert(2 * LINK_HIGH_WATER_BYTES < LINK_QUEUE_BYTES_MAX)
+assert(STREAMS_PER_CONNECTION_MAX < SESSION_STREAMS_MAX)
 assert(STRANGER_LIMITS.totalMax < CONNECTIONS_MAX)
 assert(HANDSHAKE_FRAME_BYTES_MAX <= FRAME_BYTES_MAX)
 assert(REDIAL_MIN_MS < REDIAL_MAX_MS && PROCESS_GONE_REDIAL_MS < PROCESS_GONE_WINDOW_MS)

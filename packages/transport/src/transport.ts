@@ -25,7 +25,8 @@ export interface Channel {
 
   /**
    * Queues a frame of 0 to `FRAME_BYTES_MAX` bytes. All frames of one tick are written together.
-   * The bytes are not copied: do not change them afterwards.
+   * The bytes are not copied: do not change them afterwards. With `'free'`, the caller also does
+   * not read them or send them again, and the channel frees a large frame when it is sent.
    *
    * Returns false if the frame was queued above the high-water mark: wait for `drained()`. The
    * channel is aborted if the queue exceeds `CHANNEL_QUEUE_BYTES_MAX`. Also returns false, and
@@ -34,7 +35,7 @@ export interface Channel {
    * @throws QuorumliteError FRAME_TOO_LARGE for more than `FRAME_BYTES_MAX` bytes; nothing was
    * queued.
    */
-  send(frame: Uint8Array): boolean
+  send(frame: Uint8Array, afterwards?: 'free'): boolean
 
   /** Writes the queued frames immediately, without waiting for the end of the tick. */
   flush(): void
@@ -48,8 +49,8 @@ export interface Channel {
 
   /**
    * Delivers frames to `listener`, never within this call. Without a listener (initially, or after
-   * `undefined`) frames wait, as with `pause()`. A frame is a view of the received bytes: copy it
-   * to keep it after the call.
+   * `undefined`) frames wait, as with `pause()`. A frame belongs to the listener. A small one
+   * shares its buffer with others: copy what is kept for long.
    */
   onFrame(listener: ((frame: Uint8Array) => void) | undefined): void
 

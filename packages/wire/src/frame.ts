@@ -4,48 +4,54 @@ import assert from 'node:assert'
 import { QuorumliteError } from './errors.ts'
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES } from './limits.ts'
 
-/** Encodes a frame. Copies the body; `frameParts` does not. */
+/** A shorter body is copied, because a part of its own would cost more. */
+const SEPARATE_BODY_BYTES_MIN = 4096
+/** The whole buffer of a body is allocated when this part of it has arrived. */
+const PROVEN_PART = 1 / 32
+
+/** Encodes a frame. Copies the body. */
 export function encodeFrame(body: Uint8Array): Uint8Array {
-  return encodeFrames([body])
+  return new Uint8Array(Buffer.concat(frameParts([body])))
 }
 
-/** Encodes several frames for one write to a stream. Throws FRAME_TOO_LARGE. */
-export function encodeFrames(bodies: readonly Uint8Array[]): Uint8Array {
-  let bytes = 0
-  for (const body of bodies) bytes += FRAME_HEADER_BYTES + checkBody(body).length
-  const frames = new Uint8Array(bytes)
-  let at = 0
-  for (const body of bodies) {
-    writeHeader(frames, at, body.length)
-    frames.set(body, at + FRAME_HEADER_BYTES)
-    at += FRAME_HEADER_BYTES + body.length
-  }
-  return frames
-}
-
-/** The same bytes as a list of header, body, header, body, ... in which the bodies are not copied. */
+/**
+ * Encodes several frames for one write to a stream. Each long body is a part of the result, and is
+ * not copied. Throws FRAME_TOO_LARGE.
+ */
 export function frameParts(bodies: readonly Uint8Array[]): Uint8Array[] {
-  const headers = new Uint8Array(bodies.length * FRAME_HEADER_BYTES)
+  let bytes = 0
+  for (const body of bodies) {
+    const { length } = checkBody(body)
+    bytes += FRAME_HEADER_BYTES + (length < SEPARATE_BODY_BYTES_MIN ? length : 0)
+  }
+  const joined = allocate(bytes)
   const parts: Uint8Array[] = []
+  let start = 0
   let at = 0
   for (const body of bodies) {
-    writeHeader(headers, at, checkBody(body).length)
-    parts.push(headers.subarray(at, at + FRAME_HEADER_BYTES), body)
+    writeHeader(joined, at, body.length)
     at += FRAME_HEADER_BYTES
+    if (body.length < SEPARATE_BODY_BYTES_MIN) {
+      joined.set(body, at)
+      at += body.length
+    } else {
+      parts.push(joined.subarray(start, at), body)
+      start = at
+    }
   }
+  if (start < at) parts.push(start === 0 ? joined : joined.subarray(start))
   return parts
 }
 
 /**
- * Splits a stream of chunks into the bodies of frames. A body within one chunk is a view of it;
- * only a body that spans chunks is copied. Memory use depends on the received bytes, not on the
- * length that a peer claims.
+ * Splits a stream of chunks into the bodies of frames. Memory use is bounded by a multiple of the
+ * received bytes, whatever length a peer claims.
  */
 export class FrameReader {
   readonly #bytesMax: number
-  readonly #header = new Uint8Array(FRAME_HEADER_BYTES)
+  readonly #header = Buffer.alloc(FRAME_HEADER_BYTES)
   #headerBytes = 0
-  /** A body that spans chunks: its length, the received bytes, and their buffer. */
+  /** The current body: its length, the received bytes, and their buffer. */
   #length = 0
   #received = 0
   #body: Uint8Array = EMPTY
@@ -57,8 +63,8 @@ export class FrameReader {
   }
 
   /**
-   * Returns the bodies that this chunk completes, in order. They may be views of `chunk`: copy them
-   * if the chunk is reused. Throws FRAME_TOO_LARGE at the header of such a frame. Do not continue
+   * Returns the bodies that this chunk completes, in order. They are copies; small ones share their
+   * buffer with others. Throws FRAME_TOO_LARGE at the header of such a frame. Do not continue
    * the stream after that.
    */
   push(chunk: Uint8Array): Uint8Array[] {
@@ -70,19 +76,12 @@ export class FrameReader {
         at = this.#readHeader(chunk, at)
         if (this.#headerBytes < FRAME_HEADER_BYTES) break
       }
-      const missing = this.#length - this.#received
-      if (this.#received === 0 && chunk.length - at >= missing) {
-        bodies.push(view(chunk, at, missing))
-        at += missing
+      const bytes = Math.min(this.#length - this.#received, chunk.length - at)
+      this.#collect(chunk, at, bytes)
+      at += bytes
+      if (this.#received === this.#length) {
+        bodies.push(this.#body)
         this.#reset()
-      } else {
-        const bytes = Math.min(missing, chunk.length - at)
-        this.#collect(chunk, at, bytes)
-        at += bytes
-        if (this.#received === this.#length) {
-          bodies.push(view(this.#body, 0, this.#length))
-          this.#reset()
-        }
       }
     }
     return bodies
@@ -99,7 +98,7 @@ export class FrameReader {
       this.#header[this.#headerBytes++] = chunk[at++] as number
     }
     if (this.#headerBytes === FRAME_HEADER_BYTES) {
-      this.#length = new DataView(this.#header.buffer).getUint32(0, true)
+      this.#length = this.#header.readUInt32LE()
       if (this.#length > this.#bytesMax) {
         this.#failed = true
         throw tooLarge(this.#length, this.#bytesMax)
@@ -111,9 +110,8 @@ export class FrameReader {
   #collect(chunk: Uint8Array, at: number, bytes: number): void {
     const needed = this.#received + bytes
     if (needed > this.#body.length) {
-      const room = Math.min(this.#length, Math.max(needed, this.#body.length * 2))
-      const body = new Uint8Array(room)
-      body.set(this.#body.subarray(0, this.#received))
+      const body = allocate(needed >= this.#length * PROVEN_PART ? this.#length : 2 * needed)
+      if (this.#received > 0) body.set(this.#body.subarray(0, this.#received))
       this.#body = body
     }
     this.#body.set(chunk.subarray(at, at + bytes), this.#received)
@@ -128,20 +126,12 @@ export class FrameReader {
   }
 }
 
-/**
- * Copies a frame that is kept after the call that delivered it, so that the whole receive buffer is
- * not retained. Copies of small frames share their memory.
- */
-export function ownFrame(frame: Uint8Array): Uint8Array {
-  const { buffer, byteOffset, length } = Buffer.from(frame)
-  return new Uint8Array(buffer, byteOffset, length)
-}
-
 const EMPTY = new Uint8Array(0)
 
-/** A plain Uint8Array even if the bytes are a Buffer, whose slice() would not copy. */
-function view(bytes: Uint8Array, start: number, length: number): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset + start, length)
+/** Not filled with zeros, and from Node's pool if it is small. Not a Buffer, whose slice() would not copy. */
+function allocate(length: number): Uint8Array {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(length)
+  return new Uint8Array(buffer, byteOffset, length)
 }
 
 function writeHeader(target: Uint8Array, at: number, length: number): void {

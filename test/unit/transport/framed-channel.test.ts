@@ -13,7 +13,7 @@ test('the frames of one tick are sent in one write, except urgent ones', async (
     needsDrain: false,
     unsentBytes: 0,
     attach: () => undefined,
-    write: (bytes) => writes.push(reader.push(bytes).map(([first]) => first!)),
+    write: (parts) => writes.push(reader.push(Buffer.concat(parts)).map(([first]) => first!)),
     pause: () => undefined,
     resume: () => undefined,
     closeWrite: () => undefined,

@@ -7,8 +7,7 @@ import {
   type Transport,
 } from '@quorumlite/transport'
 import { QuorumliteError } from '@quorumlite/wire'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import * as streams from '../../../packages/transport/src/libp2p/libp2p-stream.ts'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { untilTrue, unusedPort } from './harnesses.ts'
 
 const PROTOCOL = '/quorumlite/test/1'
@@ -41,33 +40,6 @@ async function errorOf(promise: Promise<unknown>): Promise<unknown> {
 }
 
 describe('a libp2p channel', () => {
-  it('sends all frames of a tick in one write, except urgent ones', async () => {
-    const target = await start({ listen: [LOOPBACK] })
-    const dialer = await start()
-    const received: string[] = []
-    await target.handle(PROTOCOL, (channel) => {
-      channel.onFrame((frame) => received.push(Buffer.from(frame).toString()))
-    })
-    const wrap = vi.spyOn(streams, 'createLibp2pByteStream')
-    const channel = await dialer.open(target.addresses[0]!, PROTOCOL)
-    const [stream] = wrap.mock.calls.find(([{ direction }]) => direction === 'outbound')!
-    wrap.mockRestore()
-    const send = vi.spyOn(stream, 'send')
-    const writes = (): number => send.mock.calls.length
-    try {
-      for (let i = 0; i < 1000; i++) channel.send(Buffer.from(`${i}`))
-      await untilTrue(() => received.length === 1000)
-      expect(writes()).toBe(1)
-      channel.send(Buffer.from('next tick'))
-      channel.flush()
-      channel.send(Buffer.from('after it'))
-      await untilTrue(() => received.length === 1002)
-      expect(writes()).toBe(3)
-    } finally {
-      send.mockRestore()
-    }
-  })
-
   it('survives a peer that resets its connection in the middle of a frame', async () => {
     const target = await start({ listen: [LOOPBACK] })
     const dialer = await start()

@@ -422,18 +422,18 @@ describe('a slow peer', () => {
   it('fills a bounded queue; further frames are dropped, and it is not reported as gone', async () => {
     const [one, two] = await startPair()
     harness.network.freeze('node2')
-    const frame = new Uint8Array(1024 * 1024)
+    const frameBytes = 1024 * 1024
     let taken = 0
-    while (one.connections.send(2, frame)) {
+    while (one.connections.send(2, new Uint8Array(frameBytes))) {
       taken += 1
-      expect(taken * frame.byteLength).toBeLessThan(2 * PEER_QUEUE_BYTES_MAX)
+      expect(taken * frameBytes).toBeLessThan(2 * PEER_QUEUE_BYTES_MAX)
       await harness.clock.advance(1)
     }
-    expect(taken * frame.byteLength).toBeGreaterThanOrEqual(PEER_QUEUE_BYTES_MAX)
+    expect(taken * frameBytes).toBeGreaterThanOrEqual(PEER_QUEUE_BYTES_MAX)
     expect(one.events).toEqual([])
     harness.network.thaw('node2')
     await harness.until(() => two.frames.length === taken)
-    expect(one.connections.send(2, frame)).toBe(true)
+    expect(one.connections.send(2, new Uint8Array(frameBytes))).toBe(true)
     await harness.until(() => two.frames.length === taken + 1)
     expect(one.events).toEqual([])
   })

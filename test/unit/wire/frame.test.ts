@@ -1,6 +1,5 @@
 import {
   encodeFrame,
-  encodeFrames,
   FRAME_BYTES_MAX,
   frameParts,
   FrameReader,
@@ -9,12 +8,17 @@ import {
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
-const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 20 })
+const short = fc.uint8Array({ maxLength: 40 })
+const bodies = fc.array(short, { maxLength: 20 })
 
 function header(length: number): Uint8Array {
   const bytes = new Uint8Array(4)
   new DataView(bytes.buffer).setUint32(0, length, true)
   return bytes
+}
+
+function encodeFrames(sent: readonly Uint8Array[]): Buffer {
+  return Buffer.concat(sent.flatMap((body) => [header(body.length), body]))
 }
 
 function thrownBy(action: () => unknown): unknown {
@@ -54,22 +58,22 @@ describe('FrameReader', () => {
     expect(received).toEqual(sent)
   })
 
-  test('does not copy a body that is in one chunk', () => {
-    const chunk = encodeFrames([new Uint8Array(10), new Uint8Array(20)])
-    for (const body of new FrameReader().push(chunk)) expect(body.buffer).toBe(chunk.buffer)
-  })
-
-  test('returns plain arrays for Buffers, and copies a body that spans chunks', () => {
-    const stream = Buffer.from(encodeFrame(new Uint8Array([1, 2, 3, 4])))
-    const [whole] = new FrameReader().push(stream)
-    expect(Buffer.isBuffer(whole)).toBe(false)
-
-    const reader = new FrameReader()
-    const chunk = Buffer.from(stream.subarray(0, 6))
-    expect(reader.push(chunk)).toEqual([])
-    chunk.fill(0)
-    expect(reader.push(stream.subarray(6))).toEqual([new Uint8Array([1, 2, 3, 4])])
-  })
+  test.each([4, 100_000])(
+    'returns a body of %d bytes as a plain array that is no view of a chunk',
+    (length) => {
+      const body = Uint8Array.from({ length }, (_, i) => i % 251)
+      for (const cut of [0, 6, length]) {
+        const reader = new FrameReader()
+        const stream = encodeFrames([body])
+        expect(reader.push(stream.subarray(0, cut))).toEqual([])
+        stream.fill(0, 0, cut)
+        const [received] = reader.push(stream.subarray(cut))
+        stream.fill(0)
+        expect(Buffer.isBuffer(received)).toBe(false)
+        expect(Buffer.compare(received!, body)).toBe(0)
+      }
+    },
+  )
 
   test('detects whether a stream ended between frames', () => {
     const reader = new FrameReader()
@@ -116,12 +120,14 @@ describe('frames', () => {
     expect([...encodeFrame(new Uint8Array(0x010203)).subarray(0, 4)]).toEqual([3, 2, 1, 0])
   })
 
-  test('encoded in parts have the same bytes, and the bodies are not copied', () => {
+  test('encoded in parts have the same bytes, and only long bodies are parts of their own', () => {
+    const long = fc.nat(255).map((byte) => new Uint8Array(4096).fill(byte))
     fc.assert(
-      fc.property(bodies, (sent) => {
+      fc.property(fc.array(fc.oneof(short, long)), (sent) => {
         const parts = frameParts(sent)
-        expect(new Uint8Array(Buffer.concat(parts))).toEqual(encodeFrames(sent))
-        sent.forEach((body, i) => expect(parts[i * 2 + 1]).toBe(body))
+        expect(Buffer.concat(parts).equals(encodeFrames(sent))).toBe(true)
+        for (const body of sent) expect(parts.includes(body)).toBe(body.length === 4096)
+        expect(parts.filter(({ length }) => length === 0)).toEqual([])
       }),
     )
   })

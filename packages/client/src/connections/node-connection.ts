@@ -12,7 +12,6 @@ import {
   failureToError,
   SequentialIdMap,
   malformed,
-  ownFrame,
   type LogPosition,
   QuorumliteError,
   type RecordedResult,
@@ -326,7 +325,7 @@ export class NodeConnection {
 
   #sendNow({ id, timeoutMs, body }: OutgoingRequest): void {
     const frame = encodeClientRequest({ id, group: GROUP, timeoutMs, body })
-    if (this.#channel.send(frame) || this.#isCongested || !this.isOpen) return
+    if (this.#channel.send(frame, 'free') || this.#isCongested || !this.isOpen) return
     this.#isCongested = true
     const resume = (): void => {
       this.#isCongested = false
@@ -345,8 +344,7 @@ export class NodeConnection {
     if (!this.isOpen) return
     this.#silence.reset()
     try {
-      // A copy, because the frame's buffer is reused after this call.
-      this.#deliverAll(decodeClientResponse(ownFrame(frame)))
+      this.#deliverAll(decodeClientResponse(frame))
     } catch (error) {
       this.abort(error as Error)
     }

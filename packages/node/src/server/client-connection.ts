@@ -3,7 +3,6 @@ import {
   QuorumliteError,
   STREAM_REQUESTS_MAX,
   decodeClientRequest,
-  ownFrame,
   errorToFailure,
   limitExceeded,
   type ClientRequest,
@@ -129,9 +128,7 @@ export class ClientConnection implements ActiveClient {
       quotas,
       this.#responses,
     )
-    channel.onFrame((received) => {
-      // Requests wait in queues: they must not share memory with the network buffer.
-      const frame = ownFrame(received)
+    channel.onFrame((frame) => {
       this.#responses.tasks.schedule(() => this.#onFrame(frame), frame.length)
     })
     this.#activity = new ClientActivity(replica, this.#responses, this.#reads, this.#transactions)

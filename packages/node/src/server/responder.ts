@@ -244,7 +244,7 @@ export class ResponseStream implements WriteOrigin {
     const { account, countsAs } = responder
     if (account) account.sentBytes += frame.length
     if (account && countsAs && isLast && body.kind !== 'failure') account[countsAs] += count
-    if (!this.#options.channel.send(frame)) {
+    if (!this.#options.channel.send(frame, 'free')) {
       this.#unreadBytes += frame.length
       this.#options.unreadBytes.add(this, frame.length)
       this.#drained ??= this.#waitUntilDrained()

@@ -49,8 +49,9 @@ export class SimulatedStream implements ByteStream {
     queueMicrotask(() => this.#deliverUnread())
   }
 
-  write(bytes: Uint8Array): void {
+  write(parts: readonly Uint8Array[]): void {
     if (this.#closed || this.#writeState !== 'open') return
+    const bytes = Buffer.concat(parts)
     this.#unsent.push(bytes)
     this.#unsentBytes += bytes.byteLength
     this.#sendUnsent()
@@ -147,6 +148,8 @@ export class SimulatedStream implements ByteStream {
       if (bytes === undefined) break
       this.#consumedBytes += bytes.byteLength
       this.#events.onData(bytes)
+      // A reader that keeps the bytes fails here as it would with a socket.
+      bytes.fill(0xdb)
     }
     this.#returnCredit()
     if (!this.#finReceived || this.#ended || this.#unread.length > 0 || this.#closed) return

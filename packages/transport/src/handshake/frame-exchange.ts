@@ -55,8 +55,7 @@ async function receiveFrame(
   const bytes = await new Promise<Uint8Array>((resolve, reject) => {
     channel.onFrame((frame) => {
       channel.onFrame(undefined)
-      // Copied, because the proofs need the bytes after this call.
-      resolve(frame.slice())
+      resolve(frame)
     })
     void channel.closed.then((error) => {
       reject(

@@ -9,7 +9,7 @@
 // the target checks the client's own credential. The relay is a member, and can read the frames.
 
 import type { Clock } from '@quorumlite/runtime'
-import { ownFrame, type RelayRequest } from '@quorumlite/wire'
+import type { RelayRequest } from '@quorumlite/wire'
 import { type Channel, CLIENT_PROTOCOL } from '../transport.ts'
 import { exchange, expectFrame } from './frame-exchange.ts'
 
@@ -37,7 +37,7 @@ export function acceptRelay(
 export function pipeFrames(from: Channel, to: Channel): void {
   const resume = (): void => from.resume()
   from.onFrame((frame) => {
-    if (to.send(ownFrame(frame))) return
+    if (to.send(frame, 'free')) return
     from.pause()
     to.drained().then(resume, resume)
   })
@@ -55,7 +55,7 @@ export function createRelayedChannel(
     remoteAddress,
     protocol: CLIENT_PROTOCOL,
     closed: channel.closed,
-    send: (frame) => channel.send(frame),
+    send: (frame, afterwards) => channel.send(frame, afterwards),
     flush: () => channel.flush(),
     drained: () => channel.drained(),
     onFrame: (listener) => channel.onFrame(listener),

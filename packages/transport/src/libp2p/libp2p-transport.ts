@@ -10,19 +10,17 @@ import { lookupForSocket, resolveAllAddresses } from '../dns/resolve-address.ts'
 import { createFramedChannel } from '../framed-channel.ts'
 import { createIdentity, type Identity } from './identity.ts'
 import { toDialError } from './libp2p-errors.ts'
-import { createLibp2pByteStream } from './libp2p-stream.ts'
-import { batchWindowUpdates, withBatchedWrites } from './libp2p-tuning.ts'
 import { noiseCrypto } from './noise-crypto.ts'
 import { paceDisconnects } from './paced-disconnects.ts'
 import { withScreening } from './socket-screening.ts'
 import { StrangerConnections } from './stranger-connections.ts'
+import { createMuxerFactory, takeByteStream } from './stream-muxer.ts'
 import {
   CONNECTION_CLOSE_TIMEOUT_MS,
   CONNECTIONS_MAX,
   DIAL_TIMEOUT_MS,
   INBOUND_UPGRADE_TIMEOUT_MS,
   type StrangerLimits,
-  STREAM_WINDOW_BYTES,
   STREAMS_PER_CONNECTION_MAX,
 } from '../limits.ts'
 import type { Channel, OpenOptions, Transport } from '../transport.ts'
@@ -33,7 +31,6 @@ import {
   multiaddr,
   noise,
   tcp,
-  yamux,
 } from '@quorumlite/transport/vendor/libp2p'
 
 export interface Libp2pTransportOptions {
@@ -111,21 +108,8 @@ function startLibp2p(
         systemClock,
       ),
     ],
-    connectionEncrypters: [withBatchedWrites(noise({ crypto: noiseCrypto }))],
-    streamMuxers: [
-      yamux({
-        enableKeepAlive: false,
-        // Streams that arrive before the connection is set up at this end. The default resets all
-        // but 10.
-        maxEarlyStreams: STREAMS_PER_CONNECTION_MAX,
-        streamOptions: {
-          initialStreamWindowSize: STREAM_WINDOW_BYTES,
-          maxStreamWindowSize: STREAM_WINDOW_BYTES,
-          // A paused stream buffers at most one window, if the peer respects it.
-          maxReadBufferLength: 2 * STREAM_WINDOW_BYTES,
-        },
-      }),
-    ],
+    connectionEncrypters: [noise({ crypto: noiseCrypto })],
+    streamMuxers: [createMuxerFactory],
     // Only a service gets the internal events of libp2p.
     services: { pacing: ({ events }) => paceDisconnects(events, systemClock) },
     connectionGater: strangers
@@ -277,8 +261,7 @@ class Libp2pTransport implements Transport {
   }
 
   #wrap(stream: Stream, connection: Connection, protocol: string): Channel {
-    batchWindowUpdates(stream)
-    const channel: Channel = createFramedChannel(createLibp2pByteStream(stream), {
+    const channel: Channel = createFramedChannel(takeByteStream(stream), {
       remotePeer: connection.remotePeer.toString(),
       remoteAddress: formatAddress(connection.remoteAddr.toString()),
       protocol,

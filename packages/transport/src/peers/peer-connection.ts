@@ -287,7 +287,7 @@ export class PeerConnection {
 
   #sendNow(current: ActiveChannel, frame: Uint8Array): void {
     this.sentBytes += frame.byteLength
-    if (current.channel.send(frame)) return
+    if (current.channel.send(frame, 'free')) return
     current.full = true
     current.channel.drained().then(
       () => {

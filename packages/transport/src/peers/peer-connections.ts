@@ -55,7 +55,7 @@ export class PeerConnections implements AsyncDisposable {
   /**
    * Sends a frame. During the first dial, or if the peer is slow, queues it, up to
    * `PEER_QUEUE_BYTES_MAX` bytes. Returns false if the frame was dropped. A frame may also be lost
-   * later, with its connection.
+   * later, with its connection. The caller must not use it again: a large one is freed.
    */
   send(nodeId: number, frame: Uint8Array): boolean {
     return this.#connections.get(nodeId)?.send(frame) ?? false

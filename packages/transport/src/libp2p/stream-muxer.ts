@@ -1,0 +1,136 @@
+// Our yamux sessions as a stream muxer of libp2p. libp2p sees a stream only while it negotiates the
+// protocol. After that, its bytes pass no object of libp2p.
+
+import assert from 'node:assert'
+import type {
+  MessageStream,
+  MessageStreamDirection,
+  Stream,
+  StreamMuxer,
+  StreamMuxerEvents,
+  StreamMuxerFactory,
+  StreamMuxerStatus,
+} from '@libp2p/interface'
+import type { SendResult } from '@libp2p/utils'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { queueMicrotask } from '@quorumlite/runtime'
+import { QuorumliteError } from '@quorumlite/wire'
+import { AbstractStream, TypedEventEmitter } from '@quorumlite/transport/vendor/libp2p'
+import type { ByteStream } from '../byte-stream.ts'
+import { YAMUX_PROTOCOL } from '../yamux/yamux-frame.ts'
+import { YamuxSession } from '../yamux/yamux-session.ts'
+import type { YamuxStream } from '../yamux/yamux-stream.ts'
+import { createNoiseLink } from './noise-link.ts'
+
+/** For the option `streamMuxers`. The connections have to be encrypted with Noise. */
+export function createMuxerFactory(): StreamMuxerFactory {
+  return { protocol: YAMUX_PROTOCOL, createStreamMuxer: (secured) => new Muxer(secured) }
+}
+
+/** Takes a stream of this muxer from libp2p, which has negotiated its protocol. */
+export function takeByteStream(stream: Stream): ByteStream {
+  assert(stream instanceof NegotiatedStream, 'libp2p has no other muxer')
+  return stream.take()
+}
+
+class Muxer extends TypedEventEmitter<StreamMuxerEvents> implements StreamMuxer {
+  readonly protocol = YAMUX_PROTOCOL
+  readonly #secured: MessageStream
+  readonly #session: YamuxSession
+  readonly #negotiated = new WeakMap<YamuxStream, NegotiatedStream>()
+  #isStarted = false
+
+  constructor(secured: MessageStream) {
+    super()
+    this.#secured = secured
+    this.#session = new YamuxSession(createNoiseLink(secured), {
+      isDialer: secured.direction === 'outbound',
+      accept: (stream) => {
+        this.safeDispatchEvent('stream', { detail: this.#wrap(stream, 'inbound') })
+      },
+    })
+  }
+
+  get status(): StreamMuxerStatus {
+    return this.#session.isOpen ? 'open' : 'closed'
+  }
+
+  /** libp2p counts them for the limits of each protocol. */
+  get streams(): Stream[] {
+    return this.#session.streams.flatMap((stream) => this.#negotiated.get(stream) ?? [])
+  }
+
+  /** Reading begins when libp2p listens for streams, so that none has to wait for it. */
+  override addEventListener(...args: Parameters<EventTarget['addEventListener']>): void {
+    super.addEventListener(...(args as Parameters<StreamMuxer['addEventListener']>))
+    if (args[0] !== 'stream' || this.#isStarted) return
+    this.#isStarted = true
+    queueMicrotask(() => this.#session.start())
+  }
+
+  async createStream(): Promise<Stream> {
+    return this.#wrap(this.#session.open(), 'outbound')
+  }
+
+  async close(): Promise<void> {
+    this.#session.close()
+  }
+
+  abort(error: Error): void {
+    this.#session.abort(toCloseError(error))
+  }
+
+  #wrap(stream: YamuxStream, direction: MessageStreamDirection): Stream {
+    const negotiated = new NegotiatedStream(stream, direction, this.#secured.log)
+    this.#negotiated.set(stream, negotiated)
+    return negotiated
+  }
+}
+
+class NegotiatedStream extends AbstractStream {
+  readonly #stream: YamuxStream
+
+  constructor(stream: YamuxStream, direction: MessageStreamDirection, log: Stream['log']) {
+    super({ id: String(stream.id), direction, log })
+    this.#stream = stream
+    stream.beginNegotiation({
+      onData: (bytes) => this.onData(new Uint8Array(bytes)),
+      onDrain: () => this.onMuxerDrain(),
+      onEnd: () => this.onRemoteCloseWrite(),
+      onClose: (error) => this.onTransportClosed(error),
+    })
+  }
+
+  take(): ByteStream {
+    const unread = this.readBuffer.subarray()
+    this.readBuffer.consume(unread.length)
+    this.#stream.endNegotiation(unread)
+    return this.#stream
+  }
+
+  sendData(data: Uint8ArrayList): SendResult {
+    this.#stream.write([data.subarray()])
+    return { sentBytes: data.byteLength, canSendMore: !this.#stream.needsDrain }
+  }
+
+  sendReset(error: Error): void {
+    this.#stream.abort(toCloseError(error))
+  }
+
+  async sendCloseWrite(): Promise<void> {
+    this.#stream.closeWrite()
+  }
+
+  /** yamux has no such message. */
+  async sendCloseRead(): Promise<void> {}
+
+  /** The peer gets no credit during the negotiation in any case. */
+  sendPause(): void {}
+
+  sendResume(): void {}
+}
+
+function toCloseError(error: Error): Error {
+  if (error instanceof QuorumliteError) return error
+  return new QuorumliteError('CLOSED', `the stream failed: ${error.message}`, { cause: error })
+}

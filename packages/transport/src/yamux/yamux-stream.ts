@@ -1,0 +1,268 @@
+// One stream of a yamux session, with a window of credit in each direction.
+
+import assert from 'node:assert'
+import { freeBuffer, queueMicrotask } from '@quorumlite/runtime'
+import type { ByteStream, ByteStreamEvents } from '../byte-stream.ts'
+import { STREAM_WINDOW_BYTES } from '../limits.ts'
+import { Flag } from './yamux-frame.ts'
+
+/** Credit is returned in steps, so that a short message is not answered with a window update. */
+const CREDIT_STEP_BYTES = STREAM_WINDOW_BYTES / 2
+const EMPTY = new Uint8Array(0)
+
+/** What a stream needs of its session. */
+export interface StreamHost {
+  /** Sends a window update, before all data that waits. */
+  sendUpdate(streamId: number, flags: number, creditBytes: number): void
+  /** The stream has bytes and credit. The session calls `takeUnsent` when it is the stream's turn. */
+  schedule(stream: YamuxStream): void
+  remove(stream: YamuxStream): void
+}
+
+export class YamuxStream implements ByteStream {
+  readonly id: number
+  readonly #host: StreamHost
+  #events: ByteStreamEvents | undefined
+  #isNegotiating = false
+  #closed: { readonly error: Error | undefined } | undefined
+
+  #unsent: Uint8Array[] = []
+  /** Of the first part of `#unsent`. */
+  #sentBytes = 0
+  #unsentBytes = 0
+  #creditBytes = STREAM_WINDOW_BYTES
+  #isScheduled = false
+  #isDrainDue = false
+  #writeState: 'open' | 'closing' | 'closed' = 'open'
+
+  /** One buffer, because a list of tiny frames would take a hundred times the window. */
+  #unread: Uint8Array = EMPTY
+  #unreadBytes = 0
+  /** Received bytes, read or not, for which the peer has got no new credit. */
+  #chargedBytes = 0
+  #isPaused = false
+  #readState: 'open' | 'closing' | 'closed' = 'open'
+
+  constructor(id: number, host: StreamHost) {
+    this.id = id
+    this.#host = host
+  }
+
+  get needsDrain(): boolean {
+    return this.#unsentBytes > 0
+  }
+
+  get unsentBytes(): number {
+    return this.#unsentBytes
+  }
+
+  /**
+   * Attaches the reader that chooses the protocol, until `endNegotiation`. The peer gets no new
+   * credit meanwhile, which bounds what that reader can buffer.
+   */
+  beginNegotiation(events: ByteStreamEvents): void {
+    this.#isNegotiating = true
+    this.#events = events
+  }
+
+  /** `unread` is what the negotiation has received and not used. The next reader gets it first. */
+  endNegotiation(unread: Uint8Array): void {
+    assert(this.#isNegotiating && this.#unreadBytes === 0)
+    this.#isNegotiating = false
+    this.#events = undefined
+    if (this.#readState === 'closed') this.#readState = 'closing'
+    if (!this.#closed) this.#keep(unread)
+  }
+
+  attach(events: ByteStreamEvents): void {
+    assert(!this.#events, 'a stream has one reader')
+    const closed = this.#closed
+    if (closed) return queueMicrotask(() => events.onClose(closed.error))
+    this.#events = events
+    queueMicrotask(() => this.#deliverUnread())
+  }
+
+  write(parts: readonly Uint8Array[]): void {
+    if (this.#closed || this.#writeState !== 'open') return
+    for (const part of parts) {
+      this.#unsent.push(part)
+      this.#unsentBytes += part.length
+    }
+    this.#schedule()
+    this.#isDrainDue ||= this.#unsentBytes > 0
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#deliverUnread()
+  }
+
+  closeWrite(): void {
+    if (this.#closed || this.#writeState !== 'open') return
+    this.#writeState = 'closing'
+    this.#closeWhenSent()
+  }
+
+  abort(reason: Error): void {
+    if (this.#closed) return
+    this.#host.sendUpdate(this.id, Flag.reset, 0)
+    this.finish(reason)
+  }
+
+  // Calls of the session
+
+  /** How many bytes the peer may still send. */
+  get windowBytes(): number {
+    return STREAM_WINDOW_BYTES - this.#chargedBytes
+  }
+
+  get canSend(): boolean {
+    return this.#unsentBytes > 0 && this.#creditBytes > 0
+  }
+
+  /**
+   * Moves bytes to `target`, from `start` on, and returns their number. The stream stays scheduled
+   * while `canSend` holds.
+   */
+  takeUnsent(target: Uint8Array, start: number): number {
+    const length = Math.min(this.#unsentBytes, this.#creditBytes, target.length - start)
+    for (let done = 0; done < length;) {
+      const part = this.#unsent[0]!
+      const bytes = Math.min(part.length - this.#sentBytes, length - done)
+      const end = this.#sentBytes + bytes
+      target.set(bytes === part.length ? part : part.subarray(this.#sentBytes, end), start + done)
+      done += bytes
+      this.#sentBytes = end === part.length ? 0 : end
+      if (end === part.length) this.#unsent.shift()
+    }
+    this.#unsentBytes -= length
+    this.#creditBytes -= length
+    this.#isScheduled = this.canSend
+    return length
+  }
+
+  /** What `takeUnsent` has returned is written to the link. */
+  onSent(): void {
+    if (this.#closed || this.#unsentBytes > 0) return
+    this.#closeWhenSent()
+    if (!this.#isDrainDue || this.#closed) return
+    this.#isDrainDue = false
+    try {
+      this.#events?.onDrain()
+    } catch (error) {
+      throwLater(error)
+    }
+  }
+
+  onCredit(bytes: number): void {
+    this.#creditBytes += bytes
+    this.#schedule()
+  }
+
+  /** `bytes` fit into the window, and are only valid during the call. */
+  onData(bytes: Uint8Array): void {
+    this.#chargedBytes += bytes.length
+    if (this.#closed || this.#readState !== 'open') return
+    if (this.#events && !this.#isPaused && this.#unreadBytes === 0) this.#deliver(bytes)
+    else this.#keep(bytes)
+    this.#deliverUnread()
+  }
+
+  onFin(): void {
+    if (this.#readState === 'open') this.#readState = 'closing'
+    this.#deliverUnread()
+  }
+
+  /** Closes both directions without a message to the peer. */
+  finish(error: Error | undefined): void {
+    if (this.#closed) return
+    this.#closed = { error }
+    this.#unsent = []
+    this.#unsentBytes = 0
+    this.#unread = EMPTY
+    this.#unreadBytes = 0
+    this.#host.remove(this)
+    try {
+      this.#events?.onClose(error)
+    } catch (thrown) {
+      throwLater(thrown)
+    }
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || !this.canSend) return
+    this.#isScheduled = true
+    this.#host.schedule(this)
+  }
+
+  #closeWhenSent(): void {
+    if (this.#writeState !== 'closing' || this.#unsentBytes > 0) return
+    this.#writeState = 'closed'
+    this.#host.sendUpdate(this.id, Flag.fin, 0)
+    this.#finishWhenEnded()
+  }
+
+  #keep(bytes: Uint8Array): void {
+    const needed = this.#unreadBytes + bytes.length
+    if (needed > this.#unread.length) {
+      const larger = new Uint8Array(Math.min(2 * needed, STREAM_WINDOW_BYTES))
+      larger.set(this.#unread.subarray(0, this.#unreadBytes))
+      freeBuffer(this.#unread)
+      this.#unread = larger
+    }
+    this.#unread.set(bytes, this.#unreadBytes)
+    this.#unreadBytes = needed
+  }
+
+  #deliverUnread(): void {
+    if (!this.#events || this.#closed) return
+    if (this.#unreadBytes > 0) {
+      if (this.#isPaused) return
+      const buffer = this.#unread
+      const bytes = buffer.subarray(0, this.#unreadBytes)
+      this.#unread = EMPTY
+      this.#unreadBytes = 0
+      this.#deliver(bytes)
+      freeBuffer(buffer)
+    }
+    if (this.#closed) return
+    if (this.#readState === 'closing') return this.#end()
+    if (this.#chargedBytes < CREDIT_STEP_BYTES || this.#isPaused || this.#isNegotiating) return
+    const bytes = this.#chargedBytes
+    this.#chargedBytes = 0
+    this.#host.sendUpdate(this.id, 0, bytes)
+  }
+
+  #deliver(bytes: Uint8Array): void {
+    try {
+      this.#events?.onData(bytes)
+    } catch (error) {
+      throwLater(error)
+    }
+  }
+
+  #end(): void {
+    this.#readState = 'closed'
+    try {
+      this.#events?.onEnd()
+    } catch (error) {
+      throwLater(error)
+    }
+    this.#finishWhenEnded()
+  }
+
+  #finishWhenEnded(): void {
+    if (this.#readState === 'closed' && this.#writeState === 'closed') this.finish(undefined)
+  }
+}
+
+/** An exception of a reader must not unwind the session: other streams would lose bytes. */
+function throwLater(error: unknown): void {
+  process.nextTick(() => {
+    throw error
+  })
+}
