@@ -118,7 +118,7 @@ export class LogIndex {
   cached(firstIndex: Index): Uint8Array | undefined {
     const { bytes } = this.#records[this.#positionOf(firstIndex)] as IndexedRecord
     // A large record is freed at its eviction. Its copy is short-lived, and so cheap to collect.
-    return bytes && bytes.length >= FREED_BYTES_MIN ? bytes.slice() : bytes
+    return bytes && bytes.length >= FREED_BYTES_MIN ? new Uint8Array(bytes) : bytes
   }
 
   /** Removes the entries from `index` on. A record that also contains earlier entries stays. */
