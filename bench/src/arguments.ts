@@ -15,15 +15,14 @@ export interface Arguments {
   readonly repeats: number
   /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** For `compare`: the directory of another build. */
+  /** The directory of another build to compare with. */
   readonly base: string | undefined
   readonly only: string | undefined
   readonly json: string | undefined
-  /** Addresses of running peers, which are measured in the same run. */
-  readonly etcd: readonly string[]
-  readonly dqlite: string | undefined
+  readonly svg: string | undefined
 }
 
+const DEFAULTS = { seconds: 10, warmUpSeconds: 10 }
 const SECONDS_MAX = 3600
 const REPEATS_MAX = 100
 const DATABASE_MIB_MAX = 65_536
@@ -38,18 +37,15 @@ Suites:
 
 ${list}
 
-  --seconds S   duration of each measurement (default: 10)
-  --warm-up S   duration of the load before each measurement (default: 10)
+  --seconds S   duration of each measurement (default: 10; for peers: 1)
+  --warm-up S   duration of the load before each measurement (default: 10; for peers: 3)
   --repeats R   number of repeats (default: 3)
   --mib N       size of the database for join, rejoin, space, large, large-faults and hostile (default: 1024)
-  --base DIR    another checkout for compare and restart and freeze. Run 'npm ci && npm run build' in it first
+  --base DIR    another checkout for compare, peers, restart and freeze. Run 'npm ci && npm run build' in it first
   --only TEXT   only measurements whose name contains this text, like 'callers=64 '
   --json FILE   writes machine, versions and results to this file, too
-  --etcd URLS   all members of a running etcd, for peers and writes: http://host:port,...
-  --dqlite URL  the HTTP API of a running dqlite-demo (go-dqlite): http://host:port
+  --svg FILE    draws the ratios of peers into this file
   --help        prints this text
-
-The variables QUORUMLITE_BENCH_ETCD and QUORUMLITE_BENCH_DQLITE can name peers, too.
 
 Exit codes: 0 for success, 1 if a measurement failed, 2 for an invalid command line.`
 }
@@ -61,7 +57,6 @@ Exit codes: 0 for success, 1 if a measurement failed, 2 for an invalid command l
 export function parseArguments(
   args: readonly string[],
   suites: readonly Suite[],
-  environment: Readonly<Record<string, string | undefined>> = {},
 ): Arguments | undefined {
   const { values, positionals } = parse(args)
   if (values.help) return undefined
@@ -73,30 +68,35 @@ export function parseArguments(
   if (rest.length > 0) throw new UsageError(`only one suite at a time, not also '${rest[0]}'`)
   if (values.only === '') throw new UsageError('--only needs a text')
   if (values.json === '') throw new UsageError('--json needs the name of a file')
+  if (values.svg === '') throw new UsageError('--svg needs the name of a file')
+  if (values.svg !== undefined && name !== 'peers') throw new UsageError('only peers draws --svg')
+  const { seconds, warmUpSeconds } = suite.defaults ?? DEFAULTS
   return {
     suite,
-    seconds: positive('--seconds', values.seconds, SECONDS_MAX),
-    warmUpSeconds: notNegative('--warm-up', values['warm-up'], SECONDS_MAX),
+    seconds: positive('--seconds', values.seconds ?? String(seconds), SECONDS_MAX),
+    warmUpSeconds: notNegative(
+      '--warm-up',
+      values['warm-up'] ?? String(warmUpSeconds),
+      SECONDS_MAX,
+    ),
     repeats: whole('--repeats', values.repeats, REPEATS_MAX),
     databaseMib: whole('--mib', values.mib, DATABASE_MIB_MAX),
     base: values.base,
     only: values.only,
     json: values.json,
-    etcd: urls('--etcd', values.etcd ?? environment['QUORUMLITE_BENCH_ETCD'] ?? ''),
-    dqlite: onlyUrl('--dqlite', values.dqlite ?? environment['QUORUMLITE_BENCH_DQLITE'] ?? ''),
+    svg: values.svg,
   }
 }
 
 interface Values {
-  readonly seconds: string
-  readonly 'warm-up': string
+  readonly seconds?: string | undefined
+  readonly 'warm-up'?: string | undefined
   readonly repeats: string
   readonly mib: string
   readonly base?: string | undefined
   readonly only?: string | undefined
   readonly json?: string | undefined
-  readonly etcd?: string | undefined
-  readonly dqlite?: string | undefined
+  readonly svg?: string | undefined
   readonly help?: boolean | undefined
 }
 
@@ -106,15 +106,14 @@ function parse(args: readonly string[]): { values: Values; positionals: string[]
       args: [...args],
       allowPositionals: true,
       options: {
-        seconds: { type: 'string', default: '10' },
-        'warm-up': { type: 'string', default: '10' },
+        seconds: { type: 'string' },
+        'warm-up': { type: 'string' },
         repeats: { type: 'string', default: '3' },
         mib: { type: 'string', default: '1024' },
         base: { type: 'string' },
         only: { type: 'string' },
         json: { type: 'string' },
-        etcd: { type: 'string' },
-        dqlite: { type: 'string' },
+        svg: { type: 'string' },
         help: { type: 'boolean', short: 'h' },
       },
     })
@@ -143,22 +142,4 @@ function whole(option: string, text: string, max: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : Number.NaN
   if (value >= 1 && value <= max) return value
   throw new UsageError(`${option} must be a whole number from 1 to ${max}, not '${text}'`)
-}
-
-function urls(option: string, text: string): string[] {
-  return text
-    .split(',')
-    .map((each) => each.trim())
-    .filter(Boolean)
-    .map((each) => {
-      const url = URL.canParse(each) ? new URL(each) : undefined
-      if (url?.protocol === 'http:') return url.origin
-      throw new UsageError(`${option} must be http://host:port, not '${each}'`)
-    })
-}
-
-function onlyUrl(option: string, text: string): string | undefined {
-  const [url, ...more] = urls(option, text)
-  if (more.length > 0) throw new UsageError(`${option} takes one address, not '${text}'`)
-  return url
 }

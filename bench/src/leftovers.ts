@@ -5,12 +5,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const children = new Set<ChildProcess>()
+const children = new Map<ChildProcess, NodeJS.Signals>()
 const directories = new Set<string>()
 
 /** Kills the process when this one ends. */
-export function endWithUs(child: ChildProcess): void {
-  children.add(child)
+export function endWithUs(child: ChildProcess, signal: NodeJS.Signals = 'SIGKILL'): void {
+  children.set(child, signal)
   child.once('exit', () => children.delete(child))
 }
 
@@ -28,7 +28,7 @@ export function removeDirectory(directory: string): void {
 }
 
 function removeAll(): void {
-  for (const child of children) child.kill('SIGKILL')
+  for (const [child, signal] of children) child.kill(signal)
   for (const directory of directories) removeDirectory(directory)
 }
 

@@ -87,7 +87,7 @@ process.exitCode = await main(process.argv.slice(2))
 
 async function main(args: readonly string[]): Promise<number> {
   try {
-    const parsed = parseArguments(args, SUITES, process.env)
+    const parsed = parseArguments(args, SUITES)
     if (parsed) await run(parsed)
     else console.log(helpText(SUITES))
     return 0
@@ -104,8 +104,9 @@ async function main(args: readonly string[]): Promise<number> {
 }
 
 async function run({ suite, only, json, ...settings }: Arguments): Promise<void> {
-  // Checks it now instead of at the end of the run.
-  if (json !== undefined) assertWritable(json)
+  // Checks them now instead of at the end of the run.
+  if (json !== undefined) assertWritable('--json', json)
+  if (settings.svg !== undefined) assertWritable('--svg', settings.svg)
   const machine = describeMachine()
   const versions: Record<string, string> = await productVersions()
   const floor = { fdatasyncP50Ms: measureSyncFloor() }
@@ -156,11 +157,13 @@ async function productVersions(): Promise<Record<string, string>> {
   }
 }
 
-function assertWritable(file: string): void {
+function assertWritable(option: string, file: string): void {
   try {
     accessSync(existsSync(file) ? file : dirname(resolve(file)), constants.W_OK)
   } catch (cause) {
-    throw new UsageError(`--json ${file} cannot be written: ${(cause as Error).message}`, { cause })
+    throw new UsageError(`${option} ${file} cannot be written: ${(cause as Error).message}`, {
+      cause,
+    })
   }
 }
 

@@ -27,7 +27,7 @@ export interface SuiteOptions {
   readonly repeats: number
   /** Size of the database, for the suites with a large one. */
   readonly databaseMib: number
-  /** For `compare` and `restart`: the directory of the other build. */
+  /** The directory of another build to compare with. */
   readonly base: string | undefined
   /** Whether `--only` selects this measurement. A suite asks before each one. */
   readonly selects: (name: string) => boolean
@@ -37,14 +37,15 @@ export interface SuiteOptions {
   readonly remark: (words: string) => void
   /** Adds a version to those of Node, quorumlite and SQLite in the report. */
   readonly addVersion: (what: string, version: string) => void
-  /** Running peers: all members of an etcd, and the HTTP API of a dqlite-demo. */
-  readonly etcd: readonly string[]
-  readonly dqlite: string | undefined
+  /** For `peers`: the file for the chart. */
+  readonly svg: string | undefined
 }
 
 export interface Suite {
   readonly name: string
   readonly summary: string
+  /** For a suite with so many measurements that the usual durations would take too long. */
+  readonly defaults?: Pick<SuiteOptions, 'seconds' | 'warmUpSeconds'>
   /** Measures, and returns the median repeat of each measurement. */
   readonly run: (options: SuiteOptions) => Promise<readonly Result[]>
 }

@@ -11,13 +11,26 @@ import { expect, onTestFinished, test } from 'vitest'
 const MAIN = fileURLToPath(new URL('../../bench/dist/main.js', import.meta.url))
 const SHORT = ['--seconds', '0.1', '--warm-up', '0', '--repeats', '1']
 
-function bench(...args: readonly string[]): { status: number | null; out: string; err: string } {
-  const env = { ...process.env, QUORUMLITE_BENCH_ETCD: '', QUORUMLITE_BENCH_DQLITE: '' }
+interface Outcome {
+  readonly status: number | null
+  readonly out: string
+  readonly err: string
+}
+
+function benchWith(variables: NodeJS.ProcessEnv, ...args: readonly string[]): Outcome {
   const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args], {
     encoding: 'utf8',
-    env,
+    env: { ...process.env, ...variables },
   })
   return { status, out: stdout, err: stderr }
+}
+
+const bench = (...args: readonly string[]): Outcome => benchWith({}, ...args)
+
+function temporaryDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-bench-test-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  return directory
 }
 
 test('help lists every suite', () => {
@@ -38,9 +51,7 @@ test('an unknown suite or option ends with exit code 2 and an explanation', () =
 })
 
 test('a suite prints a table and writes its report', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorumlite-bench-test-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  const file = join(directory, 'raft.json')
+  const file = join(temporaryDirectory(), 'raft.json')
   const { status, out } = bench('raft', '--only', 'propose', ...SHORT, '--json', file)
   expect(status).toBe(0)
   expect(out).toMatch(/^what +ops\/s +cpuMicrosPerEntry$/m)
@@ -71,7 +82,7 @@ test('inserts are measured on three processes', () => {
   const { status, out } = bench('writes', '--only', 'callers=1 connections=1', ...SHORT)
   expect(status).toBe(0)
   expect(out).toContain('followerBytesPerOp')
-  expect(out).toMatch(/^insert +1 .* dqlite 455 on an earlier day, etcd 568 on an earlier day$/m)
+  expect(out).toMatch(/^insert +1 +1 +\d/m)
 })
 
 test('a joining node and a returning node are measured', () => {
@@ -84,8 +95,17 @@ test('a joining node and a returning node are measured', () => {
   expect(rejoins.out).toMatch(/^rejoin 8 MiB +\d/m)
 }, 240_000)
 
-test('without peers the suite says that there is nothing to compare', () => {
-  const { status, out } = bench('peers', ...SHORT)
+test('peers says how to install a program that is missing', () => {
+  const { status, err } = benchWith({ PATH: '' }, 'peers', '--only', 'frozen')
+  expect(status).toBe(1)
+  expect(err).toMatch(/not found in PATH: etcd\n.*apt install etcd-server/)
+})
+
+test('peers prints a ratio beside its bar, and leaves no data behind', () => {
+  const TMPDIR = temporaryDirectory()
+  // The only rival of this load is quorumlite itself.
+  const { status, out } = benchWith({ TMPDIR }, 'peers', '--only', 'hot row', ...SHORT)
   expect(status).toBe(0)
-  expect(out).toContain('There is no peer to compare with: use --etcd or --dqlite.')
+  expect(out).toMatch(/hot row( +[\d.,]+){6} +default mode, at least 0\.7: (met|MISSED)$/m)
+  expect(readdirSync(TMPDIR)).toEqual([])
 })

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type * as Product from 'quorumlite'
 import { UsageError } from '../arguments.ts'
 
 /** Imports a file of `bench/dist` from another checkout, whose nodes and client it uses. */
@@ -10,6 +11,12 @@ export async function importFromBase(checkout: string, file: string): Promise<un
   const leftovers = (await load('leftovers.js')) as { removeLeftoversAtExit: () => void }
   leftovers.removeLeftoversAtExit()
   return load(file)
+}
+
+/** The package `quorumlite` of a checkout. */
+export async function importProduct(checkout: string): Promise<typeof Product> {
+  const file = builtFile(checkout, 'packages/quorumlite/dist/index.js')
+  return (await import(pathToFileURL(file).href)) as typeof Product
 }
 
 /** The file that starts the nodes of a checkout. */

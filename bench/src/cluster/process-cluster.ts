@@ -12,6 +12,7 @@ import {
   type NodeProcessOptions,
 } from '../../../packages/quorumlite/dist/cli/demo/node-process.js'
 import { makeDirectory, removeDirectory } from '../leftovers.ts'
+import { NODE_FLAGS } from '../load/load.ts'
 
 export interface StartOptions extends NodeProcessOptions {
   /** Further options of `quorumlite start`. */
@@ -20,8 +21,6 @@ export interface StartOptions extends NodeProcessOptions {
 
 const POLL_MS = 50
 const TIMEOUT_MS = 60_000
-/** QUORUMLITE_BENCH_NODE_FLAGS='--cpu-prof --cpu-prof-dir=profiles' profiles the nodes. */
-const NODE_FLAGS = (process.env['QUORUMLITE_BENCH_NODE_FLAGS'] ?? '').split(' ').filter(Boolean)
 
 /**
  * Real node processes on loopback, each with its own directory, as `quorumlite start` creates them.

@@ -1,7 +1,7 @@
 // Reads the resource usage of a process from /proc. On systems other than Linux, the suites that
 // need it fail.
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 
 /** Bytes that the process has caused to be written to storage, in pages of 4 KiB. */
 export function diskBytesWritten(pid: number): number {
@@ -14,6 +14,11 @@ export function diskBytesWritten(pid: number): number {
  */
 export function anonymousBytes(pid: number): number {
   return fieldOf(`/proc/${pid}/status`, 'RssAnon') * 1024
+}
+
+/** Resident memory in bytes. A page that several processes share is divided among them. */
+export function proportionalBytes(pid: number): number {
+  return unlessEnded(() => fieldOf(`/proc/${pid}/smaps_rollup`, 'Pss') * 1024) ?? 0
 }
 
 /** The highest resident memory in bytes, since the start or the last reset. */
@@ -34,9 +39,55 @@ const TICKS_PER_SECOND = 100
  */
 export function cpuSeconds(pid: number): number {
   if (process.platform !== 'linux') return Number.NaN
-  // proc(5): fields 14 and 15. The second field, the name, may contain spaces.
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
+  // proc(5): fields 14 and 15.
+  const fields = statOf(pid)
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
+}
+
+/**
+ * Returns a function for the processor time in seconds since this call. It counts nanoseconds,
+ * where `cpuSeconds` counts hundredths, but it misses threads that have ended meanwhile.
+ */
+export function startCpuTimer(pids: () => readonly number[]): () => number {
+  const before = threadNanoseconds(pids())
+  return () => {
+    let sum = 0
+    for (const [id, spent] of threadNanoseconds(pids())) sum += spent - (before.get(id) ?? 0)
+    return sum / 1e9
+  }
+}
+
+function threadNanoseconds(pids: readonly number[]): Map<string, number> {
+  const spent = new Map<string, number>()
+  for (const pid of pids) {
+    for (const id of unlessEnded(() => readdirSync(`/proc/${pid}/task`)) ?? []) {
+      const line = unlessEnded(() => readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8'))
+      if (line !== undefined) spent.set(id, Number.parseInt(line))
+    }
+  }
+  return spent
+}
+
+export function childrenOf(parent: number): number[] {
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+  // proc(5): field 4.
+  return pids.filter((pid) => Number(unlessEnded(() => statOf(pid)[1])) === parent)
+}
+
+/** The fields from the third on. The second, the name, may contain spaces. */
+function statOf(pid: number): string[] {
+  return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ')
+}
+
+/** Undefined if the process or thread has ended since it was listed. */
+function unlessEnded<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT' || code === 'ESRCH') return undefined
+    throw error
+  }
 }
 
 function fieldOf(file: string, name: string): number {

@@ -2,6 +2,11 @@ import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { endWithUs } from '../leftovers.ts'
 
+/** QUORUMLITE_BENCH_NODE_FLAGS='--cpu-prof --cpu-prof-dir=profiles' profiles the nodes. */
+export const NODE_FLAGS: readonly string[] = (process.env['QUORUMLITE_BENCH_NODE_FLAGS'] ?? '')
+  .split(' ')
+  .filter(Boolean)
+
 export interface LoadSettings {
   readonly addresses: readonly string[]
   readonly secretFile: string
@@ -98,7 +103,8 @@ export async function serveFork<Settings>(
   }
 }
 
-function reasonOf(error: unknown): string {
+/** The messages of an error and of its causes. */
+export function reasonOf(error: unknown): string {
   const reasons: string[] = []
   for (let each = error; each instanceof Error; each = each.cause) {
     const { code } = each as { code?: unknown }

@@ -13,7 +13,10 @@ const LOADS = [
 
 /** The module of the other build that this suite uses. */
 interface Build {
-  readonly measureInserts: typeof measureInserts
+  /** Builds up to 0.2 need a list of peers. */
+  readonly measureInserts: (
+    ...args: [...Parameters<typeof measureInserts>, peers: []]
+  ) => Promise<Result[]>
 }
 
 /**
@@ -34,7 +37,7 @@ export const compare: Suite = {
       const each = { ...options, selects: () => true }
       const quietly = { ...each, progress: () => undefined }
       const [ours, theirs] = await Promise.all([
-        measureInserts(each, [load], []),
+        measureInserts(each, [load]),
         base.measureInserts(quietly, [load], []),
       ])
       results.push(...besideBase(ours[0]!, theirs[0]!))

@@ -1,16 +1,112 @@
-import { measureInserts, type InsertLoad } from '../inserts.ts'
-import { findPeers } from '../peers/find-peers.ts'
-import type { Suite } from '../suite.ts'
+import { writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { PRODUCT_VERSION } from '@quorumlite/node'
+import { importProduct } from '../cluster/base-build.ts'
+import { describeMachine } from '../machine.ts'
+import { drawChart } from '../peers/chart.ts'
+import { compareSamples, meetsBar, toResult, type Comparison } from '../peers/comparison.ts'
+import { LOADS, type Load, type Rival } from '../peers/loads/loads.ts'
+import { measureLoad, type Contestant } from '../peers/measure-load.ts'
+import { startEtcd } from '../peers/servers/etcd-servers.ts'
+import { Owner } from '../peers/servers/owner.ts'
+import { startPostgres } from '../peers/servers/postgres-servers.ts'
+import { findEtcd, findPostgres } from '../peers/servers/programs.ts'
+import { startQuorumlite } from '../peers/servers/quorumlite-servers.ts'
+import type { Servers } from '../peers/servers/servers.ts'
+import { Service } from '../peers/service.ts'
+import type { Suite, SuiteOptions } from '../suite.ts'
 
-const LOADS: readonly InsertLoad[] = [1, 16, 64].map((callers) => ({ callers, connections: 1 }))
+const THIS_CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url))
 
 export const peers: Suite = {
   name: 'peers',
-  summary: 'inserts compared with a running etcd or dqlite (--etcd, --dqlite)',
+  summary: 'all kinds of load beside PostgreSQL and etcd, which it starts; and beside --base',
+  defaults: { seconds: 1, warmUpSeconds: 3 },
   async run(options) {
-    const found = await findPeers(options)
-    if (found.length > 0) return measureInserts(options, LOADS, found)
-    options.remark('There is no peer to compare with: use --etcd or --dqlite.')
-    return []
+    const loads = LOADS.filter(({ name }) => options.selects(name))
+    if (loads.length === 0) return []
+    if (process.platform !== 'linux') throw new Error('peers needs Linux: it reads /proc')
+    const versions = new Map([['quorumlite', PRODUCT_VERSION]])
+    const addVersion = (what: string, version: string): void => {
+      versions.set(what, version)
+      options.addVersion(what, version)
+    }
+    await using owner = new Owner()
+    const rivals = new Set(loads.flatMap((load) => rivalsOf(load, options)))
+    const contestants = await startContestants(rivals, owner, { ...options, addVersion })
+
+    const comparisons: Comparison[] = []
+    for (const [i, load] of loads.entries()) {
+      const progress = (words: string): void =>
+        options.progress(`[${i + 1}/${loads.length}] ${words}`)
+      const isCold = !loads.slice(0, i).some(({ workload }) => workload)
+      comparisons.push(...(await compare(load, contestants, { ...options, isCold, progress })))
+    }
+
+    const systems = [...versions].map((each) => each.join(' ')).join(', ')
+    const verdicts = comparisons.map(meetsBar).filter((each) => each !== undefined)
+    options.remark(`${verdicts.filter(Boolean).length} of ${verdicts.length} bars met. ${systems}.`)
+    if (options.svg !== undefined) {
+      const { cores, cpu, node } = describeMachine()
+      const notes = [
+        `${systems}: three servers each, on one machine. Two sync a write before its answer.`,
+        `${cores} × ${cpu}, Node ${node}. Medians of ${options.repeats} alternating slices.`,
+      ]
+      writeFileSync(options.svg, drawChart(comparisons, notes))
+    }
+    return comparisons.map(toResult)
   },
+}
+
+type Contestants = ReadonlyMap<Rival | 'quorumlite', Contestant>
+
+function rivalsOf({ bars }: Load, { base }: SuiteOptions): Rival[] {
+  const others = (Object.keys(bars) as Rival[]).filter((rival) => rival !== 'base')
+  return base === undefined ? others : [...others, 'base']
+}
+
+async function startContestants(
+  rivals: ReadonlySet<Rival>,
+  owner: Owner,
+  { base, progress, remark, addVersion }: SuiteOptions,
+): Promise<Contestants> {
+  // Finds all that may be missing before it starts anything.
+  const postgres = rivals.has('PostgreSQL') ? findPostgres() : undefined
+  const etcd = rivals.has('etcd') ? findEtcd() : undefined
+  if (base !== undefined) await importProduct(base)
+
+  const contestants = new Map<Rival | 'quorumlite', Contestant>()
+  const add = async (name: Rival | 'quorumlite', start: () => Promise<Servers>): Promise<void> => {
+    progress(`starting ${name}`)
+    const service = owner.use(new Service())
+    const servers = await start()
+    const concurrent = (await servers.hasConcurrentTransactions?.()) ?? true
+    if (!concurrent) remark(`${name} does not know 'concurrent', and ran default transactions.`)
+    contestants.set(name, { name, servers, service, concurrent })
+  }
+  if (postgres) await add('PostgreSQL', () => startPostgres(postgres, owner, addVersion))
+  if (etcd) await add('etcd', () => startEtcd(etcd, owner, addVersion))
+  // Both builds start together, so that they have the same age when their memory is measured.
+  await Promise.all([
+    add('quorumlite', () => startQuorumlite(THIS_CHECKOUT, owner)),
+    base !== undefined && add('base', () => startQuorumlite(resolve(base), owner)),
+  ])
+  const name = 'default mode'
+  return contestants.set(name, { ...contestants.get('quorumlite')!, name, concurrent: false })
+}
+
+async function compare(
+  load: Load,
+  contestants: Contestants,
+  options: SuiteOptions & { readonly isCold: boolean },
+): Promise<Comparison[]> {
+  const rivals = rivalsOf(load, options)
+  const selected = (['quorumlite', ...rivals] as const).map((name) => contestants.get(name)!)
+  try {
+    const [ours, ...theirs] = await measureLoad(load, selected, options)
+    return rivals.map((rival, i) => compareSamples(load, rival, ours!, theirs[i]!))
+  } catch (cause) {
+    throw new Error(`${load.name}: no result`, { cause })
+  }
 }

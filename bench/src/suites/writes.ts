@@ -1,5 +1,4 @@
 import { measureInserts, type InsertLoad } from '../inserts.ts'
-import { findPeers } from '../peers/find-peers.ts'
 import type { Suite } from '../suite.ts'
 
 const CALLERS = [1, 16, 64, 256]
@@ -11,5 +10,5 @@ const LOADS: readonly InsertLoad[] = [
 export const writes: Suite = {
   name: 'writes',
   summary: 'inserts into a cluster of three processes, with 1 to 256 callers',
-  run: async (options) => measureInserts(options, LOADS, await findPeers(options)),
+  run: (options) => measureInserts(options, LOADS),
 }

@@ -13,9 +13,7 @@ test('by default, a suite has three repeats of ten seconds after a warm-up', () 
     repeats: 3,
     only: undefined,
     json: undefined,
-    etcd: [],
     databaseMib: 1024,
-    dqlite: undefined,
   })
 })
 
@@ -30,19 +28,12 @@ test('options are parsed', () => {
   })
 })
 
-test('peers are named on the command line, or in the environment', () => {
-  const environment = {
-    QUORUMLITE_BENCH_ETCD: 'http://a:1',
-    QUORUMLITE_BENCH_DQLITE: 'http://a:2',
-  }
-  expect(parseArguments(['writes'], SUITES, environment)).toMatchObject({
-    etcd: ['http://a:1'],
-    dqlite: 'http://a:2',
-  })
-  const args = ['writes', '--etcd', 'http://b:2/, http://c:3', '--dqlite', 'http://d:4']
-  expect(parseArguments(args, SUITES, environment)).toMatchObject({
-    etcd: ['http://b:2', 'http://c:3'],
-    dqlite: 'http://d:4',
+test('a suite may have durations of its own, which options replace', () => {
+  const suites = [{ ...suite('peers'), defaults: { seconds: 1, warmUpSeconds: 3 } }]
+  expect(parseArguments(['peers', '--warm-up', '0', '--svg', 'a.svg'], suites)).toMatchObject({
+    seconds: 1,
+    warmUpSeconds: 0,
+    svg: 'a.svg',
   })
 })
 
@@ -72,9 +63,8 @@ describe('an invalid command line has an explanation:', () => {
     ['writes --seconds', "Option '--seconds <value>' argument missing"],
     ['writes --only=', '--only needs a text'],
     ['writes --json=', '--json needs the name of a file'],
-    ['writes --etcd 127.0.0.1:2379', "--etcd must be http://host:port, not '127.0.0.1:2379'"],
-    ['writes --dqlite https://a', "--dqlite must be http://host:port, not 'https://a'"],
-    ['writes --dqlite http://a,http://b', "--dqlite takes one address, not 'http://a,http://b'"],
+    ['writes --svg=', '--svg needs the name of a file'],
+    ['writes --svg a.svg', 'only peers draws --svg'],
   ])('%s', (line, message) => {
     const parse = (): unknown => parseArguments(line.split(' ').filter(Boolean), SUITES)
     expect(parse).toThrow(UsageError)

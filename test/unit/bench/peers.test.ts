@@ -1,152 +1,118 @@
-import { once } from 'node:events'
-import { createServer, type Server } from 'node:http'
-import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2'
-import type { AddressInfo } from 'node:net'
-import protobuf from 'protobufjs/minimal.js'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createTestDatabase } from 'quorumlite/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { DqliteClient } from '../../../bench/src/peers/dqlite.ts'
-import { EtcdClient } from '../../../bench/src/peers/etcd.ts'
-import { findPeers } from '../../../bench/src/peers/find-peers.ts'
+import { drawChart } from '../../../bench/src/peers/chart.ts'
+import { QuorumliteClient } from '../../../bench/src/peers/clients/quorumlite-client.ts'
+import { compareSamples, toResult, type Comparison } from '../../../bench/src/peers/comparison.ts'
+import { inserts, pointReads } from '../../../bench/src/peers/loads/key-value.ts'
+import { LOADS, type Rival } from '../../../bench/src/peers/loads/loads.ts'
+import { insertsBeside, transactions } from '../../../bench/src/peers/loads/transactions.ts'
+import type { StartWorkload, Workload } from '../../../bench/src/peers/loads/workload.ts'
+import { findPostgres } from '../../../bench/src/peers/servers/programs.ts'
 
-// Fake servers replace the peers, which are not installed on test machines.
-
-async function listen(server: Server | ReturnType<typeof createHttp2Server>): Promise<string> {
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  onTestFinished(() => void server.close())
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-}
-
-interface Put {
-  readonly key: string
-  readonly value: Uint8Array
-}
-
-/** A dqlite-demo that answers requests with these texts, one after the other. */
-async function dqlite(answers: readonly string[]): Promise<{ origin: string; puts: Put[] }> {
-  const puts: Put[] = []
-  let next = 0
-  const server = createServer(async (request, response) => {
-    const chunks: Buffer[] = []
-    for await (const chunk of request) chunks.push(chunk as Buffer)
-    puts.push({ key: `${request.method} ${request.url}`, value: Buffer.concat(chunks) })
-    response.end(`${answers[next++]}\n`)
-  })
-  return { origin: await listen(server), puts }
-}
-
-/** An etcd that answers puts with this gRPC status. */
-async function etcd(status: string): Promise<{ origin: string; puts: Put[] }> {
-  const puts: Put[] = []
-  const server = createHttp2Server()
-  server.on('stream', async (stream: ServerHttp2Stream, headers) => {
-    const chunks: Buffer[] = []
-    for await (const chunk of stream) chunks.push(chunk as Buffer)
-    expect(headers[':path']).toBe('/etcdserverpb.KV/Put')
-    puts.push(decodePut(Buffer.concat(chunks)))
-    stream.respond({ ':status': 200 }, { waitForTrailers: true })
-    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': status }))
-    stream.end()
-  })
-  return { origin: await listen(server), puts }
-}
-
-/** Decodes a flag, a length, and PutRequest { bytes key = 1; bytes value = 2; }. */
-function decodePut(frame: Buffer): Put {
-  expect(frame[0]).toBe(0)
-  expect(frame.readUInt32BE(1)).toBe(frame.length - 5)
-  const reader = protobuf.Reader.create(frame.subarray(5))
-  expect(reader.uint32()).toBe((1 << 3) | 2)
-  const key = reader.string()
-  expect(reader.uint32()).toBe((2 << 3) | 2)
-  return { key, value: Buffer.from(reader.bytes()) }
-}
-
-/** The JSON gateway of an etcd member. */
-function gateway(isLeader: boolean): Promise<string> {
-  const server = createServer((_, response) => {
-    const status = { header: { member_id: '7' }, version: '3.4.23', leader: isLeader ? '7' : '8' }
-    response.end(JSON.stringify(status))
-  })
-  return listen(server)
-}
-
-const VALUE = Buffer.from([1, 0, 255])
-
-describe('a put to dqlite', () => {
-  test('is an HTTP PUT of the value', async () => {
-    const { origin, puts } = await dqlite(['done'])
-    using client = new DqliteClient(origin, 1)
-    await client.put('key-1', VALUE)
-    expect(puts).toEqual([{ key: 'PUT /key-1', value: VALUE }])
-  })
-
-  test('is retried while the database is locked', async () => {
-    const { origin, puts } = await dqlite(['Error: database is locked', 'done'])
-    using client = new DqliteClient(origin, 1)
-    await client.put('key-1', VALUE)
-    expect(puts).toHaveLength(2)
-  })
-
-  test('fails with the error in the text, although the HTTP status is 200', async () => {
-    const { origin } = await dqlite(['Error: disk I/O error'])
-    using client = new DqliteClient(origin, 1)
-    await expect(client.put('key-1', VALUE)).rejects.toThrow("'Error: disk I/O error'")
-  })
-})
-
-describe('a put to etcd', () => {
-  test('is a PutRequest by gRPC', async () => {
-    const { origin, puts } = await etcd('0')
-    using client = new EtcdClient(origin)
-    await client.put('key-1', VALUE)
-    expect(puts).toEqual([{ key: 'key-1', value: VALUE }])
-  })
-
-  test('fails with a status other than 0', async () => {
-    const { origin } = await etcd('14')
-    using client = new EtcdClient(origin)
-    await expect(client.put('key-1', VALUE)).rejects.toThrow('grpc-status 14')
-  })
-
-  test('fails without a connection', async () => {
-    using client = new EtcdClient('http://127.0.0.1:1')
-    await expect(client.put('key-1', VALUE)).rejects.toThrow('ECONNREFUSED')
-  })
-})
-
-describe('the peers that were named:', () => {
-  const find = (etcd: readonly string[], dqlite?: string) => {
-    const versions: Record<string, string> = {}
-    const addVersion = (what: string, version: string): void => void (versions[what] = version)
-    return findPeers({ etcd, dqlite, addVersion }).then((peers) => ({ peers, versions }))
+describe('a load fails if the database is wrong:', () => {
+  async function run({ callers, background = [], verify }: Workload): Promise<void> {
+    await Promise.all([...callers, ...background].map((call) => call()))
+    await verify?.()
   }
 
-  test('none', async () => {
-    expect(await find([])).toEqual({ peers: [], versions: {} })
+  test.each<[string, StartWorkload, string, string]>([
+    ['a lost row', inserts({ callers: 3 }), 'DELETE FROM t WHERE k=1', 'rows is 5 instead of 6'],
+    ['another value', inserts({ callers: 3 }), 'UPDATE t SET v=zeroblob(100)', 'a wrong value'],
+    ['a wrong read', pointReads, 'UPDATE t SET v=zeroblob(100)', 'a wrong value'],
+    [
+      'a lost update',
+      transactions({ callers: 2, variant: 'hot row' }),
+      'UPDATE t_branches SET balance=0',
+      'sum(balance) of branches',
+    ],
+    [
+      'another id than the returned one',
+      transactions({ callers: 2, variant: 'generated ids' }),
+      'UPDATE t_history SET id=id+10',
+      '* amount) of history',
+    ],
+    [
+      'a lost payment in the background',
+      insertsBeside({ callers: 2 }),
+      'DELETE FROM t_history',
+      'count(*) of history is 2 instead of 4',
+    ],
+  ])('%s', async (_, start, damage, message) => {
+    await using db = await createTestDatabase()
+    const connect = async (): Promise<QuorumliteClient> => new QuorumliteClient(db)
+    const workload = await start({ table: 't', connect, concurrent: false })
+    await run(workload)
+    await db.execute(damage)
+    await expect(run(workload)).rejects.toThrow(message)
   })
+})
 
-  test('the leader of an etcd, and its version', async () => {
-    const [follower, leader] = [await gateway(false), await gateway(true)]
-    expect(await find([follower, leader])).toEqual({
-      peers: [{ kind: 'etcd', origin: leader }],
-      versions: { etcd: '3.4.23' },
-    })
-    await expect(find([follower])).rejects.toThrow('name all members')
-  })
+function compare(name: string, rival: Rival, ours: number[], theirs: number[]): Comparison {
+  const samples = (values: number[]) =>
+    values.map((value) => ({ value, cpuSecondsPerOp: 1 / value }))
+  const load = LOADS.find((each) => each.name === name)!
+  return compareSamples(load, rival, samples(ours), samples(theirs))
+}
 
-  test('a dqlite that has no such key', async () => {
-    const { origin } = await dqlite(['Error: sql: no rows in result set'])
-    expect((await find([], origin)).peers).toEqual([{ kind: 'dqlite', origin }])
-  })
+const RATE = 'inserts, 1 caller'
+const COST = 'processor time when idle'
 
-  test('an error for another server or an unreachable one', async () => {
-    const { origin } = await dqlite(['Error: no such table: model'])
-    const failed = await find([], origin).catch((error: unknown) => error)
-    expect(failed).toMatchObject({
-      message: `${origin} does not answer as it should`,
-      cause: { message: expect.stringContaining('no such table') },
-    })
-    await expect(find(['http://127.0.0.1:1'])).rejects.toThrow('http://127.0.0.1:1')
+test('a ratio is that of the medians, with the range of the rounds', () => {
+  expect(toResult(compare(RATE, 'etcd', [1, 8, 4], [4, 2, 2]))).toEqual({
+    name: RATE,
+    extra: { ours: 4, theirs: 2, ratio: 2, lowest: 0.25, highest: 4, cpuRatio: 0.5 },
+    reference: 'etcd, at least 0.8: met',
   })
+})
+
+test.each<[string, Rival, number, string]>([
+  [RATE, 'etcd', 0.7, 'etcd, at least 0.8: MISSED'],
+  [RATE, 'PostgreSQL', 0.7, 'PostgreSQL'],
+  [COST, 'etcd', 0.7, 'etcd, at most 2: met'],
+  [COST, 'etcd', 2.1, 'etcd, at most 2: MISSED'],
+])('the verdict on %s beside %s at %d', (name, rival, ratio, reference) => {
+  expect(toResult(compare(name, rival, [ratio], [1])).reference).toBe(reference)
+})
+
+test('the chart has wins on the right, losses and higher costs on the left, and no base', () => {
+  const svg = drawChart(
+    [
+      compare(COST, 'etcd', [4], [1]),
+      compare(RATE, 'etcd', [2], [1]),
+      compare(RATE, 'PostgreSQL', [1], [2]),
+      compare(RATE, 'base', [3], [1]),
+    ],
+    ['a <b> & c'],
+  )
+  const level = Number(/class="level" d="M(\d+)/.exec(svg)![1])
+  const bars = svg.matchAll(/<rect class="(\w+)" x="(\d+)" y="\d+" width="(\d+)".*\n.*>(.*×)</g)
+  expect(
+    [...bars].map(([, rival, x, width, label]) => [rival, Number(x) - level, Number(width), label]),
+  ).toEqual([
+    ['etcd', 0, 62, '2×'],
+    ['PostgreSQL', -62, 62, '0.5×'],
+    ['etcd', -123, 123, '0.25×'],
+  ])
+  expect(svg).toContain('a &lt;b> &amp; c')
+})
+
+test("PostgreSQL is found by a link in PATH, or else in Debian's newest complete version", () => {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), 'quorumlite-programs-')))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const server = ['postgres', 'initdb', 'pg_basebackup']
+  for (const [version, names] of [
+    ['9.6', server],
+    ['15', server],
+    ['16', ['psql']],
+  ] as const) {
+    mkdirSync(join(root, version, 'bin'), { recursive: true })
+    for (const name of names) writeFileSync(join(root, version, 'bin', name), '', { mode: 0o755 })
+  }
+  expect(findPostgres('', root)).toBe(join(root, '15', 'bin'))
+  symlinkSync(join(root, '9.6', 'bin', 'postgres'), join(root, '16', 'postgres'))
+  expect(findPostgres(join(root, '16'), root)).toBe(join(root, '9.6', 'bin'))
+  expect(() => findPostgres('', join(root, 'none'))).toThrow('not found in PATH: postgres')
 })

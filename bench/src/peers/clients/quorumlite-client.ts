@@ -1,0 +1,51 @@
+import type { Database, Transaction, TransactionOptions } from 'quorumlite'
+import { SqlClient, type Execute, type KeyAndValue, type Parameter } from './client.ts'
+
+const CONCURRENT = { concurrent: true } as TransactionOptions
+
+/** A database of `connect()` or of `open()`, of this build or of another one. */
+export class QuorumliteClient extends SqlClient {
+  protected readonly blobType = 'BLOB'
+  readonly execute: Execute
+  readonly query: Execute
+  readonly #database: Database
+  readonly #close: (() => Promise<void>) | undefined
+
+  constructor(database: Database, close?: () => Promise<void>) {
+    super()
+    this.#database = database
+    this.#close = close
+    this.execute = executeOn(database)
+    this.query = (sql, params) => database.query(sql, params)
+  }
+
+  async insertMany(table: string, rows: readonly KeyAndValue[]): Promise<void> {
+    await this.#database.executeMany(`INSERT INTO ${table}(k,v) VALUES(?,?)`, rows)
+  }
+
+  transaction<T>(work: (execute: Execute) => Promise<T>, concurrent: boolean): Promise<T> {
+    return this.#database.transaction((tx) => work(executeOn(tx)), concurrent ? CONCURRENT : {})
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#close?.()
+  }
+}
+
+/** Builds up to 0.2 refuse the option. */
+export async function hasConcurrentTransactions(database: Database): Promise<boolean> {
+  try {
+    await database.transaction((tx) => tx.execute('SELECT 1'), CONCURRENT)
+    return true
+  } catch (error) {
+    // An error of another build is no instance of our class.
+    const { code, message } = error as { code?: unknown; message?: unknown }
+    if (code === 'INVALID_ARGUMENT' && String(message).includes('concurrent')) return false
+    throw error
+  }
+}
+
+function executeOn(target: Pick<Transaction, 'execute'>): Execute {
+  return async <Row>(sql: string, params?: readonly Parameter[]) =>
+    (await target.execute<Row>(sql, params)).rows
+}

@@ -1,0 +1,34 @@
+import { SqlClient, type KeyValueClient } from '../clients/client.ts'
+
+export interface WorkloadContext {
+  /** A name, or a prefix of names, that no other workload uses. */
+  readonly table: string
+  /** Opens one more client. It is closed after the workload. */
+  readonly connect: () => Promise<KeyValueClient>
+  /** Whether transactions ask for `concurrent: true`. */
+  readonly concurrent: boolean
+}
+
+/** The callers of a load, on tables that exist. */
+export interface Workload {
+  /** Each one waits for its call before it makes the next one. */
+  readonly callers: readonly (() => Promise<unknown>)[]
+  /** Callers that run meanwhile, and are not counted. */
+  readonly background?: readonly (() => Promise<unknown>)[]
+  /** Default: 1. */
+  readonly operationsPerCall?: number
+  /** Throws unless the tables have exactly what was acknowledged. Reads check each result instead. */
+  readonly verify?: () => Promise<void>
+}
+
+export type StartWorkload = (context: WorkloadContext) => Promise<Workload>
+
+export async function connectSql({ connect }: WorkloadContext): Promise<SqlClient> {
+  const client = await connect()
+  if (client instanceof SqlClient) return client
+  throw new Error('this load needs SQL')
+}
+
+export function expectEqual(what: string, found: number, expected: number): void {
+  if (found !== expected) throw new Error(`${what} is ${found} instead of ${expected}`)
+}

@@ -1,0 +1,81 @@
+// A primary and two standbys, of which one has to sync each commit. All else has its default.
+// https://www.postgresql.org/docs/current/warm-standby.html#SYNCHRONOUS-REPLICATION
+
+import { execFileSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { chownSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { freeAddresses } from 'quorumlite'
+import { childrenOf } from '../../cluster/process-usage.ts'
+import { PostgresClient } from '../clients/postgres-client.ts'
+import type { Owner } from './owner.ts'
+import { RunningProgram } from './running-program.ts'
+import type { Servers } from './servers.ts'
+
+const SETTINGS = [
+  'listen_addresses=127.0.0.1',
+  'unix_socket_directories=',
+  'synchronous_standby_names=ANY 1 (*)',
+].flatMap((setting) => ['-c', setting])
+
+export async function startPostgres(
+  programs: string,
+  owner: Owner,
+  addVersion: (what: string, version: string) => void,
+): Promise<Servers> {
+  const directory = owner.makeDirectory('postgres')
+  const user = unprivilegedUser()
+  if (user) chownSync(directory, user.uid, user.gid)
+  // Without a password, each user of the machine could run programs as the server's user.
+  const password = randomUUID()
+  writeFileSync(join(directory, 'password'), password, { mode: 0o600 })
+  if (user) chownSync(join(directory, 'password'), user.uid, user.gid)
+  const run = (name: string, ...args: string[]): RunningProgram =>
+    owner.use(
+      new RunningProgram(join(programs, name), args, {
+        ...user,
+        cwd: directory,
+        // Variables such as PGPORT or PGOPTIONS would change the servers.
+        env: { PGPASSWORD: password, LC_ALL: 'C' },
+        // The immediate shutdown. SIGKILL would leave shared memory behind.
+        killSignal: 'SIGQUIT',
+      }),
+    )
+  const ports = (await freeAddresses(3)).map((address) => address.split(':')[1]!)
+  const serve = (i: number): RunningProgram =>
+    run('postgres', '-D', `data-${i}`, '-p', ports[i]!, ...SETTINGS)
+
+  const access = ['-U', 'bench', '--auth=scram-sha-256', '--pwfile=password']
+  await run('initdb', '-D', 'data-0', '-E', 'UTF8', '--no-sync', ...access).succeeded()
+  const primary = serve(0)
+  const url = `postgres://bench:${password}@127.0.0.1:${ports[0]}/postgres?sslmode=disable`
+  await using client = new PostgresClient(url)
+  const [version] = await primary.until(() =>
+    client.query<{ server_version: string }>('SHOW server_version'),
+  )
+  addVersion('PostgreSQL', version!.server_version.split(' ')[0]!)
+
+  const servers = [primary]
+  for (const i of [1, 2]) {
+    const source = ['-h', '127.0.0.1', '-p', ports[0]!, '-U', 'bench', '--checkpoint=fast']
+    await run('pg_basebackup', '-D', `data-${i}`, '--write-recovery-conf', ...source).succeeded()
+    const standby = serve(i)
+    servers.push(standby)
+    await standby.until(async () => {
+      const count = await client.count("pg_stat_replication WHERE sync_state = 'quorum'")
+      if (count !== i) throw new Error(`the primary has ${count} synchronous standbys`)
+    })
+  }
+  return {
+    isJavaScript: false,
+    pids: () => servers.flatMap(({ pid }) => [pid, ...childrenOf(pid)]),
+    target: async () => ({ kind: 'PostgreSQL', url }),
+  }
+}
+
+/** PostgreSQL refuses to run as root. */
+function unprivilegedUser(): { uid: number; gid: number } | undefined {
+  if (process.getuid?.() !== 0) return undefined
+  const id = (option: string): number => Number(execFileSync('id', [option, 'nobody']))
+  return { uid: id('-u'), gid: id('-g') }
+}

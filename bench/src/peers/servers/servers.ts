@@ -1,0 +1,28 @@
+import type { Service, Target } from '../service.ts'
+
+/** Three servers of one system on loopback. A write is answered when two of them have synced it. */
+export interface Servers {
+  readonly isJavaScript: boolean
+  /** All of their processes. */
+  pids(): number[]
+  /** Where clients connect now. */
+  target(): Promise<Target>
+  /** Only in quorumlite: the process of a follower. */
+  follower?(): Promise<Service>
+  /** Only in systems that replace a leader: freezes it, and returns the time until a write succeeds. */
+  freezeLeader?(): Promise<number>
+  /** Only in quorumlite. */
+  hasConcurrentTransactions?(): Promise<boolean>
+}
+
+/** Returns the milliseconds that `write` takes while the process is stopped. */
+export async function timeWhileFrozen(pid: number, write: () => Promise<unknown>): Promise<number> {
+  const beganMs = performance.now()
+  process.kill(pid, 'SIGSTOP')
+  try {
+    await write()
+    return performance.now() - beganMs
+  } finally {
+    process.kill(pid, 'SIGCONT')
+  }
+}

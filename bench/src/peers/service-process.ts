@@ -1,0 +1,84 @@
+// A service: a process that runs workloads on its parent's commands, and may embed a node. It
+// stays for the whole run, so that V8 compiles its code once.
+
+import type { Quorumlite } from 'quorumlite'
+import { importProduct } from '../cluster/base-build.ts'
+import { reasonOf } from '../load/load.ts'
+import { measureCalls } from '../load/measure-calls.ts'
+import type { KeyValueClient } from './clients/client.ts'
+import { QuorumliteClient } from './clients/quorumlite-client.ts'
+import { LOADS } from './loads/loads.ts'
+import type { Workload } from './loads/workload.ts'
+import { CALL_TIMEOUT_MS, type Command, type Commands, type Reply, type Target } from './service.ts'
+
+let embedded: Quorumlite | undefined
+/** By the name of their table. */
+const running = new Map<string, { workload: Workload; clients: KeyValueClient[] }>()
+
+const commands: Commands = {
+  async embed({ checkout, options }) {
+    const { open } = await importProduct(checkout)
+    embedded = await open({ ...options, client: { timeoutMs: CALL_TIMEOUT_MS } })
+    return embedded.node.nodeId
+  },
+
+  async start({ load, target, table, concurrent }) {
+    const clients: KeyValueClient[] = []
+    const connect = async (): Promise<KeyValueClient> => {
+      const client = await connectTo(target)
+      clients.push(client)
+      return client
+    }
+    const workload = LOADS.find(({ name }) => name === load)!.workload!
+    running.set(table, { workload: await workload({ table, connect, concurrent }), clients })
+  },
+
+  async run({ table, seconds }) {
+    const { callers, background = [], operationsPerCall = 1 } = running.get(table)!.workload
+    const [{ operations, opsPerSecond }] = await Promise.all([
+      measureCalls(callers, seconds),
+      measureCalls(background, seconds),
+    ])
+    return {
+      operations: operations * operationsPerCall,
+      opsPerSecond: opsPerSecond * operationsPerCall,
+    }
+  },
+
+  async finish({ table }) {
+    const { workload, clients } = running.get(table)!
+    running.delete(table)
+    await workload.verify?.()
+    await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()))
+  },
+
+  async close() {
+    await embedded?.close()
+  },
+}
+
+process.on('message', async ({ id, name, argument }: Command) => {
+  const reply: Reply = await commands[name](argument as never).then(
+    (result) => ({ id, result }),
+    (error: unknown) => ({ id, failure: reasonOf(error) }),
+  )
+  process.send!(reply)
+})
+process.once('disconnect', () => process.exit())
+
+/** The clients of peers are imported on demand, so that they do not count as memory of a node. */
+async function connectTo(target: Target): Promise<KeyValueClient> {
+  switch (target.kind) {
+    case 'PostgreSQL':
+      return new (await import('./clients/postgres-client.ts')).PostgresClient(target.url)
+    case 'etcd':
+      return new (await import('./clients/etcd-client.ts')).EtcdClient(target.origin)
+    case 'embedded':
+      return new QuorumliteClient(embedded!.db)
+    case 'remote': {
+      const { connect } = await importProduct(target.checkout)
+      const client = await connect({ ...target.options, timeoutMs: CALL_TIMEOUT_MS })
+      return new QuorumliteClient(client, () => client.close())
+    }
+  }
+}

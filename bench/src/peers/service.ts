@@ -1,0 +1,97 @@
+// The parent's side of service-process.ts.
+
+import { fork, type ChildProcess } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import type { ConnectOptions, OpenOptions } from 'quorumlite'
+import { endWithUs } from '../leftovers.ts'
+import { NODE_FLAGS } from '../load/load.ts'
+
+/** A slow call is a result, not an error. */
+export const CALL_TIMEOUT_MS = 60_000
+
+/** What the clients of a workload connect to. */
+export type Target =
+  | { readonly kind: 'PostgreSQL'; readonly url: string }
+  | { readonly kind: 'etcd'; readonly origin: string }
+  | { readonly kind: 'remote'; readonly checkout: string; readonly options: ConnectOptions }
+  | { readonly kind: 'embedded' }
+
+export interface Slice {
+  readonly operations: number
+  readonly opsPerSecond: number
+}
+
+export interface Commands {
+  /** Opens a node, and returns its id. */
+  embed(argument: { checkout: string; options: OpenOptions }): Promise<number>
+  /** Creates the tables and clients of a load. */
+  start(argument: {
+    table: string
+    load: string
+    target: Target
+    concurrent: boolean
+  }): Promise<void>
+  run(argument: { table: string; seconds: number }): Promise<Slice>
+  /** Verifies the tables, and closes the clients. */
+  finish(argument: { table: string }): Promise<void>
+  close(argument: undefined): Promise<void>
+}
+
+export interface Command {
+  readonly id: number
+  readonly name: keyof Commands
+  readonly argument: unknown
+}
+
+export interface Reply {
+  readonly id: number
+  readonly result?: unknown
+  readonly failure?: string
+}
+
+export class Service implements AsyncDisposable {
+  readonly #child: ChildProcess
+  readonly #ended: Promise<string>
+  readonly #waiting = new Map<number, (reply: Reply) => void>()
+  #nextId = 0
+
+  /** @param execArgv options of Node.js */
+  constructor(execArgv: readonly string[] = []) {
+    const module = fileURLToPath(new URL('service-process.js', import.meta.url))
+    const child = (this.#child = fork(module, { execArgv: [...execArgv] }))
+    endWithUs(child)
+    child.on('message', (reply: Reply) => this.#waiting.get(reply.id)!(reply))
+    this.#ended = new Promise((resolve) => {
+      child.on('error', ({ message }) => resolve(`its process failed: ${message}`))
+      child.once('exit', (code, signal) => resolve(`its process ended with ${signal ?? code}`))
+    })
+  }
+
+  get pid(): number {
+    return this.#child.pid!
+  }
+
+  async call<Name extends keyof Commands>(
+    name: Name,
+    argument: Parameters<Commands[Name]>[0],
+  ): Promise<Awaited<ReturnType<Commands[Name]>>> {
+    const id = this.#nextId++
+    const { result, failure } = await new Promise<Reply>((resolve) => {
+      this.#waiting.set(id, resolve)
+      void this.#ended.then((reason) => resolve({ id, failure: reason }))
+      this.#child.send({ id, name, argument } satisfies Command)
+    })
+    this.#waiting.delete(id)
+    if (failure !== undefined) throw new Error(failure)
+    return result as Awaited<ReturnType<Commands[Name]>>
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // A killed process writes no profile.
+    if (NODE_FLAGS.length > 0 && this.#child.connected) {
+      await this.call('close', undefined)
+      this.#child.disconnect()
+    } else this.#child.kill('SIGKILL')
+    await this.#ended
+  }
+}
