@@ -144,7 +144,7 @@ describe.each(['page', 'map block'] as const)('a damaged %s', (what) => {
 })
 
 test('the scrubber has a page repaired that is not in memory', async () => {
-  await start(3, { scrubBytesPerSecond: 1 << 20 })
+  await start(3, { scrubBytesPerSecond: 1 << 20, scrubCycleMs: 0 })
   flipOnDisk(diskOf(0), PGNO)
   await untilRepaired(0)
   expect(eventsOf(0, 'damaged')).toMatchObject([{ pages: [{ database: 'main', pgno: PGNO }] }])

@@ -36,7 +36,7 @@ interface Setup {
 
 async function start({ nodes = 3, limits = {} }: Setup = {}): Promise<void> {
   acknowledged = new Map()
-  const node = { limits: { scrubBytesPerSecond: 0, ...limits } }
+  const node = { limits: { scrubBytesPerSecond: 0, scrubCycleMs: 0, ...limits } }
   cluster = await InlineCluster.start({ seed: 4_100, nodes, node })
   client = await cluster.connect({ timeoutMs: 60_000 })
   await cluster.awaitLeader()

@@ -168,7 +168,7 @@ test('a recovery writes only the pages that the log changes, and forks stay shar
 })
 
 test('the scrubber reads the blocks that forks share once in a cycle', async () => {
-  await start({ scrubBytesPerSecond: 1 << 20 })
+  await start({ scrubBytesPerSecond: 1 << 20, scrubCycleMs: 0 })
   await checkpoint()
   for (let i = 0; i < 20; i++) await fork('source', `fork-${i}`)
   await checkpoint()

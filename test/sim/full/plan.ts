@@ -93,7 +93,7 @@ export function thinkTimeFactor(acknowledged: number): number {
   return acknowledged < ACKNOWLEDGED_MIN ? 1 : 16
 }
 
-const COARSE_TIMING: RaftTiming = { ...DEFAULT_TIMING, tickMs: 100, heartbeatMs: 200 }
+const COARSE_TIMING: RaftTiming = { ...DEFAULT_TIMING, heartbeatMs: 200 }
 
 export interface FullPlan {
   readonly nodes: number
@@ -171,8 +171,9 @@ export function drawPlan(random: SeededRandom): FullPlan {
         ...(random.chance(0.6) && { transactionPagesMax: 8 }),
         writeThreads: random.pick([1, 2]),
         pageMemoryBytes: random.pick(PAGE_MEMORIES),
-        // With the default, scrubbing these few pages takes a second.
+        // At the default rate, scrubbing these few pages takes a second.
         scrubBytesPerSecond: random.pick([1 << 20, 128 << 10, 128 << 10]),
+        scrubCycleMs: 0,
       },
       timing: random.pick([DEFAULT_TIMING, COARSE_TIMING]),
     },

@@ -124,8 +124,10 @@ export const EXPERIMENTAL_LIMITS = {
   trailingEntries: [8_192, 0] as Setting,
   /** Their size. If they are large, fewer are kept. */
   trailingBytes: [64 * MIB, 0] as Setting,
-  /** Pages that are checked against their hashes, in memory and again on disk. 0: none. */
+  /** The highest rate at which pages are checked against their hashes, in memory and again on disk. 0: none. */
   scrubBytesPerSecond: [MIB, 0] as Setting,
+  /** The checks are slower if all pages would take less than this time. 0: always at the highest rate. */
+  scrubCycleMs: [600_000, 0] as Setting,
   /** Interval at which the free disk space is checked. */
   diskCheckMs: [1_000, 1, DAY] as Setting,
   /** A node that has joined and never caught up is removed after this time of silence. */

@@ -40,6 +40,7 @@ export function createIntegrity(
     position: others.position,
     storage,
     sql,
+    state,
     checkpointer,
     databases,
     repair,

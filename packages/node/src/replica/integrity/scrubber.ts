@@ -6,6 +6,7 @@ import { PAGE_BYTES, QuorumliteError, type IntegrityStatus } from '@quorumlite/w
 import type { NodeLimits } from '../../api/limits.ts'
 import type { Checkpointer } from '../checkpoint/checkpointer.ts'
 import type { DatabaseAvailability } from '../checkpoint/database-availability.ts'
+import type { StateMachine } from '../state-machine/state-machine.ts'
 import type { Repair } from './repair.ts'
 
 /** The last page on disk that was checked, across restarts. */
@@ -18,26 +19,29 @@ export interface ScrubberOptions {
   readonly position: ScrubPosition
   readonly storage: GroupStorage
   readonly sql: SqlClient
+  readonly state: StateMachine
   readonly checkpointer: Checkpointer
   readonly databases: DatabaseAvailability
   readonly repair: Repair
   readonly clock: Clock
-  readonly limits: Pick<NodeLimits, 'scrubBytesPerSecond'>
+  readonly limits: Pick<NodeLimits, 'scrubBytesPerSecond' | 'scrubCycleMs'>
   readonly onFailure: (cause: unknown) => void
 }
 
 /** Pages checked at a time, in memory and on disk. Takes half a millisecond in memory and some milliseconds on disk. */
 const SLICE_PAGES = 256
-/** A restart repeats at most so many slices: a minute at the default rate. */
+/** A restart repeats at most so many slices: a minute at the default rate, or a cycle of less data. */
 const UNSTORED_SLICES_MAX = 64
 
 /**
  * Checks all pages in memory and on disk against their hashes, in a cycle and at a limited rate. So
  * corruption of pages that are rarely read is found while other nodes still have intact ones.
+ * With little data it pauses longer between slices, so that an idle node has little to do.
  */
 export class Scrubber {
   readonly #options: ScrubberOptions
-  readonly #intervalMs: number
+  /** The pause between two slices at the highest rate. */
+  readonly #pauseMsMin: number
   #timer: Timer | undefined
   #isStopped = false
   /** The last page on disk that was checked. */
@@ -51,7 +55,7 @@ export class Scrubber {
   constructor(options: ScrubberOptions) {
     this.#options = options
     this.#after = options.position.read()
-    this.#intervalMs = (SLICE_PAGES * PAGE_BYTES * 1_000) / options.limits.scrubBytesPerSecond
+    this.#pauseMsMin = (SLICE_PAGES * PAGE_BYTES * 1_000) / options.limits.scrubBytesPerSecond
   }
 
   get status(): Pick<IntegrityStatus, 'memoryPagesScrubbed' | 'diskPagesScrubbed'> {
@@ -59,9 +63,7 @@ export class Scrubber {
   }
 
   start(): void {
-    const { clock, limits } = this.#options
-    if (this.#isStopped || limits.scrubBytesPerSecond === 0) return
-    this.#timer = clock.setTimer(this.#intervalMs, () => void this.#checkSlice())
+    this.#checkAfter(this.#pauseMsMin)
   }
 
   stop(): void {
@@ -83,8 +85,14 @@ export class Scrubber {
     repair.reportRepair({ from: 'memory', tookMs: Math.round(clock.nowMs() - startMs) })
   }
 
+  #checkAfter(pauseMs: number): void {
+    const { clock, limits } = this.#options
+    if (this.#isStopped || limits.scrubBytesPerSecond === 0) return
+    this.#timer = clock.setTimer(pauseMs, () => void this.#checkSlice())
+  }
+
   async #checkSlice(): Promise<void> {
-    const { databases, onFailure } = this.#options
+    const { databases, state, limits, onFailure } = this.#options
     try {
       if (!databases.corruption) await this.#checkMemory()
       if (!databases.corruption && !this.#isRewriting) await this.#checkDisk()
@@ -93,7 +101,8 @@ export class Scrubber {
       const code = cause instanceof QuorumliteError ? cause.code : undefined
       if (code !== 'DIVERGED' && code !== 'CLOSED' && !this.#isStopped) onFailure(cause)
     }
-    this.start()
+    const slices = Math.max(1, Math.ceil(state.databases.pageCount / SLICE_PAGES))
+    this.#checkAfter(Math.max(this.#pauseMsMin, limits.scrubCycleMs / slices))
   }
 
   async #checkMemory(): Promise<void> {

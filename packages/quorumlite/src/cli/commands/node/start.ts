@@ -159,7 +159,7 @@ once. The exit code is 1 if the node has failed.`)
     )
     .option(
       '--scrub-kib <N>',
-      'pages whose hashes are checked each second, in memory and on disk (default: 1024; 0: none)',
+      'most pages whose hashes are checked each second, in memory and on disk (default: 1024; 0: none)',
       integer(0),
     )
     .option(
