@@ -8,8 +8,8 @@ export const FORMATION_MUTANTS: readonly Mutant[] = mutantsOf('formation', {
   ],
   'members are dialled only at their recorded addresses': [
     'node/src/formation/address-tracker.ts',
-    'await discovery.survey((node) => this.#onFound(node))',
-    'isMissing ? { nodes: [], failures: [] } : await discovery.survey((node) => this.#onFound(node))',
+    'await discovery.survey(',
+    'isMissing ? { nodes: [], failures: [] } : await discovery.survey(',
   ],
   'a silent voter is never replaced': [
     'node/src/replica/membership/membership-plan.ts',

@@ -35,6 +35,8 @@ export class AddressTracker {
   readonly #options: AddressTrackerOptions
   /** The last message about each subject. */
   readonly #reported = new Map<string, string>()
+  /** For the answer of a member: the handshake of the connection that this node had to it then. */
+  readonly #connections = new WeakMap<FoundNode, HandshakeSide>()
   #surveys = 0
   #isRecorded = false
   /** After a recovery, a listed node that is no member may be on another timeline. */
@@ -73,7 +75,10 @@ export class AddressTracker {
     const isMissing =
       this.#mayMissTimeline || network.peers.some(({ nodeId }) => !network.isConnected(nodeId))
     if (!isMissing && caller.clock.nowMs() < this.#nextSurveyMs) return false
-    const { nodes, failures } = await discovery.survey((node) => this.#onFound(node))
+    const { nodes, failures } = await discovery.survey(
+      (node) => this.#onFound(node),
+      (node) => !isMissing && this.#isCurrent(node),
+    )
     timelines.onSurvey(nodes)
     this.#mayMissTimeline =
       self.timeline !== undefined &&
@@ -83,14 +88,27 @@ export class AddressTracker {
     return isMissing
   }
 
-  #onFound({ phase, clusterId, timeline, self: member, address }: FoundNode): void {
+  /** A process keeps its address, so a member is where it was for as long as its connection lasts. */
+  #isCurrent(node: FoundNode): boolean {
+    const { self, network } = this.#options
+    if (node.self.peerId === network.peerId)
+      return node.phase === 'member' && node.timeline === self.timeline
+    const connection = this.#connections.get(node)
+    return connection !== undefined && connection === network.remoteOf(node.self.nodeId)
+  }
+
+  #onFound(node: FoundNode): void {
+    const { phase, clusterId, timeline, self: member, address } = node
     const { self, network, timelines } = this.#options
     if (phase !== 'member') return
     const where = formatAddress(address)
     if (!Buffer.from(clusterId, 'hex').equals(self.clusterId)) {
       this.#report(where, `the listed node at ${where} belongs to another cluster, with other data`)
-    } else if (timeline === self.timeline) network.locate({ ...member, addresses: [address] })
-    else timelines.meet(address)
+    } else if (timeline === self.timeline) {
+      network.locate({ ...member, addresses: [address] })
+      const connection = network.remoteOf(member.nodeId)
+      if (connection) this.#connections.set(node, connection)
+    } else timelines.meet(address)
   }
 
   async #announce(): Promise<boolean> {

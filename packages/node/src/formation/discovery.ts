@@ -68,6 +68,8 @@ export class Discovery {
   readonly #resolve: ResolveAddress
   /** Where this node has reached itself. */
   #own: Endpoint | undefined
+  /** Those of the last survey, by the endpoint. */
+  #answers = new Map<string, FoundNode>()
 
   constructor(
     caller: Caller,
@@ -87,14 +89,15 @@ export class Discovery {
   }
 
   get self(): Applicant {
-    const { peerId, addresses: listening } = this.#caller.transport
+    const { transport } = this.#caller
+    const { peerId } = transport
     const { advertise, name, fixedRole, failureDomain } = this.#options
     const own = this.#own
     const chosen = own && advertise.length === 0 ? [own.address] : advertise
     const addresses =
       chosen.length > 0
         ? chosen.map((each) => withPeer(withoutPeer(each), peerId))
-        : preferExternal(listening)
+        : preferExternal(transport.addresses)
     const entry = own?.entry ?? `${name} at ${addresses.map(withoutPeer).join()}`
     const { storageId } = this.#storage
     const placement = { ...toPlacement(fixedRole), ...(failureDomain && { failureDomain }) }
@@ -115,19 +118,32 @@ export class Discovery {
     })
   }
 
-  /** Resolves all names again, and asks all addresses at the same time. `onFound` gets each answer without waiting for the others. */
-  async survey(onFound?: (node: FoundNode) => void): Promise<Survey> {
+  /**
+   * Resolves all names again, and asks all addresses at the same time.
+   *
+   * @param onFound gets each new answer without waiting for the others
+   * @param isCurrent whether an answer of the last survey still holds, which saves a connection
+   */
+  async survey(
+    onFound?: (node: FoundNode) => void,
+    isCurrent?: (node: FoundNode) => boolean,
+  ): Promise<Survey> {
     const { peers, size } = this.#options
     const own: Endpoint[] = []
+    const earlier = this.#answers
+    const latest = new Map<string, FoundNode>()
+    const askEndpoint = async (endpoint: Endpoint): Promise<FoundNode | CallFailure> => {
+      const key = `${endpoint.address} ${endpoint.resolved}`
+      const known = earlier.get(key)
+      const answer = known && isCurrent?.(known) ? known : await this.#ask(endpoint)
+      if (!('self' in answer)) return answer
+      latest.set(key, answer)
+      if (answer !== known && !this.#isSelf(answer)) onFound?.(answer)
+      return answer
+    }
     const askEntry = async (listed: string): Promise<(FoundNode | CallFailure)[]> => {
       const endpoints = await this.#endpointsOf(listed)
-      const answers = await Promise.all(
-        endpoints.map(async (endpoint) => {
-          const answer = await this.#ask(endpoint)
-          if ('self' in answer && !this.#isSelf(answer)) onFound?.(answer)
-          return answer
-        }),
-      )
+      const answers = await Promise.all(endpoints.map(askEndpoint))
       const here = endpoints.filter((_, i) => this.#isSelf(answers[i]!))
       // On its own machine, a name often has addresses that lead other machines elsewhere, such as
       // 127.0.1.1.
@@ -139,6 +155,7 @@ export class Discovery {
       askEntry(listed).catch((cause: unknown) => [toCallFailure(listed, cause)]),
     )
     const results = (await Promise.all(entries)).flat()
+    this.#answers = latest
     // Of several entries that lead here, the earlier choice is kept, so that the recorded address
     // does not alternate.
     this.#own = own.find(({ address }) => address === this.#own?.address) ?? own[0] ?? this.#own
