@@ -55,6 +55,25 @@ test.each([3, 5])(
   },
 )
 
+test.each([0, 25, 50, 75])(
+  'a follower gives its leader up 0.8 s after the last message, also %i ms later in a tick',
+  async (offsetMs) => {
+    const { cluster, client, leader } = await start({ seed: 1 })
+    await cluster.clock.advance(offsetMs)
+    await cluster.run(client.execute(INSERT))
+    const stalled = stall(cluster, leader, 2_000)
+    const followers = cluster.running().filter((i) => i !== leader)
+    const replicas = followers.map((i) => cluster.node(i).server.replica)
+    const findFirst = () => replicas.find(({ raft }) => raft.leader === 0)
+    await cluster.clock.advance(700)
+    while (!findFirst()) await cluster.clock.advance(1)
+    expect(findFirst()!.messages.stalenessMs).toBeGreaterThanOrEqual(800)
+    expect(findFirst()!.messages.stalenessMs).toBeLessThan(815)
+    await cluster.run(stalled)
+    await cluster.close()
+  },
+)
+
 test('a leader that was late before may be silent for longer, and keeps its open transactions', async () => {
   const { cluster, client, leader } = await start({ seed: 1 })
   const term = termOf(cluster)

@@ -55,7 +55,7 @@ test.each<[keyof typeof CALLS, string, unknown]>([
   ['open', 'limits.experimental.sessionsMax', -1],
   ['open', 'limits.experimental.openReadsMax', 'many'],
   ['open', 'timing.tickMs', NaN],
-  ['open', 'timing.heartbeatMs', 10],
+  ['open', 'timing.heartbeatMs', 0],
   ['open', 'timing.electionTimeoutMs', 200],
   ['open', 'client.timeoutMs', '5'],
   ['open', 'local.timeLimitMs', 0],

@@ -21,7 +21,7 @@ import { type Logger, LOG_LEVELS } from './logger.ts'
 
 /** Intervals of the Raft protocol, in milliseconds. */
 export interface RaftTiming {
-  /** Interval of the node's timer. */
+  /** Interval of the node's timer. Each tick wakes an idle node. Default: 100, or `heartbeatMs` if that is less. */
   readonly tickMs: number
   /** Interval of the leader's heartbeats; a multiple of `tickMs`. */
   readonly heartbeatMs: number
@@ -33,7 +33,11 @@ export interface RaftTiming {
   readonly electionTimeoutMs: number
 }
 
-export const DEFAULT_TIMING: RaftTiming = { tickMs: 50, heartbeatMs: 100, electionTimeoutMs: 1_000 }
+export const DEFAULT_TIMING: RaftTiming = {
+  tickMs: 100,
+  heartbeatMs: 100,
+  electionTimeoutMs: 1_000,
+}
 
 /** Progress of the conversion of a data directory of release 0.2, at its first start. */
 export interface StartProgress {
@@ -225,7 +229,8 @@ export function resolveTiming(
   given: Partial<RaftTiming> = {},
   defaults: RaftTiming = DEFAULT_TIMING,
 ): RaftTiming {
-  const { tickMs = defaults.tickMs, heartbeatMs = defaults.heartbeatMs } = given
+  const { heartbeatMs = defaults.heartbeatMs } = given
+  const { tickMs = Math.min(defaults.tickMs, heartbeatMs) } = given
   const { electionTimeoutMs = defaults.electionTimeoutMs } = given
   checkOption('timing.heartbeatMs', heartbeatMs, rule.atLeast(tickMs, 'tickMs'))
   checkOption(

@@ -121,11 +121,15 @@ export class Checkpointer {
     this.#onDamaged = listener
   }
 
+  get isRunning(): boolean {
+    return this.#running !== undefined
+  }
+
   get metrics(): CheckpointMetrics {
     return {
       ...this.#written,
       lastCheckpointMs: this.#lastCheckpointMs,
-      checkpointRunning: this.#running !== undefined,
+      checkpointRunning: this.isRunning,
       logBytesSinceCheckpoint: this.#schedule.logBytes,
     }
   }

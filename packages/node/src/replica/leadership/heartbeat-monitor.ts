@@ -1,5 +1,5 @@
 import type { RawNode } from '@quorumlite/raft'
-import type { Clock } from '@quorumlite/runtime'
+import type { Clock, Timer } from '@quorumlite/runtime'
 import type { RaftTiming } from '../../api/options.ts'
 import type { RaftMessageReceiver } from '../raft/message-receiver.ts'
 import { PeakDuration } from '../raft/peak-duration.ts'
@@ -28,21 +28,32 @@ export class HeartbeatMonitor {
   /** The sender of the last message; 0 if this node has led since. */
   #leader = 0
   #contactMs = -Infinity
-  /** Ticks and not time, because messages of the leader may be waiting after a pause of this process. */
-  #silentTicks = 0
+  /** Grows by at most one tick at a time, because messages of the leader may be waiting after a pause of this process. */
+  #silentMs = 0
+  /** For a timeout that ends between two ticks. */
+  #timer: Timer | undefined
 
   constructor(options: HeartbeatMonitorOptions) {
     this.#options = options
     this.#gap = new PeakDuration(options.clock, GAP_HALF_LIFE_MS)
+    options.messages.onLeaderContact(() => this.#onContact())
   }
 
   tick(): void {
-    const { raft, messages, detector, timing } = this.#options
+    const { raft, detector, clock, timing } = this.#options
     if (raft.role === 'leader') this.#leader = 0
-    else if (messages.leaderContactMs > this.#contactMs) this.#onContact(messages.leaderContactMs)
-    else if (this.#leader !== 0 && ++this.#silentTicks * timing.tickMs >= this.#timeoutMs) {
-      detector.suspect(this.#leader)
+    if (this.#leader === 0) return
+    this.#silentMs = Math.min(this.#silentMs + timing.tickMs, clock.nowMs() - this.#contactMs)
+    const leftMs = this.#timeoutMs - this.#silentMs
+    if (leftMs <= 0) detector.suspect(this.#leader)
+    else if (leftMs < timing.tickMs) {
+      this.#timer?.cancel()
+      this.#timer = clock.setTimer(leftMs, () => detector.suspect(this.#leader))
     }
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
   }
 
   get #timeoutMs(): number {
@@ -50,13 +61,16 @@ export class HeartbeatMonitor {
     return electionTimeoutMs / 2 + GAP_FACTOR * Math.max(this.#gap.ms, heartbeatMs)
   }
 
-  #onContact(contactMs: number): void {
-    const { raft, timing } = this.#options
+  #onContact(): void {
+    const { raft, clock, timing } = this.#options
+    const nowMs = clock.nowMs()
     // Limited, so that a long partition is forgotten as soon as a short one.
-    const gapMs = Math.min(contactMs - this.#contactMs, timing.electionTimeoutMs)
+    const gapMs = Math.min(nowMs - this.#contactMs, timing.electionTimeoutMs)
     if (raft.leader === this.#leader) this.#gap.record(gapMs)
     this.#leader = raft.leader
-    this.#contactMs = contactMs
-    this.#silentTicks = 0
+    this.#contactMs = nowMs
+    this.#silentMs = 0
+    this.#timer?.cancel()
+    this.#timer = undefined
   }
 }

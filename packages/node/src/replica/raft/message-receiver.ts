@@ -29,6 +29,7 @@ export interface RaftMessageReceiverOptions {
 export class RaftMessageReceiver {
   readonly #options: RaftMessageReceiverOptions
   #lastLeaderContactMs = -Infinity
+  readonly #contactListeners: (() => void)[] = []
   #isSpare: boolean | undefined
   readonly #stalledMs = new Map<number, number>()
 
@@ -36,9 +37,9 @@ export class RaftMessageReceiver {
     this.#options = options
   }
 
-  /** The time of the last message of a leader; -Infinity if there was none. */
-  get leaderContactMs(): number {
-    return this.#lastLeaderContactMs
+  /** Calls `listener` after each message of the leader. */
+  onLeaderContact(listener: () => void): void {
+    this.#contactListeners.push(listener)
   }
 
   /** Milliseconds since the last message of a leader; 0 on the leader, Infinity if there was none. */
@@ -85,6 +86,7 @@ export class RaftMessageReceiver {
     if (message.from !== raft.leader) return
     this.#lastLeaderContactMs = clock.nowMs()
     if (message.type === MessageType.heartbeat) this.#isSpare = message.reject
+    for (const listener of this.#contactListeners) listener()
   }
 }
 

@@ -158,6 +158,14 @@ export class PeerNetwork {
     return [...peers.values()].map((peer) => this.#rotated.update(peer))
   }
 
+  /** The node ids of `peers`, which are much cheaper to list. */
+  get peerNodeIds(): Set<number> {
+    const nodeIds = new Set(this.#located.keys())
+    for (const { nodeId } of this.#members.all()) nodeIds.add(nodeId)
+    nodeIds.delete(this.#options.self.nodeId)
+    return nodeIds
+  }
+
   #peer(nodeId: number): Peer | undefined {
     return this.peers.find((peer) => peer.nodeId === nodeId)
   }

@@ -107,7 +107,7 @@ export class ChangeReporter {
         nodeId,
       })
     }
-    for (const { nodeId } of network.peers) {
+    for (const nodeId of network.peerNodeIds) {
       if (this.#connected.has(nodeId) || !network.isConnected(nodeId)) continue
       this.#connected.add(nodeId)
       onEvent({ kind: 'peerConnected', message: `${this.#describe(nodeId)} is connected`, nodeId })

@@ -21,7 +21,7 @@ export function createStallDetector(
       appliedIndex: state.appliedIndex,
       publishedIndex: published.index,
       durableIndex: storage.lastIndex(),
-      pageTransfers: checkpointer.metrics.checkpointRunning ? disk.writes : 0,
+      pageTransfers: checkpointer.isRunning ? disk.writes : 0,
       isReplacingDatabases: databases.state !== 'serving' || databases.corruption !== undefined,
     }),
     timing,

@@ -270,6 +270,7 @@ function addTeardownSteps({ teardown, core, requests, cluster, pages }: Parts): 
   teardown.add((reason) => requests.readIndexes.failAll(reason))
   teardown.add(() => requests.points.close())
   teardown.add(() => cluster.leadership.detector.stop())
+  teardown.add(() => cluster.leadership.heartbeats.stop())
   teardown.add(() => pages.scrubber.stop())
   teardown.add(() => pages.repair.stop())
   teardown.add(() => core.checkpointer.idle())
