@@ -44,6 +44,12 @@ export const peers: Suite = {
       comparisons.push(...(await compare(load, contestants, { ...options, isCold, progress })))
     }
 
+    if (loads.some((load) => 'concurrent' in load)) {
+      for (const name of ['quorumlite', 'base'] as const) {
+        if (contestants.get(name)?.concurrent !== false) continue
+        options.remark(`${name} does not know 'concurrent', and ran default transactions.`)
+      }
+    }
     const systems = [...versions].map((each) => each.join(' ')).join(', ')
     const verdicts = comparisons.map(meetsBar).filter((each) => each !== undefined)
     options.remark(`${verdicts.filter(Boolean).length} of ${verdicts.length} bars met. ${systems}.`)
@@ -69,7 +75,7 @@ function rivalsOf({ bars }: Load, { base }: SuiteOptions): Rival[] {
 async function startContestants(
   rivals: ReadonlySet<Rival>,
   owner: Owner,
-  { base, progress, remark, addVersion }: SuiteOptions,
+  { base, progress, addVersion }: SuiteOptions,
 ): Promise<Contestants> {
   // Finds all that may be missing before it starts anything.
   const postgres = rivals.has('PostgreSQL') ? findPostgres() : undefined
@@ -82,7 +88,6 @@ async function startContestants(
     const service = owner.use(new Service())
     const servers = await start()
     const concurrent = (await servers.hasConcurrentTransactions?.()) ?? true
-    if (!concurrent) remark(`${name} does not know 'concurrent', and ran default transactions.`)
     contestants.set(name, { name, servers, service, concurrent })
   }
   if (postgres) await add('PostgreSQL', () => startPostgres(postgres, owner, addVersion))
