@@ -1,7 +1,7 @@
 import type { Database, Transaction, TransactionOptions } from 'quorumlite'
 import { SqlClient, type Execute, type KeyAndValue, type Parameter } from './client.ts'
 
-const CONCURRENT = { concurrent: true } as TransactionOptions
+const CONCURRENT: TransactionOptions = { concurrent: true }
 
 /** A database of `connect()` or of `open()`, of this build or of another one. */
 export class QuorumliteClient extends SqlClient {
