@@ -135,6 +135,12 @@ test.each([
   const idOf = (i: number): number => cluster.node(i).info.nodeId
   const downId = idOf(down!)
   cluster.crash(down!)
+  // It is the last to acknowledge an entry, and must not count as down for that.
+  cluster.network.setDelay(
+    { minMs: 50, maxMs: 50 },
+    cluster.machines[healthy!]!.peerId,
+    cluster.machines[leader]!.peerId,
+  )
   for (const change of [
     admin.removeNode(idOf(healthy!)),
     admin.setRole(idOf(healthy!), 'standby'),

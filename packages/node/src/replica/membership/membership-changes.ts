@@ -280,9 +280,10 @@ export class MembershipChanges {
     const { voters } = state.confState
     if (!voters.includes(nodeId)) return
     const isUp = await this.#proposer.probe()
-    const findRisk = (): string | undefined =>
-      findRemovalRisk(nodeId, voters, new Set(voters.filter(isUp)))
-    if (await adminQueue.waitUntil(() => findRisk() === undefined, VOTERS_TIMEOUT_MS)) return
+    const findRisk = (...alsoUp: number[]): string | undefined =>
+      findRemovalRisk(nodeId, voters, new Set([...voters.filter(isUp), ...alsoUp]))
+    // The node itself may only be the last to acknowledge. Removing one that is down has no risk.
+    if (await adminQueue.waitUntil(() => findRisk(nodeId) === undefined, VOTERS_TIMEOUT_MS)) return
     const risk = findRisk()
     if (risk !== undefined) throw new QuorumliteError('LOWER_AVAILABILITY', risk)
   }
