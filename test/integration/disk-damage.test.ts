@@ -210,6 +210,7 @@ test('a receiver reads no unchanged page before it installs a snapshot', async (
   await writeBeyondLog('update t set v = 3 where id = 1')
   await cluster.launchNode(behind)
   await cluster.until(() => eventsOf(behind, 'snapshotInstalled').length > 0, 'a snapshot')
+  await cluster.until(() => cluster.running().includes(behind), 'its start')
   expect(cluster.events.filter(({ event }) => /damaged|Failed/.test(event.kind))).toEqual([])
   expect(await query(behind)).toEqual([{ sum: 2 * ROWS + 1 }])
   await untilRepaired(behind)

@@ -121,7 +121,7 @@ test('no copy of a cancelled write runs, also under another leader', async () =>
   const request = write(raw.key(), 'insert into t values (1)', 'shop')
   const first = outcomeOf(raw.send(request).answer)
   expect(await cancel((await work())[1]!.id)).toBe('cancelled')
-  expect(await first).toBe('CANCELLED')
+  expect(await run(first)).toBe('CANCELLED')
   await run(tx.rollback())
   cluster.crash(0)
   const again = await openRaw(token, await cluster.awaitLeader())
@@ -183,7 +183,7 @@ test('a write that has run waits for the majority, and is not reported as cancel
 })
 
 test('reads on a follower wait for the leader or their client, and are cancelled there', async () => {
-  const { cluster, tokenFor, openRaw, work, cancel } = await start()
+  const { cluster, run, tokenFor, openRaw, work, cancel } = await start()
   const raw = await openRaw(await tokenFor('app', 'admin', 'shop'), 2)
   const unread = outcomeOf(raw.send(query(MANY_ROWS, { database: 'shop', window: 1 })).answer)
   await cluster.clock.advance(50)
@@ -195,7 +195,7 @@ test('reads on a follower wait for the leader or their client, and are cancelled
     { nodeId: 3, kind: 'query', state: 'waiting', waitsFor: 'leader', sql: 'select ?' },
   ])
   for (const { id } of listed) expect(await cancel(id)).toBe('cancelled')
-  expect([await unread, await late]).toEqual(['CANCELLED', 'CANCELLED'])
+  expect(await run(Promise.all([unread, late]))).toEqual(['CANCELLED', 'CANCELLED'])
   await cluster.clock.advance(1_000)
   expect(cluster.pins(2)).toBe(0)
 })

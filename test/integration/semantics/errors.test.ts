@@ -118,7 +118,8 @@ describe('inside transaction()', () => {
       on.db.execute('insert into t values (2)'),
     )
     const { later } = await on.run(
-      on.db.transaction(async () => {
+      on.db.transaction(async (tx) => {
+        await tx.query('select 1')
         onOpen()
         await on.db.query('select 1')
         await on.client.execute('create table elsewhere (v)')

@@ -109,9 +109,13 @@ export class TransactionHandler {
     return this.#open.size > 0
   }
 
-  /** The SQL worker does not answer. A transaction that has not begun can still move to another node. */
+  /**
+   * The SQL worker does not answer. A transaction that has not begun can still move to another node,
+   * unless it has sent a statement: that may be the cause, and the driver would send it again.
+   */
   onBlocked(error: QuorumliteError): void {
-    for (const { refuseBegin } of this.#open.values()) refuseBegin?.(error)
+    for (const { refuseBegin, steps } of this.#open.values())
+      if (steps.size === 0) refuseBegin?.(error)
   }
 
   /** By id. Includes those that wait for the writer. */
