@@ -51,10 +51,12 @@ test('a client without a leader asks each node about once a second', async () =>
     if (request.waitForLeaderMs) asked++
     ask(request, answer)
   }
+  const beganMs = cluster.clock.nowMs()
   const write = cluster.run(driver.execute('create table t (a)', [], { timeoutMs: 60_000 }))
   await Promise.all([write, restartIn(10_000, others)])
   expect(asked).toBeGreaterThan(3)
-  expect(asked).toBeLessThan(15)
+  // The election after the restart may take several rounds.
+  expect(asked).toBeLessThan((1.4 * (cluster.clock.nowMs() - beganMs)) / 1_000)
 })
 
 /** Stops all other nodes, and waits until the first one has noticed. */
