@@ -124,22 +124,21 @@ describe('a concurrent transaction', () => {
   test('keeps the time and the random values of each statement, and gives them to no other', () =>
     run(async (db, { cluster }) => {
       const INSERT =
-        "insert into note values (hex(randomblob(16)) || unixepoch('subsec')) returning text"
+        "insert into note values (hex(randomblob(64)) || unixepoch('subsec')) returning text"
+      const insert = async (on: Database | Transaction): Promise<string> =>
+        (await on.execute<{ text: string }>(INSERT)).rows[0]!.text
       const tx = await db.begin(CONCURRENT)
-      const seen = await valuesOf(tx, INSERT)
-      for (let i = 0; i < 3; i++) {
-        await pause(cluster, 10)
-        seen.push(
-          ...(
-            await db.execute('insert into note values (hex(randomblob(16))) returning text', [], {
-              values: true,
-            })
-          ).rows.flat(),
-        )
-        await tx.query('select 1')
-      }
+      const own = await insert(tx)
+      const afterFirstRun = await insert(db)
+      await pause(cluster, 10)
       await tx.commit()
-      expect(new Set(await valuesOf(db, 'select * from note'))).toEqual(new Set(seen))
+      const afterSecondRun = await insert(db)
+      expect(await valuesOf(db, 'select * from note order by rowid')).toEqual([
+        afterFirstRun,
+        own,
+        afterSecondRun,
+      ])
+      expect(afterFirstRun).not.toContain(afterSecondRun.slice(0, 16))
     }))
 
   test('keeps its savepoints and settings', () =>

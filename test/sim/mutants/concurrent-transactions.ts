@@ -18,11 +18,6 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       'this.#log.repeat(session.statements, timer)',
       'void timer',
     ],
-    'a concurrent transaction is rolled back without a confirmation': [
-      'node/src/server/transaction-handler.ts',
-      'if (!confirms) done()',
-      'if (!confirms || epoch) done()',
-    ],
   }),
   ...mutantsOfTests('test/integration/concurrent-transactions.test.ts', {
     'conflicts when another write changes': {
@@ -40,6 +35,11 @@ export const CONCURRENT_TRANSACTION_MUTANTS: readonly Mutant[] = [
       ],
     },
     'is not passed on by': {
+      'a concurrent transaction is rolled back without a confirmation': [
+        'node/src/server/transaction-handler.ts',
+        'if (!confirms) done()',
+        'if (!confirms || epoch) done()',
+      ],
       'the error of a function is passed on before what it saw is committed': [
         DRIVER,
         'return (await this.#confirm()) ?? error',
