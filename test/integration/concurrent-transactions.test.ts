@@ -1,6 +1,5 @@
 // Transactions that yield the writer between their statements, and BEGIN with the first statement.
 
-import { setImmediate } from 'node:timers/promises'
 import type { Database, OpenTransaction, Transaction } from '@quorumlite/client'
 import { clusterOf } from '@quorumlite/cluster'
 import {
@@ -125,7 +124,7 @@ describe('a concurrent transaction', () => {
     run(async (db, { cluster }) => {
       const INSERT =
         "insert into note values (hex(randomblob(64)) || unixepoch('subsec')) returning text"
-      const insert = async (on: Database | Transaction): Promise<string> =>
+      const insert = async (on: Pick<Transaction, 'execute'>): Promise<string> =>
         (await on.execute<{ text: string }>(INSERT)).rows[0]!.text
       const tx = await db.begin(CONCURRENT)
       const own = await insert(tx)
@@ -300,16 +299,16 @@ describe('a concurrent transaction', () => {
 
 describe('what a concurrent transaction has read from a leader that is cut off', () => {
   const INSUFFICIENT = new Error('the balance is too low')
-  type End = (tx: Transaction) => Promise<unknown>
+  type End = (tx: Transaction, pauseFor: (ms: number) => Promise<void>) => Promise<unknown>
   const ends: [string, End][] = [
     ['an error of its function', () => Promise.reject(INSUFFICIENT)],
     ['a rollback', (tx) => tx.rollback()],
     ['a rollback whose error is ignored', (tx) => tx.rollback().catch(() => undefined)],
     [
       'an error after a rollback that is not awaited',
-      async (tx) => {
+      async (tx, pauseFor) => {
         tx.rollback().catch(() => undefined)
-        await setImmediate()
+        await pauseFor(1)
         throw INSUFFICIENT
       },
     ],
@@ -342,7 +341,7 @@ describe('what a concurrent transaction has read from a leader that is cut off',
       const outcome = db.transaction(async (tx) => {
         await pause(cluster, 10)
         seen = await valuesOf(tx, BALANCE)
-        await end(tx)
+        await end(tx, (ms) => pause(cluster, ms))
       }, CONCURRENT)
       await expect(outcome).rejects.toMatchObject({ code: 'TRANSACTION_LOST' })
       expect(seen).toEqual([0])
@@ -364,10 +363,12 @@ describe('what a concurrent transaction has read from a leader that is cut off',
   test('is passed on while the leader has its majority, and later reads see it', () =>
     run(async (db, { client }) => {
       const before = client.position!.index
-      const refuse: End = (tx) => tx.query(BALANCE).then(() => Promise.reject(INSUFFICIENT))
+      const refuse = (tx: Transaction): Promise<unknown> =>
+        tx.query(BALANCE).then(() => Promise.reject(INSUFFICIENT))
       await expect(db.transaction(refuse, CONCURRENT)).rejects.toBe(INSUFFICIENT)
       expect(client.position!.index).toBeGreaterThan(before)
-      const collide: End = (tx) => tx.execute('insert or rollback into account values (1, 0)')
+      const collide = (tx: Transaction): Promise<unknown> =>
+        tx.execute('insert or rollback into account values (1, 0)')
       await expect(db.transaction(collide, CONCURRENT)).rejects.toMatchObject({
         code: 'CONSTRAINT_PRIMARYKEY',
       })
@@ -381,7 +382,8 @@ describe('the function of a transaction', () => {
       await db.transaction(async (tx) => {
         await other.execute(DEPOSIT)
         const write = other.execute(DEPOSIT)
-        await pause(cluster, 0)
+        const { writes } = cluster.node(cluster.leader()!).server.replica
+        while (writes.pendingCount === 0) await pause(cluster, 0.01)
         const rows = await tx.query(BALANCE)
         expect(rows).toEqual([{ balance: 102 }])
         expect(rows.position.index).toBeGreaterThanOrEqual((await write).position.index)
