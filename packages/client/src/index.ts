@@ -2,6 +2,30 @@
 import '@quorumlite/runtime'
 
 export type { Client, DatabaseInfo, ImportFile, ImportSource } from './api/client.ts'
+export type {
+  CommitEvent,
+  CommitNotice,
+  CommitStream,
+  CommitStreamOptions,
+  DatabaseCopied,
+  DatabaseCreated,
+  DatabaseDropped,
+  DatabaseNotice,
+  DraftAdopted,
+  DraftsDiscarded,
+  EventPosition,
+  PagesCommitted,
+  SettingsChanged,
+  StreamProgress,
+} from './api/commit-stream.ts'
+export type {
+  Catalog,
+  Page,
+  PageBatch,
+  PageStream,
+  PageStreamOptions,
+  StoredDatabase,
+} from './api/page-stream.ts'
 export type { Database } from './api/database.ts'
 export type {
   BeginOptions,

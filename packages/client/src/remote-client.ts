@@ -20,6 +20,7 @@ import {
 import assert from 'node:assert'
 import { checkHandle, checkCallOptions } from './api/check-options.ts'
 import type { Client, DatabaseInfo, ImportSource } from './api/client.ts'
+import type { CommitNotice, CommitStream, CommitStreamOptions } from './api/commit-stream.ts'
 import type { Database } from './api/database.ts'
 import type {
   ChunkedReadOptions,
@@ -32,6 +33,7 @@ import type {
   SizeLimitOptions,
   CloseOptions,
 } from './api/options.ts'
+import type { PageStream, PageStreamOptions } from './api/page-stream.ts'
 import type { Rows, WriteHandle, WriteOutcome } from './api/result.ts'
 import type { StatementInput } from './api/statement.ts'
 import type { ExportStream } from './api/streams.ts'
@@ -148,6 +150,16 @@ export class RemoteClient extends RemoteDatabase implements Client {
     const send = toSendImport(name, content, options)
     using deadline = this.createDeadline({ ...options, timeoutMs })
     await this.context.writes.run(send, deadline, name)
+  }
+
+  commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
+  commits(options?: CommitStreamOptions & { readonly pages?: true }): CommitStream
+  commits(_options: CommitStreamOptions = {}): CommitStream<unknown> {
+    throw new QuorumliteError('UPGRADE_REQUIRED', 'no node serves commits yet')
+  }
+
+  pages(_options: PageStreamOptions = {}): PageStream {
+    throw new QuorumliteError('UPGRADE_REQUIRED', 'no node serves pages yet')
   }
 
   async outcomeOf(handle: WriteHandle, options: OperationOptions = {}): Promise<WriteOutcome> {

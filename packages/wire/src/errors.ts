@@ -249,6 +249,10 @@ export const ERROR_CODES = {
     retryable: true,
     hint: 'Run the read again, in smaller parts. It took longer than its snapshot is kept.',
   },
+  POSITION_TOO_OLD: {
+    retryable: false,
+    hint: 'Read the changed pages with pages(), and continue after the position of its catalog. Nodes keep commits for commitHistoryMs.',
+  },
   STALE: {
     retryable: true,
     hint: 'Ask another node, or allow staler reads. This one had no recent contact to a leader.',

@@ -1,4 +1,5 @@
 import type { Member, NodeMetrics, NodeStatus, LogPosition } from '@quorumlite/wire'
+import type { CommitNotice, CommitStream, CommitStreamOptions } from './commit-stream.ts'
 import type { Database } from './database.ts'
 import type {
   CopyDatabaseOptions,
@@ -9,6 +10,7 @@ import type {
   SizeLimitOptions,
   CloseOptions,
 } from './options.ts'
+import type { PageStream, PageStreamOptions } from './page-stream.ts'
 import type { WriteHandle, WriteOutcome } from './result.ts'
 
 /** The bytes of an SQLite file. A function is called again if the upload has to start again. */
@@ -95,6 +97,29 @@ export interface Client extends Database, AsyncDisposable {
    * await client.importDatabase('main', await fs.openAsBlob('export.db'), { onProgress: console.log })
    */
   importDatabase(name: string, source: ImportSource, options?: ImportOptions): Promise<void>
+
+  /**
+   * Follows what is committed: with the changed pages, or with `pages: false` as notices.
+   *
+   * @example
+   * for await (const notice of client.commits({ database: 'shop', pages: false })) {
+   *   if (notice.kind === 'changed') cache.clear()
+   * }
+   */
+  commits(options: CommitStreamOptions & { readonly pages: false }): CommitStream<CommitNotice>
+  commits(options?: CommitStreamOptions & { readonly pages?: true }): CommitStream
+  /**
+   * The pages of databases at one log position: all, or those that have changed. Together with
+   * {@link Client.commits} after that position, they give an exact copy. Writers are not blocked.
+   * It needs the role `admin` for all databases.
+   *
+   * @example
+   * await using stream = client.pages({ database: 'shop' })
+   * const { position } = await stream.catalog()
+   * for await (const { database, pages } of stream) await copy.write(database.id, pages)
+   * for await (const event of client.commits({ database: 'shop', after: position })) await copy.apply(event)
+   */
+  pages(options?: PageStreamOptions): PageStream
 
   /**
    * The outcome of a write that failed with OUTCOME_UNKNOWN, in this process or another one. If it
