@@ -1,0 +1,35 @@
+// What the routes of a gateway share.
+
+import type { HttpBindings } from '@hono/node-server'
+import type { Client } from '@quorumlite/client'
+import type { Context, MiddlewareHandler } from 'hono'
+import type { BodyReader } from './body-reader.ts'
+import type { GatewayLimits, GatewayOptions } from './options.ts'
+
+/** The variables are set by `authenticate`. The bindings are missing in `gateway.fetch()`. */
+export interface GatewayEnv {
+  Bindings: Partial<HttpBindings>
+  Variables: {
+    /**
+     * Has the rights of the request's token, and returns integers as bigints only where a call asks
+     * for it. All requests with that token share it: never change a setting on it.
+     */
+    client: Client
+    /** The user of Basic authentication; otherwise empty. */
+    user: string
+    body: BodyReader
+  }
+}
+
+export type RequestContext = Context<GatewayEnv>
+
+export interface GatewayContext {
+  readonly options: GatewayOptions
+  readonly limits: GatewayLimits
+  /** The name of the default database. */
+  readonly database: string
+  /** Refuses a request without a token that the cluster accepts. */
+  readonly authenticate: MiddlewareHandler<GatewayEnv>
+  /** Aborted when the gateway begins to close. Responses that have no end must stop then. */
+  readonly closing: AbortSignal
+}

@@ -1,0 +1,81 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { getRequestListener } from '@hono/node-server'
+import { checkOptions, rule } from '@quorumlite/wire'
+import { Hono } from 'hono'
+import { cors } from 'hono/cors'
+import { createApiRoutes } from './api/routes.ts'
+import { createAuthentication } from './authenticate.ts'
+import { createConsoleRoutes } from './console/routes.ts'
+import type { GatewayContext, GatewayEnv } from './context.ts'
+import { describeError, HttpError } from './http-error.ts'
+import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
+import { respondError } from './respond.ts'
+import { TokenClients } from './token-clients.ts'
+
+/** Answers HTTP requests with the rights of their tokens. It has no data and no rights of its own. */
+export interface Gateway extends AsyncDisposable {
+  /** For servers that use the classes of `fetch`. The path has to be relative to the gateway. */
+  readonly fetch: (request: Request) => Promise<Response>
+  /** For `node:http`, `node:https` and Express. No middleware may read the body before it. */
+  readonly listener: (request: IncomingMessage, response: ServerResponse) => void
+  /** All routes, with `:name` for a variable part of the path. */
+  readonly routes: readonly { readonly method: string; readonly path: string }[]
+  /** Rolls back open transactions, and closes the connections to the cluster. Idempotent. */
+  close(): Promise<void>
+}
+
+/**
+ * Creates a gateway for a server of your own. It connects to the cluster at the first request of
+ * each token. Tokens travel in the requests, so that server needs TLS.
+ *
+ * @throws OptionError for an unknown option or a wrong value
+ * @example
+ * const gateway = createGateway({ addresses: ['db-1:4100', 'db-2:4100'] })
+ * https.createServer({ cert, key }, gateway.listener).listen(4180)
+ */
+export function createGateway(options: GatewayOptions): Gateway {
+  checkOptions(options, rule.object(GATEWAY_RULES))
+  const limits = limitsOf(options)
+  const clients = new TokenClients(options, limits)
+  const closing = new AbortController()
+  const app = createApp({
+    options,
+    limits,
+    database: options.database ?? 'main',
+    authenticate: createAuthentication(clients, limits),
+    closing: closing.signal,
+  })
+  // By default the library replaces the classes Request and Response of the whole process.
+  const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false })
+  const close = (): Promise<void> => {
+    closing.abort()
+    return clients.close()
+  }
+  const routes = new Map(app.routes.map(({ method, path }) => [method + path, { method, path }]))
+  return {
+    fetch: async (request) => app.fetch(request, {}),
+    listener: (request, response) => void listener(request, response),
+    routes: [...routes.values()].filter(({ method }) => method !== 'ALL'),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+function createApp(context: GatewayContext): Hono<GatewayEnv> {
+  const { cors: origins = [], console: hasConsole = true, logger } = context.options
+  const app = new Hono<GatewayEnv>()
+  if (origins.length > 0)
+    app.use(cors({ origin: origins.includes('*') ? '*' : [...origins], maxAge: 600 }))
+  app.route('/api', createApiRoutes(context))
+  if (hasConsole) app.route('/console', createConsoleRoutes(context))
+  app.notFound((c) => {
+    const message = `there is no endpoint for ${c.req.method} at this path`
+    return respondError(c, new HttpError(404, 'NOT_FOUND', message, 'See docs/http.md.'))
+  })
+  app.onError((err, c) => {
+    if (describeError(err).status === 500)
+      logger?.error({ err, path: c.req.path }, 'a request to the gateway has failed')
+    return respondError(c, err)
+  })
+  return app
+}

@@ -1,0 +1,77 @@
+import { type ErrorCode, type ErrorDetails, QuorumliteError } from '@quorumlite/wire'
+
+/** A refusal by the gateway itself, with the status that it is sent with. */
+export class HttpError extends Error {
+  override readonly name: string = 'HttpError'
+  readonly status: number
+  readonly code: string
+  readonly hint: string
+
+  constructor(status: number, code: string, message: string, hint = '') {
+    super(message)
+    this.status = status
+    this.code = code
+    this.hint = hint
+  }
+}
+
+export function badRequest(message: string, hint?: string): HttpError {
+  return new HttpError(400, 'MALFORMED', message, hint)
+}
+
+/** The body of each response with a status from 400. */
+export interface ErrorBody {
+  readonly code: string
+  readonly message: string
+  /** The same as `message`. The clients of rqlite and Turso read this field. */
+  readonly error: string
+  readonly hint: string
+  readonly details?: ErrorDetails
+}
+
+const STATUSES: Partial<Record<ErrorCode, number>> = {
+  AUTHENTICATION_FAILED: 401,
+  PERMISSION_DENIED: 403,
+  ACTIVITY_NOT_FOUND: 404,
+  DATABASE_NOT_FOUND: 404,
+  GRANT_NOT_FOUND: 404,
+  NOT_A_MEMBER: 404,
+  PRINCIPAL_NOT_FOUND: 404,
+  TOKEN_NOT_FOUND: 404,
+  DATABASE_EXISTS: 409,
+  LOWER_AVAILABILITY: 409,
+  FRAME_TOO_LARGE: 413,
+  TOO_MANY_REQUESTS: 429,
+  INTERNAL: 500,
+  PROTOCOL_VERSION: 502,
+  WRONG_CLUSTER: 502,
+  WRONG_TIMELINE: 503,
+  CLOSED: 503,
+}
+
+/** Whether a write has or may have been committed although its call has failed. */
+export function mayBeCommitted({ code, details }: QuorumliteError): boolean {
+  const { outcome } = details as { outcome?: string }
+  if (outcome !== undefined) return outcome !== 'not-executed'
+  return code === 'OUTCOME_UNKNOWN' || code === 'RESULT_NOT_KEPT'
+}
+
+/** Clients and proxies repeat a request after 503, so a write that may be committed gets 409. */
+function statusOf(error: QuorumliteError): number {
+  if (mayBeCommitted(error)) return 409
+  return STATUSES[error.code] ?? (error.retryable ? 503 : 400)
+}
+
+/** Any error but an HttpError or a QuorumliteError is a bug. Its message is not sent. */
+export function describeError(error: unknown): { status: number; body: ErrorBody } {
+  if (error instanceof HttpError) {
+    const { status, code, message, hint } = error
+    return { status, body: { code, message, error: message, hint } }
+  }
+  const known =
+    error instanceof QuorumliteError
+      ? error
+      : new QuorumliteError('INTERNAL', 'the gateway has failed; its log has the cause')
+  const { code, message, hint, details } = known
+  return { status: statusOf(known), body: { code, message, error: message, hint, details } }
+}

@@ -1,0 +1,14 @@
+// @quorumlite/http: the protocols of libSQL and rqlite, and the console, on top of the driver.
+
+// First, because it defines Symbol.dispose where Node 20 lacks it.
+import '@quorumlite/runtime'
+
+export type { TlsOptions } from './certificate.ts'
+export { createGateway, type Gateway } from './gateway.ts'
+export type { GatewayLimits, GatewayLogger, GatewayOptions, GatewaySettings } from './options.ts'
+export {
+  type GatewayServer,
+  type ListenOptions,
+  type ServeGatewayOptions,
+  serveGateway,
+} from './serve-gateway.ts'

@@ -1,0 +1,145 @@
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { systemClock } from '@quorumlite/runtime'
+import {
+  checkOptions,
+  OptionError,
+  type OptionRules,
+  QuorumliteError,
+  rule,
+} from '@quorumlite/wire'
+import { Certificate, TLS_RULE, type TlsOptions } from './certificate.ts'
+import { createGateway, type Gateway } from './gateway.ts'
+import { GATEWAY_RULES, type GatewayOptions, limitsOf } from './options.ts'
+
+export interface ListenOptions {
+  /** `host:port`, or `:port` for all interfaces. With port 0 the system chooses one. */
+  readonly listen: string
+  /** Serves HTTPS. Needed on any address but a loopback one, because requests contain tokens. */
+  readonly tls?: TlsOptions | undefined
+  /** Allows plain HTTP on any address, for example behind a proxy that ends TLS. Default: false. */
+  readonly insecure?: boolean | undefined
+}
+
+export interface ServeGatewayOptions extends GatewayOptions, ListenOptions {}
+
+/** A gateway with a server of its own. */
+export interface GatewayServer extends AsyncDisposable {
+  /** Such as `http://127.0.0.1:4180`, with the port in use. */
+  readonly url: string
+  /**
+   * Stops listening, and waits for requests in progress for up to `drainMs` (default: 5000). Then
+   * rolls back open transactions. Idempotent.
+   */
+  close(options?: { readonly drainMs?: number }): Promise<void>
+}
+
+const ADDRESS = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i
+const HEADERS_TIMEOUT_MS = 10_000
+/** Above the 60 s of common load balancers, which must close an idle connection first. */
+const KEEP_ALIVE_MS = 65_000
+/** For a connection on which nothing moves, for example because its client does not read. */
+const SOCKET_IDLE_MS = 120_000
+const DRAIN_MS = 5000
+
+const SERVE_RULES: OptionRules<ServeGatewayOptions> = {
+  ...GATEWAY_RULES,
+  listen: rule.required(
+    rule.where(
+      'host:port or :port',
+      (it) => typeof it === 'string' && Number(ADDRESS.exec(it)?.[3]) <= 65_535,
+    ),
+  ),
+  tls: TLS_RULE,
+  insecure: rule.boolean,
+}
+
+/**
+ * Starts a gateway with its own HTTP or HTTPS server.
+ *
+ * @throws OptionError for a wrong option, an unusable certificate, or plain HTTP on a public address
+ * @throws QuorumliteError LISTEN_FAILED
+ * @example
+ * const server = await serveGateway({ addresses: ['db-1:4100'], listen: '127.0.0.1:4180' })
+ * console.log(server.url)
+ */
+export async function serveGateway(options: ServeGatewayOptions): Promise<GatewayServer> {
+  checkOptions(options, rule.object(SERVE_RULES))
+  const { listen, tls, insecure = false, ...gatewayOptions } = options
+  const [, ip6, name, port] = ADDRESS.exec(listen)!
+  const failed = (cause: Error): never => {
+    const message = `cannot listen for HTTP on ${listen}: ${cause.message}`
+    throw new QuorumliteError('LISTEN_FAILED', message, { cause })
+  }
+  const host = ip6 ?? (name ? (await lookup(name).catch(failed)).address : undefined)
+  if (!tls && !insecure && !/^(127\.|::1$|::ffff:127\.)/.test(host ?? '')) {
+    const problem = `is ${listen}, where tokens would cross the network in plain text: give tls, or listen on 127.0.0.1, or set insecure if a proxy ends TLS`
+    throw new OptionError('listen', problem)
+  }
+  const certificate = tls && (await Certificate.load(tls, options.logger))
+  const gateway = createGateway(gatewayOptions)
+  const server = createHttpServer(gateway, certificate, options)
+  const stop = async (drainMs: number): Promise<void> => {
+    certificate?.close()
+    await drain(server, drainMs)
+    await gateway.close()
+    server.closeAllConnections()
+  }
+  try {
+    await once(server.listen({ host, port: Number(port) }), 'listening')
+  } catch (cause) {
+    await stop(0)
+    failed(cause as Error)
+  }
+  server.on('error', (err) => options.logger?.error({ err }, 'cannot accept an HTTP connection'))
+  const shown = ip6 ? `[${ip6}]` : name || 'localhost'
+  let closing: Promise<void> | undefined
+  const close: GatewayServer['close'] = ({ drainMs = DRAIN_MS } = {}) => (closing ??= stop(drainMs))
+  return {
+    url: `${tls ? 'https' : 'http'}://${shown}:${(server.address() as AddressInfo).port}`,
+    close,
+    [Symbol.asyncDispose]: () => close(),
+  }
+}
+
+function createHttpServer(
+  { listener }: Gateway,
+  certificate: Certificate | undefined,
+  options: GatewayOptions,
+): Server {
+  const limits = limitsOf(options)
+  const headersTimeout = Math.min(HEADERS_TIMEOUT_MS, limits.bodyTimeoutMs)
+  const settings = {
+    headersTimeout,
+    // The body has limits of its own, which let a large file take long.
+    requestTimeout: 0,
+    keepAliveTimeout: KEEP_ALIVE_MS,
+    connectionsCheckingInterval: Math.ceil(headersTimeout / 4),
+  }
+  let server: Server
+  if (certificate) {
+    const tls = { ...settings, ...certificate.current, handshakeTimeout: headersTimeout }
+    const secure = (server = createSecureServer(tls, listener))
+    certificate.watch((next) => secure.setSecureContext(next))
+  } else server = createServer(settings, listener)
+  server.maxConnections = limits.connectionsMax
+  return server.setTimeout(Math.max(SOCKET_IDLE_MS, 2 * limits.timeoutMs))
+}
+
+/** Resolves when no request is in progress, or after `drainMs`. */
+function drain(server: Server, drainMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    // Node closes only the connections that are idle at this moment.
+    const closer = setInterval(() => server.closeIdleConnections(), 20)
+    const end = (): void => {
+      clearInterval(closer)
+      timer.cancel()
+      resolve()
+    }
+    const timer = systemClock.setTimer(drainMs, end)
+    server.close(end)
+  })
+}
