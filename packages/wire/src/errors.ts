@@ -293,6 +293,32 @@ export const ERROR_CODES = {
     hint: 'The pages of this node do not match the checksum in the log. The node repairs itself from a peer.',
   },
 
+  // The archive.
+  ARCHIVE_UNAVAILABLE: {
+    retryable: true,
+    hint: 'Check the endpoint of the store, or the disk of the directory, and the network. The archiver keeps trying, and writes are not affected.',
+  },
+  ARCHIVE_REFUSED: {
+    retryable: false,
+    hint: 'Check the URL of the archive, the region, the credentials and their rights. The bucket must exist.',
+  },
+  ARCHIVE_NOT_SHARED: {
+    retryable: false,
+    hint: 'Give all nodes the same bucket or mount the same directory on all, or let one `quorumlite archive run` write it instead.',
+  },
+  ARCHIVE_DAMAGED: {
+    retryable: false,
+    hint: 'Bring the object back, for example from an earlier version in the bucket, or restore a state that the message names.',
+  },
+  ARCHIVE_AMBIGUOUS: {
+    retryable: false,
+    hint: 'Choose one of the timelines (`timeline`, `--timeline`). `quorumlite archive list` shows them.',
+  },
+  NOT_IN_ARCHIVE: {
+    retryable: false,
+    hint: 'Restore a state that the message names. `quorumlite archive list` shows all that can be restored.',
+  },
+
   // Membership.
   NOT_A_MEMBER: { retryable: false, hint: 'No member of the cluster has this node id.' },
   TOO_MANY_MEMBERS: { retryable: false, hint: 'Remove members that are no longer needed.' },

@@ -1,0 +1,48 @@
+import { QuorumliteError, type ErrorCode } from '@quorumlite/wire'
+import type { Moment } from './results.ts'
+
+export interface NearestStates {
+  readonly before?: Moment | undefined
+  readonly after?: Moment | undefined
+}
+
+interface ArchiveErrorFacts {
+  readonly objects?: readonly string[] | undefined
+  readonly nearest?: NearestStates | undefined
+  readonly hint?: string
+  readonly cause?: unknown
+}
+
+/**
+ * The archive does not have the requested state.
+ *
+ * @example
+ * await archive.restoreFile('shop', 'shop.db', { at }).catch((error) => {
+ *   if (!(error instanceof ArchiveError && error.nearest.before)) throw error
+ *   return archive.restoreFile('shop', 'shop.db', { at: error.nearest.before })
+ * })
+ */
+export class ArchiveError extends QuorumliteError {
+  override readonly name: string = 'ArchiveError'
+  /** ARCHIVE_DAMAGED: the missing, truncated or altered objects, as paths below the URL. */
+  readonly objects: readonly string[]
+  /** The nearest states that need none of them. Other objects may turn out to be damaged, too. */
+  readonly nearest: NearestStates
+
+  constructor(code: ErrorCode, message: string, facts: ArchiveErrorFacts = {}) {
+    const { objects = [], nearest = {}, ...options } = facts
+    super(code, message, options)
+    this.objects = objects
+    this.nearest = nearest
+  }
+}
+
+/** `problem` completes a sentence about the object, such as "is missing". */
+export function damaged(key: string, problem: string, cause?: unknown): ArchiveError {
+  const facts = { objects: [key], ...(cause !== undefined && { cause }) }
+  return new ArchiveError('ARCHIVE_DAMAGED', `${key} ${problem}`, facts)
+}
+
+export function isDamage(error: unknown): error is ArchiveError {
+  return error instanceof ArchiveError && error.code === 'ARCHIVE_DAMAGED'
+}

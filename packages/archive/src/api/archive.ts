@@ -1,0 +1,74 @@
+import type { Client } from '@quorumlite/client'
+import type {
+  PruneOptions,
+  ReadClusterOptions,
+  RestoreFileOptions,
+  RestoreIntoOptions,
+  TimelineOptions,
+  VerifyOptions,
+} from './options.ts'
+import type {
+  ArchivedCluster,
+  ArchivedTimeline,
+  PruneResult,
+  RestoredDatabase,
+  VerifyResult,
+} from './results.ts'
+
+/**
+ * What an archiver or `backup` has written to a URL. It needs no cluster, and holds no resources.
+ * Each call sees the archive as it is then. All can throw ARCHIVE_UNAVAILABLE, ARCHIVE_REFUSED,
+ * FORMAT_VERSION and ABORTED.
+ *
+ * @example
+ * const archive = await openArchive('s3://backups/shop')
+ * await archive.restoreFile('main', 'before.db', { at: '10 minutes ago' })
+ */
+export interface Archive {
+  readonly url: string
+
+  /** The timelines, the oldest first, with their databases and the states that can be restored. */
+  list(
+    options?: TimelineOptions & { readonly signal?: AbortSignal | undefined },
+  ): Promise<ArchivedTimeline[]>
+
+  /**
+   * Writes a database as it was at `at` to an SQLite file, which appears when it is verified and
+   * durable. The memory that this takes does not depend on the size.
+   *
+   * @throws ArchiveError NOT_IN_ARCHIVE, DATABASE_NOT_FOUND, ARCHIVE_DAMAGED, each with the nearest
+   * states that can be restored; ARCHIVE_AMBIGUOUS. QuorumliteError INVALID_ARGUMENT if the file
+   * exists or cannot be written; DISK_FULL
+   */
+  restoreFile(name: string, path: string, options?: RestoreFileOptions): Promise<RestoredDatabase>
+
+  /**
+   * Adds a database as it was at `at` to a running cluster, with its own size limit. It appears
+   * completely or not at all. With `replace`, an existing one keeps its size limit and its grants.
+   *
+   * @throws as {@link Archive.restoreFile} and `Client.importDatabase`; DATABASE_EXISTS
+   * @example
+   * await archive.restoreInto(client, 'shop', { as: 'shop-1405', at: '2026-11-02 14:05' })
+   */
+  restoreInto(client: Client, name: string, options?: RestoreIntoOptions): Promise<RestoredDatabase>
+
+  /** All databases at one position. @throws as {@link Archive.restoreFile} */
+  readCluster(options?: ReadClusterOptions): Promise<ArchivedCluster>
+
+  /**
+   * Reads every object that a restore may need, checks that none is missing, and restores the latest
+   * state of each database to a scratch file.
+   *
+   * @throws ArchiveError ARCHIVE_DAMAGED with all damaged objects; NOT_IN_ARCHIVE if it is empty
+   */
+  verify(options?: VerifyOptions): Promise<VerifyResult>
+
+  /**
+   * Deletes what no state within `keep` needs. An archiver does so itself if its credentials may.
+   * It is safe while archivers run, and can be repeated after any failure.
+   *
+   * @example
+   * await archive.prune({ keep: '30d' })
+   */
+  prune(options: PruneOptions): Promise<PruneResult>
+}

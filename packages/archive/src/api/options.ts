@@ -1,0 +1,131 @@
+import type { ReadFrom } from '@quorumlite/client'
+import type { Clock } from '@quorumlite/runtime'
+import type { ArchiveProgress, ArchiverStatus } from './results.ts'
+
+/** Milliseconds, or a text such as `'500ms'`, `'1s'`, `'5m'`, `'12h'`, `'30d'` or `'2 weeks'`. */
+export type Duration = number | string
+
+/**
+ * A state of the past.
+ *
+ * - A `Date`: the state with all commits up to that millisecond, by the clock of the leader.
+ * - A log position, as in the result of a write: the state with that write and none after it.
+ * - A text: `'2026-11-02T14:05:00Z'`, `'2026-11-02 14:05'` (local time), `'10 minutes ago'`, `'#4711'`
+ *   (a log index) or `'latest'`.
+ */
+export type RestorePoint =
+  | Date
+  | string
+  | { readonly index: number; readonly timelineId?: Uint8Array | string | undefined }
+
+export interface S3Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+}
+
+export interface StoreOptions {
+  /**
+   * For `s3:`. A function is called before each request, so it can renew temporary credentials, and
+   * should cache them. The providers of the AWS SDK fit. Default: `AWS_ACCESS_KEY_ID`,
+   * `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`.
+   */
+  readonly credentials?: S3Credentials | (() => S3Credentials | Promise<S3Credentials>) | undefined
+  /** Sends the requests to S3, for example through a proxy. Default: the global function. */
+  readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
+  /** For tests. */
+  readonly clock?: Clock | undefined
+}
+
+export interface ProgressOptions {
+  readonly onProgress?: ((progress: ArchiveProgress) => void) | undefined
+  /** Ends the work with ABORTED. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface ArchiverOptions extends StoreOptions {
+  /**
+   * `s3://BUCKET/PATH`, `file:///PATH` or a path. For another store than AWS, add
+   * `?endpoint=https://HOST` or set `AWS_ENDPOINT_URL`; likewise `region` or `AWS_REGION`.
+   */
+  readonly url: string
+  /** How often new commits are uploaded: about as much is lost with all nodes. At least 10 ms; default: `'1s'`. */
+  readonly every?: Duration | undefined
+  /**
+   * How often changed databases get an LTX file. Litestream restores only these states, and a
+   * restore replays the commits after the last one. Each time, the nodes write a checkpoint. At
+   * least `every`; default: `'1m'`.
+   */
+  readonly ltxEvery?: Duration | undefined
+  /** How far back any state can be restored. What is older is deleted. `'forever'` deletes nothing. Default: `'30d'`. */
+  readonly keep?: Duration | undefined
+  /**
+   * The names that running nodes have given to `checkArchive`. If the store lacks one, the status
+   * has the error ARCHIVE_NOT_SHARED. It is called once in each `ltxEvery`.
+   */
+  readonly sharedWith?: (() => Promise<readonly string[]> | readonly string[]) | undefined
+  /** Called once in each `every`, and when something was written or has failed. */
+  readonly onStatus?: ((status: ArchiverStatus) => void) | undefined
+  /** Stops the archiver. */
+  readonly signal: AbortSignal
+  /** How long it may then take to upload the writes that were acknowledged before, in milliseconds. Default: 3,000. */
+  readonly drainMs?: number | undefined
+}
+
+export interface BackupOptions extends StoreOptions, ProgressOptions {
+  /** Takes what one node has, without a majority. The last acknowledged writes may be missing. */
+  readonly stale?: boolean | undefined
+  /** The node that sends the pages. Default: a follower. */
+  readonly readFrom?: ReadFrom | undefined
+  /** How long the cluster may send nothing, in milliseconds. A node writes a checkpoint first. Default: 60,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface CheckOptions extends StoreOptions {
+  /** A name that only this node has, of letters, digits, dots and dashes: see `sharedWith` of the archiver. */
+  readonly node?: string | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface TimelineOptions {
+  /**
+   * The `id` of a timeline, its `timelineId` or `clusterId`, or a prefix of one. A recovery or
+   * restore of a cluster begins a new timeline. Default: all, or for a restore the one that has the
+   * state.
+   */
+  readonly timeline?: string | undefined
+}
+
+export interface RestoreOptions extends TimelineOptions, ProgressOptions {
+  /** Default: the latest state, and for a dropped database its last one. */
+  readonly at?: RestorePoint | undefined
+}
+
+export interface RestoreFileOptions extends RestoreOptions {
+  /** Chooses among databases that had the same name at different times. */
+  readonly databaseId?: number | undefined
+  /** Replaces an existing file or database. Default: that is an error. */
+  readonly replace?: boolean | undefined
+}
+
+export interface ScratchOptions {
+  /** Has one database at a time while it is verified. Default: the system's directory for temporary files. */
+  readonly scratchDirectory?: string | undefined
+}
+
+export interface RestoreIntoOptions extends RestoreFileOptions, ScratchOptions {
+  /** Its name in the cluster. Default: the same. */
+  readonly as?: string | undefined
+}
+
+export interface ReadClusterOptions extends RestoreOptions, ScratchOptions {}
+
+export interface VerifyOptions extends TimelineOptions, ProgressOptions, ScratchOptions {}
+
+export interface PruneOptions extends TimelineOptions {
+  /** Every state of this long a past remains restorable, and the last state of each timeline. */
+  readonly keep: Duration
+  /** Only counts. */
+  readonly dryRun?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+}
