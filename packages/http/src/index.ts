@@ -12,3 +12,7 @@ export {
   type ServeGatewayOptions,
   serveGateway,
 } from './serve-gateway.ts'
+
+// For the package quorumlite, which does not export these again.
+export { SETTINGS_RULES } from './options.ts'
+export { LISTEN_RULES } from './serve-gateway.ts'

@@ -45,8 +45,7 @@ const KEEP_ALIVE_MS = 65_000
 const SOCKET_IDLE_MS = 120_000
 const DRAIN_MS = 5000
 
-const SERVE_RULES: OptionRules<ServeGatewayOptions> = {
-  ...GATEWAY_RULES,
+export const LISTEN_RULES: OptionRules<ListenOptions> = {
   listen: rule.required(
     rule.where(
       'host:port or :port',
@@ -67,7 +66,7 @@ const SERVE_RULES: OptionRules<ServeGatewayOptions> = {
  * console.log(server.url)
  */
 export async function serveGateway(options: ServeGatewayOptions): Promise<GatewayServer> {
-  checkOptions(options, rule.object(SERVE_RULES))
+  checkOptions(options, rule.object<ServeGatewayOptions>({ ...GATEWAY_RULES, ...LISTEN_RULES }))
   const { listen, tls, insecure = false, ...gatewayOptions } = options
   const [, ip6, name, port] = ADDRESS.exec(listen)!
   const failed = (cause: Error): never => {

@@ -131,5 +131,6 @@ export {
   type TableRows,
 } from './migrations/dry-run.ts'
 export { migrate, type MigrateOptions, type MigrateResult } from './migrations/migrate.ts'
+export type { HttpOptions } from './node-gateway.ts'
 export { type EmbeddedDatabase, open, type OpenOptions, type Quorumlite } from './open.ts'
 export type { WaSqlite, WaSqliteApi, WaSqliteConstants, WaSqliteParameters } from './wa-sqlite.ts'

@@ -9,6 +9,7 @@ import {
   type StatementInput,
 } from '@quorumlite/client'
 import { type Cluster, clusterOf } from '@quorumlite/cluster'
+import type { GatewayServer } from '@quorumlite/http'
 import {
   type LocalDatabases,
   type LocalDatabasesOptions,
@@ -36,6 +37,7 @@ import {
 import { InProcessReads } from './in-process-reads.ts'
 import { createLocalDatabase, type LocalDatabase } from './local-database.ts'
 import { LocalTransport } from './local-transport.ts'
+import { type HttpOptions, serveNodeGateway } from './node-gateway.ts'
 import { observeNodeMetrics } from './open-telemetry-metrics.ts'
 
 export interface OpenOptions extends NodeOptions {
@@ -45,6 +47,15 @@ export interface OpenOptions extends NodeOptions {
   readonly client?: ClientOptions
   /** Options of synchronous reads: `db.local`. */
   readonly local?: LocalDatabasesOptions
+  /**
+   * Serves the protocols of libSQL and rqlite, and the console, to clients with a token: see
+   * docs/http.md. Default: no gateway, and its code is not loaded.
+   *
+   * @example
+   * { listen: '127.0.0.1:4180' }
+   * { listen: ':4180', tls: { cert: { file: 'cert.pem' }, key: { file: 'key.pem' } } }
+   */
+  readonly http?: HttpOptions | undefined
 }
 
 export const OPEN_RULES: OptionRules<OpenOptions> = {
@@ -52,6 +63,8 @@ export const OPEN_RULES: OptionRules<OpenOptions> = {
   database: DATABASE_NAME_RULE,
   client: rule.object(CLIENT_RULES),
   local: rule.object<LocalDatabasesOptions>({ timeLimitMs: rule.number(1) }),
+  // The package http has the rules of its fields.
+  http: { ...rule.anyObject, isRequired: false },
 }
 
 /** A database of the cluster, and this node's copy of it. */
@@ -69,6 +82,8 @@ export interface Quorumlite extends AsyncDisposable {
   /** Members, roles, leadership and status. */
   readonly cluster: Cluster
   readonly node: NodeInfo
+  /** With the option `http`: the gateway, whose `url` is such as `http://127.0.0.1:4180`. */
+  readonly http: { readonly url: string } | undefined
   /** Resolves with the error if this node fails. The client then uses the other nodes. */
   readonly failed: Promise<Error>
   /** Whether this node is live, ready and the leader, or what it waits for. Sends nothing. */
@@ -106,12 +121,17 @@ export interface Quorumlite extends AsyncDisposable {
  */
 export async function open(options: OpenOptions): Promise<Quorumlite> {
   checkOptions(options, rule.object(OPEN_RULES))
-  const { database: _database, client: _client, local: _local, ...nodeOptions } = options
+  const { database: _database, client: _client, local: _local, http, ...nodeOptions } = options
+  const gateway = http && (await serveNodeGateway(http, options))
   const opening = openNode(nodeOptions)
   // Created while the workers start. Its error is thrown below, where the node can be stopped.
   const identity = createIdentity()
   identity.catch(() => undefined)
-  const node = await opening
+  const node = await opening.catch(async (cause: unknown) => {
+    await gateway?.server.close()
+    throw cause
+  })
+  gateway?.attach(node)
   const connecting = new AbortController()
   let failure: Error | undefined
   // Stops connecting, and replaces its error: without the node the client would only report a
@@ -125,8 +145,9 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
     const transport = new LocalTransport(node, await identity)
     // Loaded now, so that it does not delay a request or a failover.
     if (node.info.members.length > 1) await transport.network()
-    return await connectToNode(node, transport, options, connecting.signal)
+    return await connectToNode(node, transport, options, connecting.signal, gateway?.server)
   } catch (cause) {
+    await gateway?.server.close()
     await node.stop()
     throw failure ?? cause
   }
@@ -134,12 +155,13 @@ export async function open(options: OpenOptions): Promise<Quorumlite> {
 
 const DEFAULT_DATABASE = 'main'
 
-/** Adds a client to a running node. The result closes both, and the transport. */
+/** Adds a client to a running node. The result closes both, the transport and the gateway. */
 export async function connectToNode(
   node: MonitoredNode,
   transport: Dialer,
   options: OpenOptions,
   signal: AbortSignal,
+  gateway?: GatewayServer,
 ): Promise<Quorumlite> {
   let stopObserving: (() => void) | undefined
   const release = (): Promise<void> => {
@@ -160,7 +182,7 @@ export async function connectToNode(
       transport,
       database,
     })
-    return new EmbeddedNode(node, client, databases, options, release)
+    return new EmbeddedNode(node, client, databases, options, release, gateway)
   } catch (cause) {
     await release()
     throw cause
@@ -187,6 +209,7 @@ class EmbeddedNode implements Quorumlite {
   readonly client: Client
   readonly cluster: Cluster
   readonly db: EmbeddedDatabase
+  readonly http: GatewayServer | undefined
   readonly #node: MonitoredNode
   readonly #localDatabases: LocalDatabases
   readonly #inProcessReads: InProcessReads
@@ -201,7 +224,9 @@ class EmbeddedNode implements Quorumlite {
     localDatabases: LocalDatabases,
     options: OpenOptions,
     release: () => Promise<void>,
+    http: GatewayServer | undefined,
   ) {
+    this.http = http
     this.#node = node
     this.#localDatabases = localDatabases
     this.#inProcessReads = new InProcessReads(node, localDatabases, client)
@@ -278,7 +303,8 @@ class EmbeddedNode implements Quorumlite {
 
   async #close(options: Required<StopOptions>): Promise<void> {
     this.#node.announceStop()
-    await this.client.close({ drainMs: options.drainMs })
+    const { drainMs } = options
+    await Promise.all([this.client.close({ drainMs }), this.http?.close({ drainMs })])
     this.#localDatabases.close()
     await this.#release()
     await this.#node.stop(options)

@@ -10,6 +10,7 @@ type CommandEntry = readonly [
 export const COMMANDS: readonly CommandEntry[] = [
   ['secret', 'generates the secret of a new cluster', () => import('./access/secret.ts')],
   ['start', 'runs a node', () => import('./node/start.ts')],
+  ['gateway', 'runs an HTTP gateway without a node', () => import('./node/gateway.ts')],
   [
     'status',
     'shows whether the cluster is healthy, and its nodes',

@@ -1,15 +1,16 @@
 import type { Command } from '@commander-js/extra-typings'
 import {
   LOG_LEVELS,
-  type Logger,
-  type LogLevel,
   openNode,
   resolveStopOptions,
   type LimitOptions,
   parseLimit,
 } from '@quorumlite/node'
 import { QuorumliteError } from '@quorumlite/wire'
-import { usage, type CommandIo, type DefineCommand } from '../../command.ts'
+import { serveNodeGateway } from '../../../node-gateway.ts'
+import { createLogger } from '../../create-logger.ts'
+import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
+import { usage, type DefineCommand } from '../../command.ts'
 import { commaSeparated, integer, oneOf, repeatable } from '../../parsers.ts'
 import { toJson } from '../../output.ts'
 
@@ -32,6 +33,10 @@ export const define: DefineCommand = (command, io) => {
     if (dataDir === undefined) throw usage('--data DIR is missing')
     const { joinToken: file, drainMs, fixedRole, functions } = options
     const joinToken = file === undefined ? process.env['QUORUMLITE_JOIN_TOKEN'] : { file }
+    const logger = createLogger(options, io)
+    const http = toHttpOptions(options.http, options)
+    const gateway = http && (await serveNodeGateway(http, { logger }))
+    await using server = gateway?.server
     const node = await openNode({
       dataDir,
       peers,
@@ -50,7 +55,7 @@ export const define: DefineCommand = (command, io) => {
       limits: toLimits(options),
       onProgress: ({ pages, pagesTotal }) =>
         io.progress(`converting: ${pages} of ${pagesTotal} pages`),
-      logger: createLogger(options, io),
+      logger,
       metrics: options.metrics,
       exposeUsage: options.exposeUsage ?? false,
       signal: io.signal,
@@ -59,20 +64,32 @@ export const define: DefineCommand = (command, io) => {
       throw cause
     })
     if (!node) return
+    gateway?.attach(node)
     const { nodeId, peerId, addresses, clusterId } = node.info
-    io.out(toJson({ started: true, nodeId, peerId, addresses, clusterId, pid: process.pid }))
+    io.out(
+      toJson({
+        started: true,
+        nodeId,
+        peerId,
+        addresses,
+        clusterId,
+        http: server?.url,
+        pid: process.pid,
+      }),
+    )
     const stopped = new Promise<undefined>((resolve) => {
       if (io.signal.aborted) resolve(undefined)
       io.signal.addEventListener('abort', () => resolve(undefined))
     })
     const failure = await Promise.race([node.failed, stopped])
+    await server?.close({ drainMs })
     await node.stop({ drainMs, leave: !failure && options.leaveOnStop === true })
     if (failure) throw failure
   })
 }
 
 function declareOptions(command: Command) {
-  return command
+  const declared = command
     .usage('--data DIR (--peers ADDRESS,... --secret FILE | --bootstrap) [options]')
     .description(`Runs a node that stores its data in DIR. Use the same --peers on every machine,
 at every start. The nodes found a cluster when all of them answer, each with an empty directory.
@@ -172,21 +189,12 @@ once. The exit code is 1 if the node has failed.`)
       'a limit of docs/limits.md, as in transactionTotalMs=60000 or experimental.sessionsMax=1000; repeatable',
       repeatable,
     )
-}
-
-function createLogger({ logLevel, json }: StartFlags, io: CommandIo): Logger {
-  const lowest = LOG_LEVELS.indexOf(logLevel)
-  const at =
-    (level: LogLevel): Logger[LogLevel] =>
-    (fields, msg) => {
-      if (LOG_LEVELS.indexOf(level) < lowest && fields.event !== 'audit') return
-      // The command ends with the same error as text.
-      if (fields.event === 'failed' && !json) return
-      const time = new Date().toISOString()
-      if (json) io.err(toJson({ time, level, msg, ...fields }))
-      else io.err(`${time} ${level.toUpperCase().padEnd(5)} ${msg}`)
-    }
-  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
+    .optionsGroup('HTTP gateway (docs/http.md):')
+    .option(
+      '--http <ADDRESS>',
+      'serves the protocols of libSQL and rqlite, and the console, at host:port or :port',
+    )
+  return withHttpFlags(declared)
 }
 
 function toLimits(options: StartFlags): LimitOptions {

@@ -1,0 +1,32 @@
+import { once } from 'node:events'
+import { serveGateway } from '@quorumlite/http'
+import { toGatewayLogger } from '../../../node-gateway.ts'
+import { type DefineCommand, usage } from '../../command.ts'
+import { createLogger } from '../../create-logger.ts'
+import { toHttpOptions, withHttpFlags } from '../../http-flags.ts'
+import { toJson } from '../../output.ts'
+import { commaSeparated, integer } from '../../parsers.ts'
+
+export const define: DefineCommand = (command, io) => {
+  const declared = command
+    .usage('--connect ADDRESS,... [--listen ADDRESS] [options]')
+    .description(`Runs an HTTP gateway without a node: for curl, the clients of libSQL and rqlite,
+and the console. It has no data, and needs no secret or token, because each request carries one.
+When it listens, it prints one line of JSON: {"started":true,"url":..,"pid":..}. SIGINT and SIGTERM
+stop it, after the requests in progress. See docs/http.md.`)
+    .option('-c, --connect <ADDRESS>', 'host:port of any node; repeatable', commaSeparated)
+    .option('-l, --listen <ADDRESS>', 'host:port, or :port for all interfaces', '127.0.0.1:4180')
+    .option('--drain-ms <N>', 'how long a stop waits for requests', integer(0), 5000)
+    .option('--json', 'logs one object in each line')
+  withHttpFlags(declared).action(async (flags) => {
+    if (!flags.connect) throw usage('--connect ADDRESS is missing')
+    const server = await serveGateway({
+      ...toHttpOptions(flags.listen, flags),
+      addresses: flags.connect,
+      logger: toGatewayLogger(createLogger({ logLevel: 'info', ...flags }, io)),
+    })
+    io.out(toJson({ started: true, url: server.url, pid: process.pid }))
+    if (!io.signal.aborted) await once(io.signal, 'abort')
+    await server.close({ drainMs: flags.drainMs })
+  })
+}

@@ -1,0 +1,74 @@
+import type { Command, OptionValues } from '@commander-js/extra-typings'
+import type { HttpOptions } from '../node-gateway.ts'
+import { usage } from './command.ts'
+import { commaSeparated, databaseName, repeatable } from './parsers.ts'
+
+type HttpFlags = {
+  tlsCert?: string
+  tlsKey?: string
+  insecure?: true
+  httpUrl?: string
+  httpDb?: string
+  cors?: string[]
+  console: boolean
+  httpLimit?: string[]
+}
+
+/** Adds the options of a gateway, except its address. */
+export function withHttpFlags<Flags extends OptionValues>(
+  command: Command<[], Flags>,
+): Command<[], Flags & HttpFlags> {
+  command
+    .option(
+      '--tls-cert <FILE>',
+      'serves HTTPS with this certificate (PEM); renewals need no restart',
+    )
+    .option('--tls-key <FILE>', 'its private key')
+    .option('--insecure', 'allows plain HTTP beyond loopback, as behind a proxy that ends TLS')
+    .option('--http-url <URL>', 'the URL of this gateway alone, if a load balancer has several')
+    .option(
+      '--http-db <NAME>',
+      'the database at /; others are at /d/NAME/ (default: main)',
+      databaseName,
+    )
+    .option('--cors <ORIGIN>', 'pages of this origin may send requests; repeatable', commaSeparated)
+    .option('--no-console', 'does not serve the console')
+    .option(
+      '--http-limit <NAME=VALUE>',
+      'a limit of docs/http.md, as in bodyBytesMax=1048576; repeatable',
+      repeatable,
+    )
+  return command as Command<[], Flags & HttpFlags>
+}
+
+/** Undefined without an address. @throws a usage error */
+export function toHttpOptions(listen: string, flags: HttpFlags): HttpOptions
+export function toHttpOptions(listen: string | undefined, flags: HttpFlags): HttpOptions | undefined
+export function toHttpOptions(
+  listen: string | undefined,
+  flags: HttpFlags,
+): HttpOptions | undefined {
+  const { tlsCert, tlsKey, insecure, httpUrl, httpDb, cors, httpLimit } = flags
+  if (listen === undefined) {
+    const given = [tlsCert, tlsKey, insecure, httpUrl, httpDb, cors, httpLimit]
+    if (flags.console && given.every((flag) => flag === undefined)) return undefined
+    throw usage('the options of the gateway need --http ADDRESS')
+  }
+  if ((tlsCert === undefined) !== (tlsKey === undefined))
+    throw usage('--tls-cert and --tls-key have to be given together')
+  const limits = (httpLimit ?? []).map((setting): [string, number] => {
+    const [, name, value] = /^(\w+)=(\d+)$/.exec(setting) ?? []
+    if (!name) throw usage(`--http-limit takes NAME=NUMBER, not '${setting}'`)
+    return [name, Number(value)]
+  })
+  return {
+    listen,
+    tls: tlsCert === undefined ? undefined : { cert: { file: tlsCert }, key: { file: tlsKey! } },
+    insecure,
+    url: httpUrl,
+    database: httpDb,
+    cors,
+    console: flags.console,
+    limits: Object.fromEntries(limits),
+  }
+}
